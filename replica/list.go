@@ -261,10 +261,16 @@ func (l *lister) look(tok token.Token) (live bool, err error) {
 		l.r.directory.stale.Store(true) // no partition of the range has rows there
 		return false, nil
 	}
+	if l.filter != nil && !l.filter.NeedsEvents() {
+		return true, nil
+	}
 	window := &storage.Windows{}
 	window.Add(l.t.ID, l.entry.Window)
 	q := l.request(tok, window, 1)
 	q.Start, q.End = l.q.Span.Start, l.q.Span.End
+	if !l.q.Details && l.provesLive(q) { // details need the last row
+		return true, nil
+	}
 	for {
 		if err := l.read(q); err != nil {
 			return false, err
@@ -284,6 +290,15 @@ func (l *lister) look(tok token.Token) (live bool, err error) {
 			q.Start = append(l.last, 0)
 		}
 	}
+}
+
+// provesLive reports whether synopses spare the look at a row of the window at hand.
+func (l *lister) provesLive(q *storage.SliceRequest) (live bool) {
+	_ = l.r.beside(&q.Gaps, func() error {
+		live = l.slices.ProvesLive(l.ctx, q, l.entry.Window)
+		return nil
+	})
+	return live
 }
 
 // request asks for the last rows of the partition at hand.

@@ -21,7 +21,7 @@ import (
 
 // LogRows has the rows of windowed tables stay in the write-ahead log until they are sealed, also after
 // a restart. It follows KeepSynopses. It raises the directory's format for good, since release 0.5
-// would delete those logs.
+// would delete those logs. In that format, new synopses have version 2.
 func (e *Engine) LogRows() error {
 	if e.runs.LogsRows() {
 		return nil

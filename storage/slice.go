@@ -84,6 +84,8 @@ func (e *Engine) Slice(ctx context.Context, q *SliceRequest, out *Slice) error {
 type Slices struct {
 	engine *Engine
 	slicer slicer
+
+	witness runs.Witness
 }
 
 // Slices makes a Slices.

@@ -5,19 +5,21 @@
 //	synopsis   the encoding of synopses
 //	words      the characters of words, and the spellings that cost a pack its filter
 //	columns    the forms of an event's data
-//	jsontext   the names and values of JSON fields
+//	jsontext   the names and values of JSON fields, and the parts of a pushed line
 //	backfill   the messages with which members give synopses to old packs
 //	varint     the reader of numbers and byte strings, for these formats and others
 //
 // # What is frozen
 //
 // A search skips a pack because of a synopsis that an earlier release may have written. So the
-// meaning of a synopsis of version 1 never changes, in its writer or in its reader:
+// meaning of a stored synopsis never changes, in its writer or in its reader:
 //
 //   - the header, the layout of columns, and the checksum
 //   - the alphabet of trigrams, its folding of case, and the hashes of the filter
 //   - words.IsCharacter, words.HasOtherSpelling and columns.FormOf
 //   - the flattened name and the value of a field, and the limits that Reader.Field promises
+//   - from version 2 on, the layout of the details, jsontext.SplitLine, the length of a line, and the
+//     place of a line's nanoseconds in its id
 //   - which cells are an event's type and data, and the hash of a pack, in storage/internal/runs
 //
 // For example, if jsontext.AppendName kept a hyphen, a stored synopsis would still have the column
@@ -27,12 +29,13 @@
 // code knows only ASCII and two listed characters. A test fails if a new Go folds a further
 // character to an ASCII letter, since (?i) would then match text that the filters exclude.
 //
-// The sizes of the bitmaps and the choice of columns are the writer's own. A synopsis states them,
-// so other choices change the bytes but not their meaning.
+// The sizes of the bitmaps and the choice of columns and details are the writer's own. A synopsis
+// states them, so other choices change the bytes but not their meaning.
 //
 // # How to change it
 //
-// The files in synopsis/testdata/version1 are what release 0.5 writes. No flag writes them again.
+// The files in synopsis/testdata/version1 are what release 0.5 writes, and those in version2 what
+// release 0.6 writes. No flag writes them again.
 //
 // To change a choice of the writer, add a directory with the new bytes for the tests of writing, here
 // and in storage/internal/runs. The tests of reading must still pass on the old files.
@@ -40,5 +43,5 @@
 // To change a meaning, raise the version in package synopsis, and add a directory for that version.
 // A reader takes an unknown version for a missing synopsis, so a rollback is correct but slow: write
 // the new version only from a new feature level on (schema/features.go). The new reader either reads
-// version 1 with its old meaning, or takes it for missing.
+// an older version with its old meaning, or takes it for missing.
 package format

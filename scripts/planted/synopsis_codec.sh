@@ -51,7 +51,7 @@ plant 'synopsis codec: the checksum is not compared' \
 
 plant 'synopsis codec: an unknown version is read' \
   --test ./internal/format/synopsis TestDamagedSynopsisIsMissing \
-  --edit internal/format/synopsis/header.go 's/ || encoded\[0\] != version//'
+  --edit internal/format/synopsis/header.go 's/h.version != Version1 && h.version != Version2/false/'
 
 plant 'synopsis codec: a code may have no value' \
   --test ./internal/format/synopsis TestMalformedSynopsisIsSurvived \

@@ -9,7 +9,7 @@ plant_words() {
 plant_words 'a negated line filter gives words' query/logql/plan_words.go 's/if f.negated {/if false {/'
 plant_words 'a negated label filter gives words' query/logql/plan_words.go 's/ || m.negated//'
 plant_words 'the type gives words' query/logql/plan_words.go 's/ || m.slot < fixedSlots//'
-plant_words 'a pushed label gives words' query/logql/plan_words.go 's/ && !p.onLabels//'
+plant_words 'a pushed label gives words' query/logql/plan_words.go 's/slices.Contains(absent, name) && //'
 plant_words 'the details of an error give words' query/logql/plan_words.go 's/ && p.details == noSlot//'
 plant_words 'a filter inside or gives words' query/logql/plan_words.go 's/case anyOf, /case anyOf:\nf.add(s)\ncase /'
 plant_words 'a filter after line_format gives words' query/logql/plan_words.go 's/case anyOf, /&*templateStage, *plainFormatStage, /'

@@ -93,7 +93,11 @@ func bindingOf(ordinal int) synopsis.Binding {
 }
 
 func build(b *synopsis.Builder, dst []byte, rows []synopsis.Row, binding synopsis.Binding) []byte {
-	b.Reset()
+	return buildVersion(b, synopsis.Version1, dst, rows, binding)
+}
+
+func buildVersion(b *synopsis.Builder, v synopsis.Version, dst []byte, rows []synopsis.Row, binding synopsis.Binding) []byte {
+	b.Reset(v)
 	for _, row := range rows {
 		b.Add(row)
 	}

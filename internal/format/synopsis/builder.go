@@ -6,7 +6,7 @@ import (
 )
 
 // Columns of fields get the room that the other parts leave, if a synopsis and its key are to have
-// a sixth of their pack's bytes.
+// a sixth of their pack's bytes. The details do not count, so a renewed synopsis keeps all its columns.
 const (
 	packShare = 6
 	keySize   = 25
@@ -14,11 +14,13 @@ const (
 
 // Row is what a synopsis records of a row. The builder keeps none of its slices.
 type Row struct {
-	Time uint64 // the eight bytes of the timeuuid's time, as they stand in the key
+	Stream []byte
+	Time   uint64 // the eight bytes of the timeuuid's time, as they stand in the key
+	Rest   uint64 // its other eight bytes
 	// Type and Data are the values of these cells, or empty. A row that is not plain has them too,
 	// because its cells may win a merge.
 	Type, Data []byte
-	// Unknown says that the caller cannot tell the row's type or data. The synopsis then has only a header.
+	// Unknown says that the caller cannot tell the row's type or data. The synopsis then says nothing of those.
 	Unknown bool
 	// Plain says that the row is live, and has no tombstone and no hashed or unknown cell.
 	Plain   bool
@@ -26,23 +28,26 @@ type Row struct {
 	Latest  int64 // record.Latest
 }
 
-// Builder makes the synopses of packs, one after the other. The zero value is ready. A builder
+// Builder makes the synopses of packs, one after the other. Each begins with Reset. A builder
 // has tables of about 100 KiB, and allocates nothing once its buffers have grown.
 type Builder struct {
+	version  Version
 	header   header // its flags are the parts that are still possible
 	trigrams trigramSet
 	forms    columnBuilder
 	types    columnBuilder
 	fields   fieldsBuilder
+	details  detailsBuilder
 }
 
 // Reset starts the synopsis of another pack.
-func (b *Builder) Reset() {
-	b.header = header{}
+func (b *Builder) Reset(version Version) {
+	b.version, b.header = version, header{}
 	b.trigrams.reset()
 	b.forms.reset()
 	b.types.reset()
 	b.fields.reset()
+	b.details.reset()
 }
 
 // Add adds the pack's next row. A pack has at most 65,536 rows.
@@ -77,17 +82,25 @@ func (b *Builder) Add(row Row) {
 	if h.flags&hasFields != 0 && !b.fields.add(h.rows, row.Data) {
 		h.flags &^= hasFields
 	}
+	if b.version >= Version2 {
+		b.details.add(&row)
+	}
 	h.rows++
 }
 
 // Append appends the synopsis of the rows that were added since Reset.
 func (b *Builder) Append(dst []byte, binding Binding) []byte {
 	start, h := len(dst), b.header
-	h.Binding = binding
+	h.Binding, h.version = binding, b.version
 	dst = h.append(dst)
 	if h.flags&hasFilter != 0 {
 		dst = b.trigrams.appendFilter(dst, h.PackHash)
 	}
+	room := binding.PackSize/packShare - keySize - (len(dst) - start)
+	if h.version >= Version2 {
+		dst = b.details.append(dst, h.rows)
+	}
+	columnsStart := len(dst)
 	if h.flags&hasForms != 0 {
 		dst = b.forms.append(dst, h.rows)
 	}
@@ -95,7 +108,7 @@ func (b *Builder) Append(dst []byte, binding Binding) []byte {
 		dst = b.types.append(dst, h.rows)
 	}
 	if h.flags&hasFields != 0 {
-		dst = b.fields.append(dst, h.rows, binding.PackSize/packShare-keySize-(len(dst)-start))
+		dst = b.fields.append(dst, h.rows, room-(len(dst)-columnsStart))
 	}
 	return appendChecksum(dst, start)
 }

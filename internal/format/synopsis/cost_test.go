@@ -86,10 +86,12 @@ func TestSteadyStateAllocatesNothing(t *testing.T) {
 		var encoded []byte
 		allocations := testing.AllocsPerRun(3, func() {
 			for _, rows := range packs {
-				encoded = build(&b, encoded[:0], rows, bindingOf(0))
+				encoded = buildVersion(&b, synopsis.Version2, encoded[:0], rows, bindingOf(0))
 				r.Open(encoded)
 				r.Lacks(q)
 				r.Types()
+				r.Lengths()
+				r.Streams(nil)
 				r.Field("status")
 				r.Field("absent_label")
 			}

@@ -14,6 +14,7 @@ import (
 //	pack hash, least time  8 bytes each
 //	ordinal, rows, greatest time - least time, latest, expiry    uvarints
 //	trigram filter         if hasFilter; see filter.go
+//	details                from Version2 on; see details.go
 //	column of forms        if hasForms; see column.go
 //	column of types        if hasTypes
 //	columns of fields      if hasFields: each is a label with its length, and a column
@@ -21,7 +22,14 @@ import (
 //
 // Numbers of fixed size are little-endian.
 
-const version = 1
+// Version is a version of the encoding. 0 stands for no synopsis.
+type Version uint8
+
+// The versions.
+const (
+	Version1 Version = 1 // of release 0.5
+	Version2 Version = 2 // adds the details
+)
 
 const (
 	isPlain   = 1 << iota // every row is plain
@@ -55,6 +63,7 @@ type Binding struct {
 
 type header struct {
 	Binding
+	version         Version
 	flags           byte
 	rows            int
 	least, greatest uint64
@@ -63,7 +72,7 @@ type header struct {
 }
 
 func (h *header) append(dst []byte) []byte {
-	dst = append(dst, version, h.flags)
+	dst = append(dst, byte(h.version), h.flags)
 	dst = binary.LittleEndian.AppendUint64(dst, h.PackHash)
 	dst = binary.LittleEndian.AppendUint64(dst, h.least)
 	dst = binary.AppendUvarint(dst, h.Ordinal)
@@ -76,7 +85,11 @@ func (h *header) append(dst []byte) []byte {
 // decode checks an encoded synopsis, and returns the parts between its header and its checksum.
 func (h *header) decode(encoded []byte) (parts []byte, ok bool) {
 	end := len(encoded) - checksumSize
-	if end < fixedSize || encoded[0] != version || encoded[1]&^allFlags != 0 {
+	if end < fixedSize || encoded[1]&^allFlags != 0 {
+		return nil, false
+	}
+	h.version = Version(encoded[0])
+	if h.version != Version1 && h.version != Version2 {
 		return nil, false
 	}
 	if crc32.Checksum(encoded[:end], castagnoli) != binary.LittleEndian.Uint32(encoded[end:]) {

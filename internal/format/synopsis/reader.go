@@ -10,13 +10,16 @@ import (
 // Reader reads synopses, one after the other, for one goroutine. The zero value is ready.
 // Results alias the encoded synopsis and the reader's buffers, and are valid until the next Open.
 type Reader struct {
-	header  header
-	filter  filter
-	columns []byte // not yet parsed
+	header header
+	filter filter
+	// These parts are not yet parsed.
+	details, columns []byte
 
 	// The dictionaries of the open synopsis are parts of these buffers.
 	values [][]byte
 	codes  []uint16
+
+	seconds, lengths []int64
 }
 
 // Open starts to read a synopsis. If it returns false, the synopsis is damaged or has an unknown
@@ -28,13 +31,20 @@ func (r *Reader) Open(encoded []byte) bool {
 	if r.header.flags&hasFilter != 0 {
 		r.filter = readFilter(&in, r.header.PackHash)
 	}
+	r.details = nil
+	if r.header.version >= Version2 {
+		r.details = in.Bytes()
+	}
 	r.columns = in.Rest()
 	if !ok || in.Failed() {
-		r.header = header{}
+		r.header, r.details = header{}, nil
 		return false
 	}
 	return true
 }
+
+// Version returns the version of the open synopsis.
+func (r *Reader) Version() Version { return r.header.version }
 
 // Ordinal returns Binding.Ordinal.
 func (r *Reader) Ordinal() uint64 { return r.header.Ordinal }

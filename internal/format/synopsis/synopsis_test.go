@@ -182,8 +182,9 @@ func withChecksum(body []byte) []byte {
 func TestDamagedSynopsisIsMissing(t *testing.T) {
 	whole := golden(t)
 	body := whole[:len(whole)-4]
-	newVersion, newFlag := slices.Clone(body), slices.Clone(body)
-	newVersion[0]++
+	detailed := buildDetailed(new(synopsis.Builder), goldenRows())
+	newVersion, newFlag := detailed[:len(detailed)-4], slices.Clone(body)
+	newVersion[0] = byte(synopsis.Version2 + 1)
 	newFlag[1] |= 0x80
 	damaged := [][]byte{withChecksum(newVersion), withChecksum(newFlag), withChecksum(body[:20]), withChecksum(body[:50])}
 	for i := range whole {
@@ -221,14 +222,18 @@ func readAll(t *testing.T, body []byte) {
 		}
 	}
 	check(r.Types())
+	check(r.Streams(nil))
+	missingDetails(&r)
 	for _, label := range []string{columns.Form, "status", "http_method", "level"} {
 		check(r.Field(label))
 	}
 }
 
 func TestMalformedSynopsisIsSurvived(t *testing.T) {
-	whole, r := golden(t), rand.New(rand.NewPCG(1, 4))
-	for range 20_000 {
+	r := rand.New(rand.NewPCG(1, 4))
+	versions := [][]byte{golden(t), buildDetailed(new(synopsis.Builder), storedLines(1_000_000))}
+	for range 40_000 {
+		whole := pick(r, versions...)
 		body := slices.Clone(whole[:len(whole)-4])
 		for range 1 + r.IntN(3) {
 			at := r.IntN(len(body))
@@ -242,6 +247,8 @@ func TestMalformedSynopsisIsSurvived(t *testing.T) {
 func FuzzRead(f *testing.F) {
 	whole := golden(f)
 	f.Add(whole[:len(whole)-4])
+	whole = buildDetailed(new(synopsis.Builder), storedLines(1_000_000))
+	f.Add(whole[:len(whole)-4])
 	f.Fuzz(readAll)
 }
 
@@ -252,6 +259,6 @@ func FuzzBuild(f *testing.F) {
 	var b synopsis.Builder
 	f.Fuzz(func(t *testing.T, text string) {
 		rows := rowsOf(strings.SplitN(text, "\n", 100)...)
-		checkRows(t, open(t, build(&b, nil, rows, bindingOf(1))), rows, bindingOf(1))
+		checkRows(t, open(t, buildVersion(&b, synopsis.Version2, nil, rows, bindingOf(1))), rows, bindingOf(1))
 	})
 }

@@ -50,16 +50,7 @@ func isPlainObject(line []byte) bool {
 
 // SplitData returns the JSON value of the line, for jsontext.Text, and the JSON object of the metadata,
 // or nil. Data of any other form, which an ordinary append can store, is a line without metadata.
-func SplitData(data []byte) (line, metadata []byte) {
-	if len(data) == 0 || data[0] != '[' {
-		return data, nil
-	}
-	line, metadata, ok := jsontext.Pair(data)
-	if !ok || line[0] != '"' && line[0] != '{' || metadata[0] != '{' {
-		return data, nil
-	}
-	return line, metadata
-}
+func SplitData(data []byte) (line, metadata []byte) { return jsontext.SplitLine(data) }
 
 // appendString appends a literal that both JSON and LogQL read. It escapes as little as possible,
 // so that a search finds the words of a line in the stored data.

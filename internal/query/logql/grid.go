@@ -86,10 +86,13 @@ type buckets struct {
 	origin       uint64
 	step, window uint64
 	points       uint64
+	// wholeSeconds says that each bucket begins just after a whole second, and ends on one.
+	wholeSeconds bool
 }
 
 // newBuckets requires that window + |shift| does not overflow.
 func newBuckets(g Grid, window, shift int64) buckets {
+	whole := func(nanos int64) bool { return nanos%int64(time.Second) == 0 }
 	return buckets{
 		from:   minusClamped(g.Start, shift+window-1),
 		to:     minusClamped(g.time(g.Points()-1), shift-1),
@@ -97,6 +100,8 @@ func newBuckets(g Grid, window, shift int64) buckets {
 		step:   uint64(max(g.Step, 1)),
 		window: uint64(window),
 		points: uint64(g.Points()),
+
+		wholeSeconds: whole(g.Start) && whole(g.Step) && whole(window) && whole(shift),
 	}
 }
 

@@ -17,6 +17,8 @@ type needs struct {
 	// parses says that the program has the stage json, and needs only these fields of an object.
 	parses bool
 	fields []string
+	// length is the bytes of the line.
+	length bool
 	// recordLevel is the level in an OTLP record.
 	recordLevel bool
 	// metadata is the structured metadata of a pushed line.
@@ -27,7 +29,7 @@ type needs struct {
 const maxFields = 16
 
 // form reports whether the form of an event's data decides whether the program needs that data.
-func (n *needs) form() bool { return !n.data && (n.parses || n.recordLevel || n.metadata) }
+func (n *needs) form() bool { return !n.data && (n.parses || n.recordLevel || n.metadata || n.length) }
 
 func (p *Program) needs() needs {
 	everything := needs{stream: true, typ: true, id: true, data: true}
@@ -35,7 +37,8 @@ func (p *Program) needs() needs {
 		return everything
 	}
 	n := needs{
-		data:        len(p.lineFilters) > 0 || p.function.sample == sampleBytes,
+		data:        len(p.lineFilters) > 0,
+		length:      p.function.sample == sampleBytes,
 		recordLevel: p.usesLevel && p.rules >= Rules2 && !p.onLabels,
 		metadata:    p.onLabels && (len(p.names) > fixedSlots || p.keepsRest),
 	}

@@ -2,6 +2,7 @@ package logql
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/dunlindb/dunlin/internal/format/words"
 )
@@ -17,6 +18,9 @@ import (
 //
 // Here the words are "bob", and a candidate passes | json | user="bob". Replicas must agree on which
 // label filters choose candidates, so a change to that needs new Rules.
+//
+// On labels, a value may also come from the stream's name, which a pack's text lacks. So there a label
+// filter gives words only after AssumeAbsent. The value then comes from the metadata or from a parser.
 
 // WordSet returns a condition that the data of every candidate satisfies, or nil if none is known.
 func (p *Program) WordSet() *words.Set { return p.words }
@@ -43,16 +47,33 @@ func (p *Program) Words() (texts [][]byte) {
 	return texts
 }
 
+// SoughtLabels returns the labels whose filters would give words after AssumeAbsent.
+func (p *Program) SoughtLabels() (names []string) {
+	if !p.onLabels {
+		return nil
+	}
+	for _, slot := range filteredSlots(p.planFields(p.names).test) {
+		names = append(names, p.names[slot])
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// AssumeAbsent says that no selected stream has any of some labels in its name. That changes the words
+// and the candidates, and no match. It must be called before the program is used.
+func (p *Program) AssumeAbsent(labels []string) {
+	if len(labels) > 0 {
+		p.planWords(labels...)
+	}
+}
+
 // planWords sets the words and the fieldTest of a finished program.
-func (p *Program) planWords() {
+func (p *Program) planWords(absent ...string) {
 	var groups [][]words.Word
 	for _, f := range p.lineFilters {
 		groups = append(groups, f.words()...)
 	}
-	var fields fieldPlan
-	if p.labelsComeFromData() {
-		fields.add(p.stages)
-	}
+	fields := p.planFields(absent)
 	p.fieldTest = fields.test
 	p.words = words.New(words.Best(append(groups, fields.groups...)))
 }
@@ -68,11 +89,32 @@ func (f *lineFilter) words() [][]words.Word {
 	return words.Either(alternatives)
 }
 
-// labelsComeFromData reports whether only parsers fill the slots after the fixed ones, until a stage formats.
-// On labels, any label may come from the stream's name, which a pack's text lacks. And every failed
-// filter fills __error_details__.
-func (p *Program) labelsComeFromData() bool {
-	return p.rules >= Rules2 && !p.onLabels && p.details == noSlot
+func (p *Program) planFields(absent []string) fieldPlan {
+	f := fieldPlan{parsed: p.onLabels}
+	f.fromData = func(slot int) bool {
+		// What the label a_extracted has depends on whether the stream has the label a.
+		name := p.names[slot]
+		return !p.onLabels || (slices.Contains(absent, name) && !strings.HasSuffix(name, extractedSuffix))
+	}
+	if p.rules >= Rules2 && p.details == noSlot { // every failed filter fills __error_details__
+		f.add(p.stages)
+	}
+	return f
+}
+
+// pushedFieldsMatch is fieldsMatch on labels. It runs the test as for a stream without labels, so that
+// the data alone decides.
+func (r *Runner) pushedFieldsMatch(data []byte) bool {
+	if r.unlabeled == nil {
+		r.unlabeled = r.program.NewRunner()
+		r.unlabeled.admit(nil)
+	}
+	u := r.unlabeled
+	u.scratch, u.line, u.unchecked = u.scratch[:0], r.line, r.unchecked
+	u.clearLabels()
+	u.setPushedLabels(data, false)
+	// With the stream's labels, fewer fields are extracted, and these may stay within the limit.
+	return u.program.fieldTest.run(u) || u.extracted > maxLabelBytes
 }
 
 // fieldPlan collects the label filters that give words.
@@ -86,7 +128,9 @@ type fieldPlan struct {
 	// other filters, which may look at the type, and which change no field.
 	test    allOf
 	pending allOf // such stages after the last of those filters
-	parsed  bool
+	parsed  bool  // a parser or the metadata may have filled slots
+	// fromData reports whether only the data fills a slot, until a stage formats.
+	fromData func(slot int) bool
 }
 
 // add takes stages that every match passes. It stops at the first stage that may give a
@@ -113,7 +157,7 @@ func (f *fieldPlan) add(stages []stage) {
 const maxFieldWords = 16
 
 func (f *fieldPlan) addFilter(m *matcher) {
-	if !f.parsed || m.negated || m.slot < fixedSlots {
+	if !f.parsed || m.negated || m.slot < fixedSlots || !f.fromData(m.slot) {
 		return
 	}
 	useless := func(group []words.Word) bool { return words.IsWeak(group) || len(group) > maxFieldWords }

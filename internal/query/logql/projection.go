@@ -28,6 +28,11 @@ type Projection struct {
 	data                  [][]byte // nil until an event needs its own data
 	combinations          combinations
 
+	// See projection_details.go.
+	sparing      bool
+	lengths      []int64 // of the open batch's lines; nil: unknown, or not needed
+	idleMetadata bool    // no metadata of the open batch fills a slot
+
 	values     [][]byte // of the current event, by field
 	scratch    []byte
 	substitute []byte
@@ -62,7 +67,7 @@ func (p *Projection) Reduce(stream, typ, data []byte) (_, _ []byte) {
 
 // keepsData reports whether an event has no substitute for its data.
 func (p *Projection) keepsData(stream, typ, form []byte) bool {
-	if p.needs.data || p.program.SelectsByLine(stream) {
+	if p.needsAllData() || p.program.SelectsByLine(stream) {
 		return true
 	}
 	switch string(form) {
@@ -72,7 +77,8 @@ func (p *Projection) keepsData(stream, typ, form []byte) bool {
 		// With a selector on the level, the data alone can make a candidate, whatever the type.
 		return p.recordLevel && (len(p.program.levelMatchers) > 0 || !p.namesLevel(typ))
 	case columns.FormArray:
-		return p.parses || p.readsMetadata(stream)
+		// On names, the line is the whole array, and lengths has only a part of it.
+		return p.parses || p.readsMetadata(stream) || (p.needs.length && !p.program.onLabels)
 	}
 	return p.parses // a string may hold JSON, and any other value is a text line
 }
@@ -89,7 +95,7 @@ func (p *Projection) namesLevel(typ []byte) bool {
 
 // readsMetadata mirrors Runner.setPushedLabels.
 func (p *Projection) readsMetadata(stream []byte) bool {
-	if !p.metadata {
+	if !p.metadata || p.idleMetadata {
 		return false
 	}
 	p.runner.admit(stream)
@@ -160,9 +166,12 @@ func (p *Projection) Open(b columns.Batch) (err error) {
 	}
 	p.combinations.reset(b.Rows())
 	p.combinations.add(p.types)
-	if !p.needs.data {
-		p.combinations.add(p.streams)
+	p.openDetails()
+	if p.needsAllData() {
+		p.forms = columns.Dictionary{}
+		return nil
 	}
+	p.combinations.add(p.streams)
 	if p.form() {
 		p.openFields()
 	}

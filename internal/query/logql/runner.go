@@ -35,7 +35,8 @@ var errorDetails = map[string][]byte{
 // Runner runs a program on events, for one goroutine. Only Entry, the stage regexp and some functions
 // of templates allocate for an event.
 type Runner struct {
-	program *Program
+	program   *Program
+	unlabeled *Runner // see pushedFieldsMatch
 
 	// A scan yields the events of a stream together, so the last verdict is worth keeping.
 	stream        []byte
@@ -98,7 +99,7 @@ func (r *Runner) Candidate(typ, data []byte) bool {
 	switch r.program.Chooser() {
 	case ByData:
 		r.setLine(data)
-		return r.lineMatches() && r.fieldsMatch()
+		return r.lineMatches() && r.fieldsMatch(data)
 	case ByType:
 		return r.typeMatches(typ, nil, r.program.usesLevel) || r.recordLevelMatches(data)
 	}
@@ -106,9 +107,12 @@ func (r *Runner) Candidate(typ, data []byte) bool {
 }
 
 // fieldsMatch applies the program's fieldTest to the line.
-func (r *Runner) fieldsMatch() bool {
+func (r *Runner) fieldsMatch(data []byte) bool {
 	if len(r.program.fieldTest) == 0 {
 		return true
+	}
+	if r.program.onLabels {
+		return r.pushedFieldsMatch(data)
 	}
 	r.clearLabels()
 	return r.program.fieldTest.run(r)

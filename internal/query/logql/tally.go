@@ -93,7 +93,7 @@ func (t *Tally) Add() (cost int, err error) {
 		err = t.addRows(rows, numbers, b, least)
 		return t.cost, err
 	}
-	times, err := batch.Times()
+	times, slack, err := t.timesOfRows(slack)
 	for err == nil && len(rows) > 0 {
 		at, n := times[rows[0]], 1
 		b, width := t.cells.buckets.following(at)
@@ -112,6 +112,19 @@ func (t *Tally) Add() (cost int, err error) {
 		t.cost += bucketCost
 	}
 	return t.cost, err
+}
+
+// timesOfRows returns times that put the batch's rows into their buckets, and the slack that remains.
+// Rounded times need no pack. They serve if each bucket ends on a whole second, as in Grafana's charts.
+func (t *Tally) timesOfRows(slack int64) (times []int64, _ int64, err error) {
+	batch := t.projection.batch
+	if t.cells.buckets.wholeSeconds {
+		if seconds, ok := batch.Seconds(slack > 0); ok {
+			return seconds, 0, nil
+		}
+	}
+	times, err = batch.Times()
+	return times, slack, err
 }
 
 // addAtBorder adds one pushed line whose bucket depends on the nanoseconds in its id.
@@ -134,7 +147,7 @@ func (t *Tally) addAtBorder(row, numbers []uint16, idTime int64) (err error) {
 func (t *Tally) addRows(rows, numbers []uint16, b bucket, at int64) error {
 	c := t.cells
 	counts := c.program.function.sample == sampleOne
-	outcomes := t.outcomes
+	outcomes, lengths := t.outcomes, t.projection.lengths
 	for _, row := range rows {
 		switch o := &outcomes[numbers[row]]; {
 		case o.kind == noSample:
@@ -148,6 +161,10 @@ func (t *Tally) addRows(rows, numbers []uint16, b bucket, at int64) error {
 			cell := &c.cells[o.cell]
 			cell.count++
 			cell.value++
+		case lengths != nil:
+			cell := &c.cells[o.cell]
+			cell.count++
+			cell.value += float64(lengths[row])
 		default:
 			c.addTo(o.cell, partial{count: 1, value: o.sample})
 		}
@@ -169,6 +186,9 @@ func (t *Tally) addByProgram(row uint16, o *outcome, at int64) error {
 	if o.kind == undecided {
 		if substitute, ok := p.Substitute(row); ok {
 			*o = t.decide(stream, typ, substitute, at)
+			if p.lengths != nil && o.kind == sampled { // the sample was the length of the substitute
+				t.cells.cells[o.cell].value += float64(p.lengths[row]) - o.sample
+			}
 			return nil
 		}
 		if !matchAll(p.program.typeMatchers, typ) { // a pack without the type stays compressed

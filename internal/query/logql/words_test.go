@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf16"
@@ -97,7 +98,7 @@ func (h hostile) expression() string {
 }
 
 func (h hostile) condition() string {
-	label := h.of("a", "a", "a", "a", "b", "b", "id", "type", "stream", "type_extracted", "detected_level", ErrorLabel, detailsLabel)
+	label := h.of("a", "a", "a", "a", "b", "b", "id", "type", "stream", "type_extracted", "a_extracted", "detected_level", ErrorLabel, detailsLabel)
 	switch h.IntN(8) {
 	case 0:
 		return label + h.of("!=", "!~") + Quote(regexp.QuoteMeta(h.text()))
@@ -146,7 +147,7 @@ func TestMatchesAreCandidatesAndHaveTheWords(t *testing.T) {
 	if testing.Short() {
 		seeds /= 5
 	}
-	byFields, excluded := 0, 0
+	byFields, onLabels, excluded := 0, 0, 0
 	for seed := range seeds {
 		h := hostile{Rand: rand.New(rand.NewPCG(seed, 58))}
 		first := h.IntN(len(hostileTexts))
@@ -157,11 +158,13 @@ func TestMatchesAreCandidatesAndHaveTheWords(t *testing.T) {
 			continue // Rules1 lacks many stages
 		}
 		p := q.Programs()[0]
+		labeled := h.IntN(3) == 0 // the stream has the label a
+		p.AssumeAbsent(slices.DeleteFunc(p.SoughtLabels(), func(name string) bool { return labeled && name == "a" }))
 		r, other, set := p.NewRunner(), p.NewRunner(), p.WordSet()
 		for range 20 {
 			stream, typ, data := []byte(h.text()+h.of("", "s")), []byte(h.text()), h.data()
 			if p.OnLabels() {
-				stream = pushedStream(t, h.text())
+				stream = pushedStream(t, map[bool]string{true: h.text()}[labeled])
 			}
 			candidate, matches := r.Candidate(typ, data), r.Matches(stream, typ, data)
 			fault := ""
@@ -175,6 +178,8 @@ func TestMatchesAreCandidatesAndHaveTheWords(t *testing.T) {
 				fault = "the data alone does not choose the candidate"
 			case !set.MayOccurIn(data):
 				excluded++
+			case matches && len(p.fieldTest) > 0 && p.OnLabels():
+				onLabels++
 			case matches && len(p.fieldTest) > 0:
 				byFields++
 			}
@@ -183,8 +188,8 @@ func TestMatchesAreCandidatesAndHaveTheWords(t *testing.T) {
 			}
 		}
 	}
-	if byFields < int(seeds)/20 || excluded < int(seeds)/2 {
-		t.Errorf("only %d matches had words from fields, and words excluded only %d events", byFields, excluded)
+	if byFields < int(seeds)/20 || onLabels < int(seeds)/100 || excluded < int(seeds)/2 {
+		t.Errorf("only %d matches had words from fields, %d on labels, and words excluded only %d events", byFields, onLabels, excluded)
 	}
 }
 

@@ -9,7 +9,9 @@
 package namefilter
 
 import (
+	"bytes"
 	"errors"
+	"slices"
 
 	"github.com/dunlindb/dunlin/internal/query/labelset"
 	"github.com/dunlindb/dunlin/internal/query/logql"
@@ -27,6 +29,11 @@ const (
 	Labels                // a label set for each name of a label
 	Values                // a label set for each value of Filter.Label
 	Pairs                 // a label set for each value of each label
+
+	// These picks need schema.FeatureFastLines. Their streams may have no event: see Page.NeedsEvents.
+
+	Indexed // all
+	Bearers // a label set for each of the labels in Filter.Label, which has spaces between them
 )
 
 // Filter describes the wanted streams.
@@ -44,7 +51,7 @@ func (f Filter) Encode() []byte {
 // Decode is the inverse of Filter.Encode.
 func Decode(encoded []byte) (f Filter, err error) {
 	d := wire.Decoder{B: encoded}
-	f.Pick = Pick(d.UpTo(uint64(Pairs)))
+	f.Pick = Pick(d.UpTo(uint64(Bearers)))
 	f.Label = string(d.Bytes())
 	text := d.Rest()
 	if !d.Whole() {
@@ -63,17 +70,42 @@ type Page struct {
 	listed map[string]bool // by key
 	labels []labelset.RawLabel
 	key    []byte
+	sought [][]byte // of Bearers, the labels that the page still lacks
 }
 
 // NewPage returns the filter's state at the start of a page.
-func (f Filter) NewPage() *Page { return &Page{filter: f, listed: map[string]bool{}} }
+func (f Filter) NewPage() *Page {
+	p := &Page{filter: f, listed: map[string]bool{}}
+	if f.Pick == Bearers {
+		p.sought = bytes.Fields([]byte(f.Label))
+	}
+	return p
+}
+
+// NeedsEvents reports whether a stream is listed only if it has a visible event.
+func (p *Page) NeedsEvents() bool { return p.filter.Pick != Indexed && p.filter.Pick != Bearers }
+
+// bears is Wants for Bearers. Nearly all names lack the labels, and are not parsed.
+func (p *Page) bears(name []byte) bool {
+	mentioned := slices.ContainsFunc(p.sought, func(label []byte) bool { return bytes.Contains(name, label) })
+	if !mentioned || !p.filter.Program.MatchesStream(name) {
+		return false
+	}
+	p.labels, _ = labelset.AppendLabels(p.labels[:0], name)
+	return slices.ContainsFunc(p.sought, p.hasLabel)
+}
+
+func (p *Page) hasLabel(label []byte) bool { return labelset.Value(p.labels, string(label)) != nil }
 
 // Wants reports whether a stream would add to the page.
 func (p *Page) Wants(name []byte) bool {
+	if p.filter.Pick == Bearers {
+		return p.bears(name)
+	}
 	if !p.filter.Program.MatchesStream(name) {
 		return false
 	}
-	if p.filter.Pick == Streams {
+	if p.filter.Pick == Streams || p.filter.Pick == Indexed {
 		return true
 	}
 	var isSet bool
@@ -100,6 +132,7 @@ func (p *Page) Wants(name []byte) bool {
 // Listed records that the stream of the last call of Wants has an event, and is in the page.
 // A stream without events must not stand in for other streams.
 func (p *Page) Listed() {
+	p.sought = slices.DeleteFunc(p.sought, p.hasLabel)
 	for _, l := range p.labels {
 		if key, counts := p.keyOf(l); counts {
 			p.listed[string(key)] = true

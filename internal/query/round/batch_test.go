@@ -34,6 +34,7 @@ func TestBatchesEqualRows(t *testing.T) {
 		if err != nil {
 			t.Fatalf("seed %d: %s: %v", seed, text, err)
 		}
+		b.absent = []string{"a_b", "type", "app_extracted"}[:3*r.IntN(2)]
 		for _, p := range q.Programs() {
 			for _, batch := range b.compare(r, p, seed) {
 				batches++
@@ -69,6 +70,9 @@ func (b *bench) compare(r random, p *logql.Program, seed int) (batches []*fakeBa
 		}
 		for _, i := range r.Perm(len(packs)) {
 			batch := newBatch(packs[i])
+			if r.IntN(3) > 0 {
+				batch.describe(b.shape)
+			}
 			batch.lacks[r.pick("", "", "", "n", "status", columns.Form)] = true
 			batch.rows = slices.DeleteFunc(batch.rows, func(row uint16) bool {
 				merged := r.IntN(8) == 0
@@ -131,6 +135,41 @@ func TestBatchesReadOnlyWhatTheResultNeeds(t *testing.T) {
 			if got := batch.read(); got != want {
 				t.Errorf("%s on %s %s: role %d has read %q, want %q", c.query, c.typ, c.data, role, got, want)
 			}
+		}
+	}
+}
+
+func TestDetailsSpareTimesAndData(t *testing.T) {
+	const line = `["a\n",{"trace.id":"1","app":"b"}]`
+	b := newBench(t)
+	usual := b.grid
+	for _, c := range []struct {
+		query       string
+		start, step int64 // are added to the grid's
+		reads       string
+	}{
+		{query: `sum by (level, trace) (count_over_time({app="a"}[1s]))`, reads: "streams"},
+		{query: `sum by (app) (bytes_over_time({app="a"}[2s] offset 1s))`, reads: "streams"},
+		{query: `sum by (trace_id) (bytes_over_time({app="a"}[1s]))`, reads: "data streams"},
+		{query: `sum by (app_extracted_extracted) (count_over_time({app="a"}[1s]))`, reads: "data streams"},
+		{query: `sum by (detected_level_extracted) (count_over_time({app="a"}[1s]))`, reads: "streams types"},
+		{query: `sum without (x) (count_over_time({app="a"}[1s]))`, reads: "data streams types"},
+		{query: `sum(bytes_over_time({app="a"} | decolorize [1s]))`, reads: "data streams"},
+		{query: `sum(bytes_over_time({stream=~".+"}[1s]))`, reads: "data"},
+		{query: `sum(rate({stream=~".+"}[1500ms]))`, reads: "times"},
+		{query: `sum(rate({stream=~".+"}[1s] offset 1ms))`, reads: "times"},
+		{query: `sum(rate({stream=~".+"}[1s]))`, start: -1, reads: "times"},
+		{query: `sum(rate({stream=~".+"}[1s]))`, step: -1, reads: "times"},
+	} {
+		b.grid = logql.Grid{Start: usual.Start + c.start, End: usual.End, Step: usual.Step + c.step}
+		p, app := b.program(logql.NewestRules, "", c.query), pushed("app", "a")
+		batch := newBatch([]Event{newEvent(400, app, "", line), newEvent(2400, app, "", line), newEvent(2400, app, "", `"longer"`)})
+		batch.describe(b.shape)
+		collector := b.collector(p, Alone)
+		b.giveBatch(collector, batch)
+		got, want := collector.Reply().Result, b.giveRows(b.collector(p, Alone), batch.events...).Reply().Result
+		if batch.read() != c.reads || !bytes.Equal(got, want) {
+			t.Errorf("%s has read %q, want %q; the cells are %q, and by rows %q", c.query, batch.read(), c.reads, got, want)
 		}
 	}
 }

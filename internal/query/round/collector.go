@@ -65,11 +65,17 @@ func NewCollector(call *Call, shape *record.Shape, limits Limits) (*Collector, e
 	if err := call.Grid.Validate(); err != nil {
 		return nil, err
 	}
+	program.AssumeAbsent(call.AbsentLabels)
 	if call.Role == Follower {
 		limits.Work *= FollowerSlack
 		limits.Bytes *= FollowerSlack
 	}
-	c := &Collector{call: call, shape: shape, limits: limits, program: program, runner: program.NewRunner(), projection: program.NewProjection()}
+	c := &Collector{call: call, shape: shape, limits: limits, program: program, runner: program.NewRunner()}
+	if call.Role == Alone {
+		c.projection = program.NewSparingProjection()
+	} else {
+		c.projection = program.NewProjection()
+	}
 	c.digest.reset(call.Seed)
 	c.selective = !c.runner.Candidate(nil, nil)
 	if call.Role == Alone && program.Chooser() == logql.ByData {

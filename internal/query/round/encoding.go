@@ -20,14 +20,21 @@ var ErrMalformed = errors.New("a message of a query is malformed")
 // the message. Release 0.4 knows neither the flag nor these fields.
 const hasMarks = 2
 
+// hasAbsent is a further flag of a call. It says that AbsentLabels follow the keys. Release 0.5 refuses it.
+const hasAbsent = 4
+
 // AppendCall appends the fields of a call: first the numbers, then the strings, then the lists.
 func AppendCall(dst []byte, c *Call) []byte {
-	dst = appendNumbers(dst, c.Version, uint64(c.Table), uint64(c.Role), bit(c.Backward)|bit(len(c.Marks) > 0)*hasMarks, c.Seed)
+	flags := bit(c.Backward) | bit(len(c.Marks) > 0)*hasMarks | bit(len(c.AbsentLabels) > 0)*hasAbsent
+	dst = appendNumbers(dst, c.Version, uint64(c.Table), uint64(c.Role), flags, c.Seed)
 	dst = appendNumbers(dst, c.Now, c.RecentFrom, c.Grid.Start, c.Grid.End, c.Grid.Step)
 	dst = appendNumbers(dst, c.Ranges[:]...)
 	dst = append(append(dst, c.Span.First[:]...), c.Span.Last[:]...)
 	dst = appendStrings(dst, c.From, c.Until, []byte(c.Program))
 	dst = appendList(appendList(appendList(dst, c.Streams.Names), c.Streams.Prefixes), c.Keys)
+	if len(c.AbsentLabels) > 0 {
+		dst = appendList(dst, c.AbsentLabels)
+	}
 	if len(c.Marks) == 0 {
 		return dst
 	}
@@ -44,14 +51,17 @@ func DecodeCall(b []byte, c *Call) error {
 	d := decoder{wire.Decoder{B: b}}
 	c.Version, c.Table = d.Uvarint(), uint32(d.UpTo(math.MaxUint32))
 	c.Role = Role(d.UpTo(uint64(Report)))
-	flags := d.UpTo(1 | hasMarks)
+	flags := d.UpTo(1 | hasMarks | hasAbsent)
 	c.Backward, c.Seed = flags&1 != 0, d.Uvarint()
 	c.Now, c.RecentFrom = d.signed(), d.signed()
 	c.Grid = logql.Grid{Start: d.signed(), End: d.signed(), Step: d.signed()}
 	c.Scope = Scope{Ranges: d.ranges(), Span: Span{First: d.id(), Last: d.id()}, From: d.optional(), Until: d.optional()}
 	c.Program = string(d.Bytes())
 	c.Streams = Streams{Names: decodeList[string](&d), Prefixes: decodeList[string](&d)}
-	c.Keys, c.Marks = decodeList[[]byte](&d), nil
+	c.Keys, c.AbsentLabels, c.Marks = decodeList[[]byte](&d), nil, nil
+	if flags&hasAbsent != 0 {
+		c.AbsentLabels = decodeList[string](&d)
+	}
 	if flags&hasMarks == 0 {
 		return d.end()
 	}

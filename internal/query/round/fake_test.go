@@ -3,6 +3,7 @@ package round
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,6 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/format/columns"
 	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/synopsis"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 	"github.com/dunlindb/dunlin/internal/test/kit"
@@ -32,6 +34,8 @@ type fakeBatch struct {
 	lacks  map[string]bool // labels without a column
 	broken string          // the column that fails
 	asked  map[string]bool
+	// details is a real synopsis of the events. Until describe is called, it has nothing.
+	details synopsis.Reader
 }
 
 var errBroken = errors.New("the column is damaged")
@@ -96,6 +100,24 @@ func (b *fakeBatch) Data() ([][]byte, error) {
 	return columnOf(b, "data", func(e *Event) []byte { return e.Data })
 }
 
+func (b *fakeBatch) describe(shape *record.Shape) {
+	builder := new(synopsis.Builder)
+	builder.Reset(synopsis.Version2)
+	for _, e := range b.events {
+		suffix, _ := shape.AppendSuffix(nil, e.ID[:])
+		builder.Add(synopsis.Row{Time: binary.BigEndian.Uint64(suffix[1:]), Rest: binary.BigEndian.Uint64(suffix[9:]), Data: e.Data})
+	}
+	b.details.Open(builder.Append(nil, synopsis.Binding{}))
+}
+
+func (b *fakeBatch) Lengths() ([]int64, bool)       { return b.details.Lengths() }
+func (b *fakeBatch) MetadataKeys() ([][]byte, bool) { return b.details.MetadataKeys() }
+
+func (b *fakeBatch) Seconds(ofLines bool) ([]int64, bool) {
+	seconds, ok := b.details.Seconds()
+	return seconds, ok && (!ofLines || b.details.SecondsHoldForLines())
+}
+
 func (b *fakeBatch) Field(label string) (columns.Dictionary, bool) {
 	if b.lacks[label] {
 		return columns.Dictionary{}, false
@@ -129,8 +151,9 @@ func (b *fakeBatch) read() string { return strings.Join(slices.Sorted(maps.Keys(
 // bench makes collectors for one table.
 type bench struct {
 	testing.TB
-	shape *record.Shape
-	grid  logql.Grid
+	shape  *record.Shape
+	grid   logql.Grid
+	absent []string
 }
 
 // at returns the time so many milliseconds after the first point of the usual grid.
@@ -138,7 +161,7 @@ func at(ms int) time.Time { return kit.Day(0).Add(time.Duration(ms) * time.Milli
 
 func newBench(t testing.TB) *bench {
 	shape := &kit.Cluster(t, kit.Members(1), 1).View().Table(schema.EventsTable).Shape
-	return &bench{t, shape, logql.Grid{Start: at(0).UnixNano(), End: at(6000).UnixNano(), Step: 1e9}}
+	return &bench{t, shape, logql.Grid{Start: at(0).UnixNano(), End: at(6000).UnixNano(), Step: 1e9}, nil}
 }
 
 func (b *bench) program(rules logql.Rules, tenant, text string) *logql.Program {
@@ -153,6 +176,7 @@ func (b *bench) program(rules logql.Rules, tenant, text string) *logql.Program {
 func (b *bench) collector(p *logql.Program, role Role) *Collector {
 	b.Helper()
 	call := &Call{Role: role, Program: p.Encode(), Grid: b.grid, Streams: Select(p, nil), RecentFrom: 100, Seed: 7}
+	call.AbsentLabels = b.absent
 	c, err := NewCollector(call, b.shape, DefaultLimits())
 	if err != nil {
 		b.Fatal(err)
@@ -246,6 +270,7 @@ var (
 		`{"body":"a","severity_number":17,"n":1}`, `{"body":"a","severity_number":9,"n":1}`,
 		`{"n":1,"body":"a","severity":"ERROR","event_name":"a"}`,
 		`["a",{"n":"2","level":"y"}]`, `[{"n":3},{"status":"500"}]`, `["a",{"n":"3"}]`, `["a",{"app":"a","n":"1"}]`, `[{"n":3},{"app":"b"}]`,
+		`["a\n",{"a.b":"500"}]`,
 	}
 )
 

@@ -21,6 +21,8 @@ type Request struct {
 	Mismatches int
 	// Marks, if any, may let the leader do without followers.
 	Marks *Marks
+	// AbsentLabels are in the name of no selected stream. They need schema.FeatureFastLines.
+	AbsentLabels []string
 }
 
 // recentAges say for how long after its write a candidate is recent, by the number of mismatches:
@@ -117,6 +119,8 @@ type Call struct {
 	Keys [][]byte
 	// Marks, for a leader, are those of a quorum of each range; only at Rules2.
 	Marks []ReplicaMarks
+	// AbsentLabels are for logql.Program.AssumeAbsent.
+	AbsentLabels []string
 }
 
 // Reply is a replica's response to a Call.

@@ -120,11 +120,13 @@ func (r *releaseCluster) checkLines(while string, through ...*node) {
 // checkSynopses wants the nodes of this version to search by the synopses that the release has
 // written. A node that could not read them would give the same results, and only be slow.
 func (r *releaseCluster) checkSynopses(while string) {
+	mixed := slices.ContainsFunc(r.running(), func(n *node) bool { return n.program != binary })
 	for _, n := range r.running() {
 		if n.program != binary {
 			continue
 		}
-		if missing := metric(n, "dunlin_storage_missing_synopses_bytes"); missing != 0 {
+		// Once all nodes are upgraded, the release's synopses count as outdated.
+		if missing := metric(n, "dunlin_storage_missing_synopses_bytes"); missing != 0 && mixed {
 			r.t.Errorf("%s: %s has %v bytes of runs without synopses", while, n.host, missing)
 		}
 		const filtered = `dunlin_storage_searched_rows_total{way="filter"}`

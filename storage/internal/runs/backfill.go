@@ -8,8 +8,9 @@ import (
 	"github.com/dunlindb/dunlin/internal/conc"
 )
 
-// A run from before the store kept synopses gets them when it is merged, which a final run never is.
-// A backfill copies such runs, one at a time, with the worker and the disk space of a large merge.
+// A run from before the store kept synopses, or their newest version, gets them when it is merged, which
+// a final run never is. A backfill copies such runs, one at a time, with the worker and the disk space of a
+// large merge.
 
 // backfillLease is for how long one call of Backfill lets copies go on. So the work stops by itself
 // when nobody asks for it any more, and needs no record on disk.
@@ -41,7 +42,7 @@ type backfill struct {
 	rate  int64 // packed bytes a second
 }
 
-// Backfill lets jobs copy the runs of events that were written without synopses, at a positive number
+// Backfill lets jobs copy the runs of events that Undescribed counts, at a positive number
 // of packed bytes a second. It does not block, and must be repeated while Undescribed has runs.
 func (s *Store) Backfill(rate int64) {
 	s.room.Store(s.env.Room())
@@ -51,7 +52,7 @@ func (s *Store) Backfill(rate int64) {
 	conc.Signal(s.wake)
 }
 
-// Undescribed is the runs of events that were written without synopses, or whose synopses are damaged.
+// Undescribed is the runs of events whose synopses were never written, are outdated, or are damaged.
 // Other runs may lack some synopses too: those of interim packs, and those that a salvage has deleted.
 type Undescribed struct {
 	Runs  int
@@ -77,7 +78,7 @@ func (s *Store) Undescribed() (u Undescribed) {
 		}
 		left := 1.0
 		switch j := src.job; {
-		case j != nil && j.output != src && j.output.described:
+		case j != nil && j.output != src && j.output.described == s.synopsisVersion():
 			left = j.shareLeft()
 			advancing = advancing || left < 1
 		case j != nil:
@@ -95,9 +96,10 @@ func (s *Store) Undescribed() (u Undescribed) {
 	return u
 }
 
-// lacksSynopses reports whether a copy of a run would give synopses to its events.
+// lacksSynopses reports whether a copy of a run would give synopses to its events, or newer ones.
 func (s *Store) lacksSynopses(src *source) bool {
-	if src.kind != run || !s.KeepsSynopses() || src.described && !src.noSynopses.Load() {
+	current := src.described >= s.synopsisVersion() && !src.noSynopses.Load()
+	if src.kind != run || !s.KeepsSynopses() || current {
 		return false
 	}
 	extents := src.extents.Load()

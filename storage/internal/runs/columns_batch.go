@@ -38,6 +38,7 @@ type batch struct {
 	fates  []fate    // by row; valid if marked
 	marked bool
 
+	details   details
 	irregular []uint16
 	nanos     []int64
 	ids       [][16]byte
@@ -57,7 +58,7 @@ func (b *batch) begin(s *ColumnScan) {
 func (b *batch) release() {
 	b.pack.Release()
 	b.pack.TakeEffort()
-	b.cursor = nil
+	b.cursor, b.details = nil, details{}
 	clear(b.data[:cap(b.data)])
 	clear(b.typeOf[:cap(b.typeOf)])
 	clear(b.types.Values[:cap(b.types.Values)])
@@ -65,6 +66,7 @@ func (b *batch) release() {
 
 func (b *batch) turnTo(c *runCursor) {
 	b.cursor, b.opened, b.marked, b.rows = c, false, false, b.rows[:0]
+	b.details = details{}
 	b.has.nanos, b.has.ids, b.has.data, b.has.types = false, false, false, false
 }
 
@@ -135,6 +137,9 @@ func (b *batch) rawTimes() ([]int64, error) {
 }
 
 func (b *batch) streams() (columns.Dictionary, error) {
+	if b.named() {
+		return b.details.streams, nil
+	}
 	if err := b.open(); err != nil {
 		return columns.Dictionary{}, err
 	}
@@ -192,7 +197,7 @@ func idOf(time, rest uint64) (id [16]byte) {
 
 // Streams implements columns.Batch.
 func (b *batch) Streams() (columns.Dictionary, error) {
-	b.needsPacks = true
+	b.needsPacks = b.needsPacks || !b.named()
 	return b.streams()
 }
 

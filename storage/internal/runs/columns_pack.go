@@ -59,9 +59,13 @@ func (s *ColumnScan) decide(b *batch, end []byte) error {
 	if err := s.selectKeys(b, end); err != nil {
 		return err
 	}
+	// Names cost least in a synopsis, and more than times in a pack.
+	first, second := (*ColumnScan).keepSpan, (*ColumnScan).keepWanted
+	if !s.AllStreams && b.named() {
+		first, second = second, first
+	}
 	for _, stage := range [...]func(*ColumnScan, *batch) error{
-		(*ColumnScan).keepSpan, (*ColumnScan).keepWanted, (*ColumnScan).keepMatches,
-		(*ColumnScan).markShared, (*ColumnScan).markUnproven,
+		first, second, (*ColumnScan).keepMatches, (*ColumnScan).markShared, (*ColumnScan).markUnproven,
 	} {
 		if len(b.rows) == 0 {
 			break
@@ -70,7 +74,9 @@ func (s *ColumnScan) decide(b *batch, end []byte) error {
 			return err
 		}
 	}
-	if b.marked { // listing needs the pack
+	// Listing needs the pack. So will a visitor that has needed the last pack, and reading this pack
+	// now finds a stale synopsis in time.
+	if b.marked || (b.needsPacks && len(b.rows) > 0) {
 		return b.open()
 	}
 	return nil
@@ -80,8 +86,7 @@ func (s *ColumnScan) decide(b *batch, end []byte) error {
 // these has its keys built.
 func (s *ColumnScan) selectKeys(b *batch, end []byte) error {
 	c := b.cursor
-	// A visitor that has needed the last pack will need this one. Reading it now finds a stale synopsis in time.
-	if !c.described || b.needsPacks || len(c.from) > 0 || end != nil {
+	if !c.described || len(c.from) > 0 || end != nil {
 		if err := b.open(); err != nil {
 			return err
 		}
@@ -115,6 +120,9 @@ func (s *ColumnScan) keepSpan(b *batch) error {
 	c := b.cursor
 	if c.described && s.span.surrounds(c.times()) {
 		b.times = c.times()
+		return nil
+	}
+	if s.keepSpanBySeconds(b) {
 		return nil
 	}
 	times, err := b.rawTimes()
@@ -182,6 +190,9 @@ func (s *ColumnScan) keepMatches(b *batch) (err error) {
 func (s *ColumnScan) markShared(b *batch) error {
 	contested := s.contests(b.times)
 	if !contested && !s.census.unsealed.meets(b.times) {
+		return nil
+	}
+	if !b.opened && s.aloneInItsSeconds(b) {
 		return nil
 	}
 	times, err := b.rawTimes()

@@ -84,7 +84,8 @@ type eventWorld struct {
 	keys  [][]byte
 
 	// The kind of history.
-	late, odd   int // percent of the writes
+	late, odd   int   // percent of the writes
+	stride      int64 // ticks between two times
 	ttl         uint32
 	shortValues bool
 	types       int // that have the word needle
@@ -95,13 +96,14 @@ type eventWorld struct {
 // scanCoverage counts what the scans of a test have done.
 type scanCoverage struct {
 	ScanCounts
-	fragments, keys, cuts, inJobs, contested, expiring, fields int
+	fragments, keys, cuts, inJobs, contested, expiring, fields, seconds, proven int
 }
 
 func newEventWorld(t *testing.T, seed uint64, seen *scanCoverage) *eventWorld {
 	w := &eventWorld{testStore: openStore(t, vfs.NewMem(), new(atomic.Uint64)), rng: rand.New(rand.NewPCG(seed, 58)), clock: eventEpoch * 1e6, seen: seen}
 	t.Cleanup(func() { w.close() })
 	w.Extend()
+	w.stride = 1
 	w.cfg.Generation, w.cfg.Piece, w.cfg.Trim = 48<<10, 64<<10, 32<<10
 	w.cfg.Level = []pack.Level{pack.Fast, pack.Small}[seed%2]
 	w.late, w.odd = []int{0, 2, 40}[seed%3], []int{0, 1, 1, 10}[seed%4]
@@ -135,7 +137,7 @@ func (w *eventWorld) appendEvents(count int) {
 	stream := draw(w, eventStreams()...)
 	w.write(pebble.NoSync, func(b *Batch) {
 		for range count {
-			w.tick += int64(w.rng.IntN(3)) // so that some times are equal
+			w.tick += w.stride * int64(w.rng.IntN(3)) // so that some times are equal
 			w.clock += 1000
 			tick := w.tick
 			if w.chance(w.late) {
@@ -260,8 +262,8 @@ type eventSearch struct {
 	stopping int  // percent of the calls of stop
 	sparing  bool // asks only for the columns that synopses have
 
-	found  []string
-	fields int
+	found           []string
+	fields, seconds int
 }
 
 func (w *eventWorld) drawSearch() *eventSearch {
@@ -334,7 +336,14 @@ func (q *eventSearch) takeAllColumns(b columns.Batch, kinds columns.Dictionary) 
 	}
 	least, greatest := b.Bounds()
 	status, hasStatus := b.Field("status")
+	seconds, hasSeconds := b.Seconds(false)
 	for _, row := range b.Rows() {
+		if hasSeconds {
+			q.seconds++
+			if seconds[row] != (times[row]+1e9-1)/1e9*1e9 {
+				q.t.Fatalf("the event of %d has the second %d", times[row], seconds[row])
+			}
+		}
 		if at := event.ID(ids[row]).Time(); at.UnixNano() != times[row] || at.Year() > 2262 || times[row] < least || times[row] > greatest {
 			q.t.Fatalf("the event of %s has the time %d, and the bounds %d and %d", at, times[row], least, greatest)
 		}
@@ -457,6 +466,7 @@ func (c *scanCoverage) add(w *eventWorld, q *eventSearch, scan *ColumnScan) {
 	c.Skipped += scan.Skipped
 	c.Filtered += scan.Filtered
 	c.fields += q.fields
+	c.seconds += q.seconds
 	if w.late > 10 && len(scan.overlap.contested) > 0 {
 		c.contested += scan.Batched
 	}
@@ -471,22 +481,31 @@ func TestColumnScanEqualsWalk(t *testing.T) {
 		seeds = 5
 	}
 	var seen scanCoverage
-	for seed := range seeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+	for n := range 2 * seeds {
+		seed, detailed := n/2, n%2 == 1
+		t.Run(fmt.Sprint(seed, " detailed ", detailed), func(t *testing.T) {
 			w := newEventWorld(t, seed, &seen)
 			for step := range 24 {
 				if step == int(seed%3)*4 && seed%6 != 5 { // earlier runs have no synopses
 					w.KeepSynopses([]uint32{1})
+				}
+				if detailed && step == int(seed%3)*6 { // earlier runs have no details
+					w.LogRows()
+					w.stride = 250
 				}
 				w.appendEvents(1 + w.rng.IntN(240))
 				w.disturb()
 				w.runJobs()
 				w.compare(w.drawSearch())
 				w.compare(w.drawSearch())
+				if detailed {
+					w.checkWitness()
+				}
 			}
 		})
 	}
 	counts := []int{seen.Batched, seen.Unopened, seen.Rejected, seen.Skipped, seen.Filtered, seen.fragments, seen.keys, seen.cuts, seen.inJobs, seen.contested, seen.expiring, seen.fields}
+	counts = append(counts, seen.seconds, seen.proven)
 	if !t.Failed() && slices.Contains(counts, 0) {
 		t.Errorf("the test shows too little: %+v", seen)
 	}

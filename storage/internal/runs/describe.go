@@ -22,15 +22,20 @@ type describer struct {
 
 // describe returns the synopsis of a pack, which is valid until the next call. It returns nil if a row
 // cannot be decoded: a search must then open the pack, and report the row.
-func (d *describer) describe(p *pack.Pack, ordinal uint64) []byte {
-	d.builder.Reset()
+func (d *describer) describe(p *pack.Pack, ordinal uint64, version synopsis.Version) []byte {
+	d.builder.Reset(version)
 	for i := range p.Len() {
 		row, latest, err := p.Row(i)
 		if err != nil {
 			return nil
 		}
+		key, err := record.ParseKey(p.Key(i))
+		if err != nil {
+			return nil
+		}
 		event := eventOf(row)
-		event.Time, event.Latest = timeOf(p.Suffix(i)), latest
+		event.Stream, event.Latest = key.Partition, latest
+		event.Time, event.Rest = timeOf(key.Suffix), restOf(key.Suffix)
 		d.builder.Add(event)
 	}
 	binding := synopsis.Binding{Ordinal: ordinal, PackHash: packHash(p.Encoded()), PackSize: len(p.Encoded())}
@@ -40,6 +45,9 @@ func (d *describer) describe(p *pack.Pack, ordinal uint64) []byte {
 
 // timeOf returns the bytes of an event's time, which follow the first byte of its suffix.
 func timeOf(suffix []byte) uint64 { return leading(suffix[min(1, len(suffix)):]) }
+
+// restOf returns the other bytes of an event's id.
+func restOf(suffix []byte) uint64 { return leading(suffix[min(9, len(suffix)):]) }
 
 // eventOf returns what a synopsis keeps of the value of a row.
 func eventOf(row *record.Row) synopsis.Row {
@@ -73,17 +81,17 @@ func (p *piece) describePack(rows *pack.Pack) error {
 	if !p.job.store.isEvent(lastKey(rows)) {
 		return nil
 	}
-	return p.writeSynopsis(lastKey(rows), p.job.describer.describe(rows, p.ordinal))
+	return p.writeSynopsis(lastKey(rows), p.job.describer.describe(rows, p.ordinal, p.job.store.synopsisVersion()))
 }
 
 // copySynopsis is describePack for a pack that is copied from an input. The pack's values are decoded
-// only if the input lacks its synopsis, and not for a pack that will soon be packed again.
+// only if the input lacks a current synopsis, and not for a pack that will soon be packed again.
 func (p *piece) copySynopsis(c *child, interim bool) error {
 	j, key := p.job, lastKey(c.pack)
 	switch {
 	case !j.store.isEvent(key):
 		return nil
-	case j.copied.read(j.store, c.source, key, c.pack.Encoded()):
+	case j.copied.read(j.store, c.source, key, c.pack.Encoded()) && j.copied.reader.Version() == j.store.synopsisVersion():
 		j.describer.encoded, _ = synopsis.Rebind(j.describer.encoded[:0], j.copied.encoded, p.ordinal) // read has checked it
 		return p.writeSynopsis(key, j.describer.encoded)
 	case interim:

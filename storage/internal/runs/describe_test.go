@@ -5,6 +5,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/dunlindb/dunlin/internal/format/synopsis"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 )
 
@@ -29,7 +30,7 @@ func TestStoredPacksHaveTheStoredSynopses(t *testing.T) {
 		if err := p.Decode(read(name + ".pack")); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if got, want := new(describer).describe(&p, uint64(ordinal)), read(name+".synopsis"); !bytes.Equal(got, want) {
+		if got, want := new(describer).describe(&p, uint64(ordinal), synopsis.Version1), read(name+".synopsis"); !bytes.Equal(got, want) {
 			t.Errorf("%s: a stored format has changed; read internal/format/doc.go\n got %x\nwant %x", name, got, want)
 		}
 	}

@@ -168,7 +168,7 @@ type eviction struct {
 func (e *eviction) attempt(ctx context.Context, exclusively func(func() error) error) error {
 	s, view := e.store, e.buffer.View()
 	table, trailer := s.newTable(pieceSuffix), s.newTable(trailerSuffix)
-	table.compressed = true // for the rows that blocks hold themselves
+	table.compression = table.store.env.Table.Compression // for the rows that blocks hold themselves
 	defer table.discard()
 	defer trailer.discard()
 	state, size, err := e.write(ctx, table, trailer, view)

@@ -35,9 +35,7 @@ type piece struct {
 
 func (j *job) newPiece(worker *elastic.Worker) *piece {
 	s := j.store
-	p := &piece{job: j, worker: worker, table: s.newTable(pieceSuffix), synopses: s.newTable(pieceSuffix), bulk: s.db.NewBatch(), ordinal: j.packs}
-	p.synopses.blockSize = synopsisBlockSize
-	return p
+	return &piece{job: j, worker: worker, table: s.newTable(pieceSuffix), synopses: s.newSynopsisTable(), bulk: s.db.NewBatch(), ordinal: j.packs}
 }
 
 // build reads the piece from the job's inputs. No snapshot is held during the file's sync.

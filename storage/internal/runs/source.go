@@ -8,6 +8,8 @@ import (
 	"sort"
 	"sync/atomic"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/format/synopsis"
 )
 
 // source is a generation or a run.
@@ -17,8 +19,8 @@ type source struct {
 	prefix []byte
 	// inherited says that an earlier process has written the source, perhaps with other sizes.
 	inherited bool
-	// described says that the store kept synopses when the run was begun.
-	described bool
+	// described is the version of the synopses that the store wrote when the run was begun; 0: none.
+	described synopsis.Version
 	logged    *loggedState // of a logged generation
 
 	// extents are sorted by window, and only ever widen. nil: the source may have any row.

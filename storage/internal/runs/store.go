@@ -151,7 +151,7 @@ func (s *Store) list() []*source { return *s.sources.Load() }
 func (s *Store) create(k kind) *source {
 	s.lastID++
 	src := newSource(k, s.lastID)
-	src.described = s.KeepsSynopses()
+	src.described = s.synopsisVersion()
 	all := append(slices.Clone(s.list()), src)
 	s.sources.Store(&all)
 	return src

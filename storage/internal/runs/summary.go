@@ -1,13 +1,17 @@
 package runs
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/dunlindb/dunlin/internal/format/synopsis"
+)
 
 // summary is what a run or an evicted generation stores of itself, once it is complete.
 type summary struct {
 	volume
 	arrival   uint64
-	described bool     // see source
-	windows   []bounds // in order
+	described synopsis.Version // see source
+	windows   []bounds         // in order
 }
 
 // Versions of a summary.
@@ -15,6 +19,7 @@ const (
 	summaryPlain     = 1 // one time range for each window
 	summaryRanges    = 2 // several, and volume.fast; only in an extended store
 	summaryDescribed = 3 // the same fields, of a run that was written with synopses
+	summaryDetailed  = 4 // and with those of version 2; only in directory format 7
 )
 
 // summarize describes a run or a logged generation that this process has written. Store.mu is held.
@@ -34,7 +39,9 @@ func (s *source) summarize() summary {
 func (s summary) encode(extended bool) []byte {
 	b := []byte{summaryPlain}
 	switch {
-	case extended && s.described:
+	case extended && s.described == synopsis.Version2:
+		b[0] = summaryDetailed
+	case extended && s.described == synopsis.Version1:
 		b[0] = summaryDescribed
 	case extended:
 		b[0] = summaryRanges
@@ -68,11 +75,17 @@ func appendNumbers(dst []byte, numbers ...uint64) []byte {
 // decodeSummary returns false for bytes that no release has written. The run is then read at all
 // times, so ranges that are out of order cannot hide its rows from a search.
 func decodeSummary(b []byte) (_ summary, ok bool) {
-	if len(b) == 0 || b[0] < summaryPlain || b[0] > summaryDescribed {
+	if len(b) == 0 || b[0] < summaryPlain || b[0] > summaryDetailed {
 		return summary{}, false
 	}
 	in := summaryReader{rest: b[1:]}
-	s := summary{described: b[0] == summaryDescribed}
+	var s summary
+	switch b[0] {
+	case summaryDescribed:
+		s.described = synopsis.Version1
+	case summaryDetailed:
+		s.described = synopsis.Version2
+	}
 	s.volume = volume{rows: int64(in.number()), raw: int64(in.number()), packed: int64(in.number())}
 	s.arrival = in.number()
 	if b[0] >= summaryRanges {

@@ -33,6 +33,18 @@ func (s *Store) KeepSynopses(tables []uint32) {
 // KeepsSynopses reports whether KeepSynopses was called. Without that no run has a synopsis.
 func (s *Store) KeepsSynopses() bool { return s.eventTables.Load() != nil }
 
+// synopsisVersion returns the version that new synopses get; 0: none. Version 2 comes with directory
+// format 7, as logged rows do. Release 0.5 would take it for damage, and copy each run.
+func (s *Store) synopsisVersion() synopsis.Version {
+	switch {
+	case !s.KeepsSynopses():
+		return 0
+	case s.LogsRows():
+		return synopsis.Version2
+	}
+	return synopsis.Version1
+}
+
 // isEvent reports whether a logical key is of a table whose packs get synopses.
 func (s *Store) isEvent(key []byte) bool {
 	tables := s.eventTables.Load()
@@ -133,7 +145,7 @@ func (e *edit) renewSynopsis(src *source, oldKey, oldPack, key, shortened []byte
 	if err != nil {
 		return errors.Join(errMismatch, err)
 	}
-	encoded := s.describer.describe(rows, old.reader.Ordinal())
+	encoded := s.describer.describe(rows, old.reader.Ordinal(), s.synopsisVersion())
 	if encoded == nil {
 		return nil
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/dunlindb/dunlin/internal/format/synopsis"
 )
 
 // Temporary files lie among Pebble's, which ignores them.
@@ -32,19 +34,32 @@ func IsPiece(name string) bool { return strings.HasSuffix(name, pieceSuffix) }
 
 // tableWriter writes a table file to be ingested. The file is made for the first key.
 type tableWriter struct {
-	store      *Store
-	path       string
-	blockSize  int
-	compressed bool
-	writer     *sstable.Writer // nil before the first key, and after close
-	created    bool
-	ingested   bool
-	err        error // a table that lacks a key must not be completed
+	store       *Store
+	path        string
+	blockSize   int
+	compression *sstable.CompressionProfile
+	writer      *sstable.Writer // nil before the first key, and after close
+	created     bool
+	ingested    bool
+	err         error // a table that lacks a key must not be completed
 }
 
 func (s *Store) newTable(suffix string) *tableWriter {
 	name := fmt.Sprint("seal-", s.temps.Add(1), suffix)
-	return &tableWriter{store: s, path: s.env.FS.PathJoin(s.env.Dir, name), blockSize: blockSize}
+	return &tableWriter{store: s, path: s.env.FS.PathJoin(s.env.Dir, name), blockSize: blockSize, compression: sstable.NoCompression}
+}
+
+// newSynopsisTable compresses synopses that have details. Keys, names and dictionaries recur in a
+// block, and removing them pays for most of the details. The filters do not shrink, so the whole
+// block may gain too little for Pebble's own threshold.
+func (s *Store) newSynopsisTable() *tableWriter {
+	t := s.newTable(pieceSuffix)
+	t.blockSize = synopsisBlockSize
+	if s.synopsisVersion() >= synopsis.Version2 {
+		t.compression = new(*sstable.FastestCompression)
+		t.compression.MinReductionPercent = 3
+	}
+	return t
 }
 
 func (t *tableWriter) set(key, value []byte) error {
@@ -68,9 +83,7 @@ func (t *tableWriter) create() error {
 	file = vfs.NewSyncingFile(file, vfs.SyncingFileOptions{BytesPerSync: writeBackBytes})
 	options := t.store.env.Table
 	options.BlockSize = t.blockSize
-	if !t.compressed {
-		options.Compression = sstable.NoCompression
-	}
+	options.Compression = t.compression
 	options.FilterPolicy = nil
 	options.Comparer = withExactIndex(options.Comparer)
 	t.writer = sstable.NewWriter(objstorageprovider.NewFileWritable(file), options)

@@ -13,6 +13,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
+
+	"github.com/dunlindb/dunlin/internal/format/synopsis"
 )
 
 // drawTimes returns times in clusters of all widths, at the ends of the scale too, and in no order.
@@ -93,7 +95,7 @@ func TestSummaryEncoding(t *testing.T) {
 		stored.arrival = rapid.Uint64().Draw(t, "arrival")
 		if extended {
 			stored.fast = signed.Draw(t, "fast")
-			stored.described = rapid.Bool().Draw(t, "described")
+			stored.described = synopsis.Version(rapid.IntRange(0, 2).Draw(t, "described"))
 		}
 		want := stored
 		for w := range rapid.IntRange(0, 3).Draw(t, "windows") {
@@ -112,7 +114,7 @@ func TestSummaryEncoding(t *testing.T) {
 		if got, ok := decodeSummary(b); !ok || !reflect.DeepEqual(got, want) {
 			t.Fatalf("got %+v, want %+v", got, want)
 		}
-		for _, bad := range [][]byte{nil, b[:len(b)-1], slices.Concat(b, []byte{0}), append([]byte{summaryDescribed + 1}, b[1:]...)} {
+		for _, bad := range [][]byte{nil, b[:len(b)-1], slices.Concat(b, []byte{0}), append([]byte{summaryDetailed + 1}, b[1:]...)} {
 			if _, ok := decodeSummary(bad); ok {
 				t.Fatalf("%x is accepted", bad)
 			}

@@ -170,6 +170,42 @@ func TestSealedEventsGainSynopses(t *testing.T) {
 	expectHappened(t, report, "event found by a query", "exact point", "run without synopses", "pack skipped by its filter")
 }
 
+// chartSeconds asks for a chart whose points lie on whole seconds, as Grafana's do.
+func (w *world) chartSeconds() {
+	s := &search{request: newRequest(http.MethodGet, "/loki/api/v1/query_range"), began: w.now(), asked: 1, filter: always(`{stream=~".+"}`)}
+	s.query.Set("r", "one")
+	s.needs, s.reads = 1, true
+	const step = 5 * time.Second
+	w.judgeChart(s, counting(), oneOf(w.draw, "type", "stream"), chart{last: w.now().Truncate(step), points: 200, window: step, step: step})
+}
+
+// The synopses of release 0.5 serve during and after a rolling upgrade, until a build renews them.
+func TestOldSynopsesAreRenewed(t *testing.T) {
+	report := simulate(t, Options{Seed: max(*seedFlag, 1)}, func(o Options) Report {
+		w := newWorld(o)
+		w.onlyJournals = true
+		w.settings.Release = schema.FeatureSynopses
+		return w.live(func() {
+			w.sealJournals(4)
+			time.Sleep(2 * time.Minute)
+			w.upgrade(w.chartSeconds)
+			w.await(5*time.Minute, time.Second, func() string {
+				runs, known := w.missingSynopses(http.MethodPost)
+				if runs > 0 {
+					w.happened("run with old synopses")
+				}
+				w.chartSeconds()
+				return pendingUnless(known && runs == 0, "some runs still have old synopses")
+			})
+			w.askJournals(15)
+			w.eraseSealedJournal()
+			w.chartSeconds()
+			w.scrapeAll()
+		})
+	})
+	expectHappened(t, report, "exact point", "run with old synopses", "count from a synopsis", "secret in a synopsis", "erasure")
+}
+
 // upgrade restarts one node after the other as the newest release. It calls before ahead of each restart.
 func (w *world) upgrade(before func()) {
 	for _, m := range w.members() {

@@ -1,0 +1,116 @@
+package runs
+
+import (
+	"slices"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/format/columns"
+	"github.com/dunlindb/dunlin/record"
+)
+
+// This file spares packs by the details that synopses have from version 2 on. Where a detail is
+// missing or cannot decide, the pack's own columns do.
+
+// details are the decoded parts of a batch's synopsis.
+type details struct {
+	seconds                    []int64            // nil: missing
+	streams                    columns.Dictionary // without values: missing
+	triedSeconds, triedStreams bool
+}
+
+// timesOfSecond returns the times of ids that round up to a second, which is in Unix nanoseconds.
+func timesOfSecond(second int64) timeRange {
+	last := unixEpoch + uint64(second)/nanosPerTick
+	return timeRange{last - uint64(time.Second/nanosPerTick) + 1, last}
+}
+
+func (r timeRange) intersect(o timeRange) timeRange {
+	return timeRange{max(r.least, o.least), min(r.greatest, o.greatest)}
+}
+
+// Seconds implements columns.Batch.
+func (b *batch) Seconds(ofLines bool) (_ []int64, ok bool) {
+	seconds, ok := b.seconds()
+	return seconds, ok && (!ofLines || b.cursor.reader.SecondsHoldForLines())
+}
+
+func (b *batch) seconds() (_ []int64, ok bool) {
+	d := &b.details
+	if b.cursor.described && !d.triedSeconds {
+		d.seconds, _ = b.cursor.reader.Seconds()
+		d.triedSeconds = true
+		b.scan.cost += cost(len(d.seconds)) * codeCost
+	}
+	return d.seconds, d.seconds != nil
+}
+
+// Lengths implements columns.Batch.
+func (b *batch) Lengths() (_ []int64, ok bool) {
+	if !b.cursor.described {
+		return nil, false
+	}
+	b.scan.cost += cost(b.size()) * codeCost
+	return b.cursor.reader.Lengths()
+}
+
+// MetadataKeys implements columns.Batch.
+func (b *batch) MetadataKeys() (_ [][]byte, ok bool) {
+	if !b.cursor.described {
+		return nil, false
+	}
+	return b.cursor.reader.MetadataKeys()
+}
+
+// named reports whether the synopsis names the rows' streams, which are then in the details.
+func (b *batch) named() bool {
+	c, d := b.cursor, &b.details
+	if c.described && !d.triedStreams {
+		d.triedStreams = true
+		if last, err := record.ParseKey(c.key); err == nil {
+			d.streams, _ = c.reader.Streams(last.Partition)
+		}
+	}
+	return len(d.streams.Values) > 0
+}
+
+// keepSpanBySeconds is keepSpan without the pack. It changes nothing, and returns false, if the span
+// begins or ends within the second of some row.
+func (s *ColumnScan) keepSpanBySeconds(b *batch) bool {
+	seconds, ok := b.seconds()
+	if !ok {
+		return false
+	}
+	all, bounds := b.cursor.times(), noTimes
+	for _, row := range b.rows {
+		switch at := timesOfSecond(seconds[row]).intersect(all); {
+		case s.span.surrounds(at):
+			bounds = bounds.join(at)
+		case s.span.times.meets(at):
+			return false
+		}
+	}
+	b.rows = slices.DeleteFunc(b.rows, func(row uint16) bool { return !bounds.meets(timesOfSecond(seconds[row])) })
+	b.times = bounds
+	return true
+}
+
+// aloneInItsSeconds reports whether no other source has a row in the second of any of a batch's rows.
+// A pack may span hours, and one late event would otherwise have it read.
+func (s *ColumnScan) aloneInItsSeconds(b *batch) bool {
+	seconds, ok := b.seconds()
+	if !ok {
+		return false
+	}
+	previous := int64(-1)
+	for _, row := range b.rows {
+		if seconds[row] == previous {
+			continue
+		}
+		previous = seconds[row]
+		at := timesOfSecond(previous)
+		if s.contests(at) || s.census.unsealed.meets(at) {
+			return false
+		}
+	}
+	return true
+}
