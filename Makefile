@@ -332,11 +332,13 @@ bench-scale: bin/scale/dunlin ## fill a node, then read, delete, kill, join, bac
 bin/query/victoria-logs:
 	GOBIN=$(CURDIR)/bin/query $(GO) install github.com/VictoriaMetrics/VictoriaLogs/app/victoria-logs@v1.52.2
 
+VICTORIA_LOGS ?= bin/query/victoria-logs
+
 .PHONY: bench-query
-bench-query: build bin/query/victoria-logs ## the CPU of queries, beside ClickHouse and VictoriaLogs: EVENTS=3000000 ARGS=-h
+bench-query: build $(VICTORIA_LOGS) ## the CPU of queries, beside ClickHouse and VictoriaLogs: EVENTS=3000000 BASELINE=binary VICTORIA_LOGS= ARGS=-h
 	bash scripts/queries/get.sh chdb
 	$(GO) build -C scripts/compare -o ../../bin/query/ ./query
-	bin/query/query $(if $(EVENTS),-events $(EVENTS)) $(ARGS)
+	bin/query/query -victoria-logs '$(VICTORIA_LOGS)' $(if $(EVENTS),-events $(EVENTS)) $(if $(BASELINE),-against $(BASELINE)) $(ARGS)
 
 .PHONY: bench-wide
 bench-wide: bin/scale/dunlin ## CPU for an event with 3, 12 and 30 nodes, at the same total rate: ARGS=-h

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -22,8 +23,9 @@ const unthrottled = "--query-cpu-percent=100"
 // dunlin is a cluster in which each node has all events.
 type dunlin struct {
 	*servers.Dunlin
-	node  int    // that gets the requests
-	level string // of reads
+	node   int    // that gets the requests
+	level  string // of reads
+	pushed bool   // its data set has pushedShape
 }
 
 func startDunlin(ctx context.Context, binary, dir string, hosts []string, flags ...string) (dunlin, error) {
@@ -41,6 +43,10 @@ func (d dunlin) diskBytes() (int64, error) { return d.DiskBytes() }
 func (d dunlin) stop()                     { d.Stop() }
 
 func (d dunlin) insert(ctx context.Context, lines []byte) error {
+	if d.pushed {
+		_, err := send(ctx, http.MethodPost, d.url()+"/loki/api/v1/push", "application/json", lines)
+		return err
+	}
 	return post(ctx, d.url()+"/v1/events?w=all&timeout=2m", lines)
 }
 
@@ -71,18 +77,23 @@ func lokiRequest(q question) string {
 	return route + "?" + p.Encode()
 }
 
+func (d dunlin) askLoki(ctx context.Context, request string) ([]byte, error) {
+	return get(ctx, d.url()+"/r/"+d.level+"/loki/api/v1/"+request)
+}
+
 func (d dunlin) ask(ctx context.Context, q question) (answer, error) {
-	body, err := get(ctx, d.url()+"/r/"+d.level+"/loki/api/v1/"+lokiRequest(q))
+	body, err := d.askLoki(ctx, lokiRequest(q))
 	if err != nil {
 		return nil, err
 	}
 	if q.form == page {
-		return parseLokiStreams(body)
+		return parseLokiStreams(body, func(labels map[string]string, line string) string { return labels["stream"] + " " + requestID(line) })
 	}
-	return parseLokiSeries(body, q.form)
+	label := map[form]string{byType: "type", byLevel: "detected_level", byStatus: "status"}[q.form]
+	return parseLokiSeries(body, label, q.form == byStatus)
 }
 
-func parseLokiStreams(body []byte) (answer, error) {
+func parseLokiStreams(body []byte, labelOf func(labels map[string]string, line string) string) (answer, error) {
 	var response struct {
 		Data struct {
 			Result []struct {
@@ -101,13 +112,13 @@ func parseLokiStreams(body []byte) (answer, error) {
 			if err != nil {
 				return nil, err
 			}
-			a.addEvent(time.Unix(0, ns).UnixMilli(), s.Stream["stream"], requestID(v[1]))
+			a[entry{time.Unix(0, ns).UnixMilli(), labelOf(s.Stream, v[1])}]++
 		}
 	}
 	return a, nil
 }
 
-func parseLokiSeries(body []byte, f form) (answer, error) {
+func parseLokiSeries(body []byte, label string, instant bool) (answer, error) {
 	type point [2]json.Number // seconds, count
 	var response struct {
 		Data struct {
@@ -121,10 +132,9 @@ func parseLokiSeries(body []byte, f form) (answer, error) {
 	if err := json.Unmarshal(body, &response); err != nil {
 		return nil, err
 	}
-	label := map[form]string{byType: "type", byLevel: "detected_level", byStatus: "status"}[f]
 	a := answer{}
 	for _, s := range response.Data.Result {
-		if f == byStatus {
+		if instant {
 			s.Values = []point{s.Value}
 		}
 		for _, p := range s.Values {
@@ -137,7 +147,7 @@ func parseLokiSeries(body []byte, f form) (answer, error) {
 				return nil, err
 			}
 			e := entry{label: s.Metric[label]}
-			if f != byStatus { // a point counts the minute before it
+			if !instant { // a point counts the minute before it
 				e.ms = int64(seconds-60) * 1000
 			}
 			a[e] += count

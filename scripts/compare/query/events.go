@@ -1,8 +1,6 @@
 package main
 
 import (
-	"encoding/binary"
-	"encoding/hex"
 	"fmt"
 	"strconv"
 	"strings"
@@ -115,8 +113,11 @@ func mix(n int64) uint64 {
 	return x ^ x>>31
 }
 
-// appendLines appends some events as NDJSON.
+// appendLines appends some events as NDJSON, or as a push.
 func (d *dataset) appendLines(dst []byte, first, count int64) []byte {
+	if d.shape == pushedShape {
+		return d.appendPush(dst, first, count)
+	}
 	for n := first; n < first+count; n++ {
 		dst = d.event(n).appendLine(dst)
 	}
@@ -139,11 +140,7 @@ func (e event) appendStream(b []byte) []byte {
 	return b
 }
 
-func (e event) appendRequestID(b []byte) []byte {
-	var id [8]byte
-	binary.BigEndian.PutUint64(id[:], e.request)
-	return hex.AppendEncode(b, id[:])
-}
+func (e event) appendRequestID(b []byte) []byte { return appendHex(b, e.request) }
 
 // appendData appends the event's JSON. Its numbers are shifted at random, so that small ones are common.
 func (e event) appendData(b []byte) []byte {

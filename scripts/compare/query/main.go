@@ -19,8 +19,8 @@ import (
 )
 
 type options struct {
-	dunlin, baseline, victoriaLogs string // binaries
-	keep, profiles                 string // directories
+	dunlin, baseline, release, victoriaLogs string // binaries
+	keep, profiles                          string // directories
 
 	parts, shapeNames, questionNames []string
 
@@ -35,6 +35,7 @@ type bench struct {
 	*options
 	scratch string
 	data    []*dataset // one for each chosen shape
+	lines   *dataset
 
 	tables   []*table
 	failures error
@@ -58,6 +59,7 @@ func parseOptions() (*options, error) {
 	o := new(options)
 	flag.StringVar(&o.dunlin, "dunlin", "bin/dunlin", "the binary")
 	flag.StringVar(&o.baseline, "against", "", "another binary of Dunlin, whose ingest, disk space and point reads are compared too")
+	flag.StringVar(&o.release, "release", "", "a binary that answers the questions on pushed lines in place of -against")
 	flag.StringVar(&o.victoriaLogs, "victoria-logs", "bin/query/victoria-logs", "the binary of VictoriaLogs; empty leaves it out")
 	flag.StringVar(&o.keep, "keep", "", "directory that keeps the stores; a later run loads only those whose program or settings changed")
 	flag.BoolVar(&o.reuse, "reuse", false, "use kept stores that another build of -dunlin has loaded; ingest and disk are then that build's")
@@ -70,16 +72,22 @@ func parseOptions() (*options, error) {
 	flag.IntVar(&o.coldRounds, "cold-rounds", 3, "the same with cold caches, where each measurement takes a restart")
 	flag.DurationVar(&o.each, "each", 250*time.Millisecond, "least duration of a measurement; a question is repeated, and its cost is the mean")
 	flag.DurationVar(&o.appendFor, "append-for", 4*time.Second, "duration of a measurement of appends")
-	listFlag(&o.parts, "parts", "what to measure", []string{"search", "quorum", "scale", "appends"})
+	listFlag(&o.parts, "parts", "what to measure; writes needs -against", []string{"search", "lines", "writes", "quorum", "scale", "appends"})
 	listFlag(&o.shapeNames, "shapes", "shapes of the events; quorum, scale and appends use only the first", namesOf(shapes, func(s shape) string { return s.name }))
-	listFlag(&o.questionNames, "questions", "what to ask", namesOf(newDataset(shapes[0], leastEvents).questions(), func(q question) string { return q.name }))
+	listFlag(&o.questionNames, "questions", "what to ask; those from trace on are of the part lines", slices.Concat(
+		namesOf(newDataset(shapes[0], leastEvents).questions(), func(q question) string { return q.name }),
+		namesOf(newDataset(pushedShape, leastEvents).lineQuestions(), func(q lineQuestion) string { return q.name })))
 	flag.Parse()
-	if o.baseline != "" {
-		o.parts = append(o.parts, "writes")
+	if o.baseline == "" {
+		o.parts = slices.DeleteFunc(o.parts, func(part string) bool { return part == "writes" })
 	}
 	switch {
 	case flag.NArg() > 0:
 		return nil, errors.New("give no arguments, only flags")
+	case len(o.parts) == 0:
+		return nil, errors.New("the part writes needs -against")
+	case (o.has("quorum") || o.has("appends")) && len(o.questions(newDataset(shapes[0], leastEvents))) == 0:
+		return nil, errors.New("the parts quorum and appends need a question that is not on pushed lines")
 	case o.events < leastEvents || o.rounds < 1 || o.coldRounds < 0 || min(o.profileFor, o.appendFor) < time.Second:
 		return nil, fmt.Errorf("give -events of at least %d, -rounds of at least 1, and -profile-for and -append-for of at least 1s", leastEvents)
 	}
@@ -130,7 +138,7 @@ func run(ctx context.Context, o *options) (err error) {
 	if err != nil {
 		return err
 	}
-	b := &bench{options: o, scratch: scratch}
+	b := &bench{options: o, scratch: scratch, lines: newDataset(pushedShape, o.events)}
 	for _, name := range o.shapeNames {
 		chosen := slices.IndexFunc(shapes, func(s shape) bool { return s.name == name })
 		b.data = append(b.data, newDataset(shapes[chosen], o.events))
@@ -165,6 +173,7 @@ func (b *bench) measure(ctx context.Context) {
 	for _, d := range b.data {
 		part("writes", d, func() error { return b.measureWrites(ctx, d) })
 	}
+	part("lines", b.lines, func() error { return b.measureLines(ctx) })
 	part("quorum", b.data[0], func() error { return b.measureQuorum(ctx) })
 	part("scale", b.data[0], func() error { return b.measureScale(ctx) })
 	part("appends", b.data[0], func() error { return b.measureAppends(ctx) })

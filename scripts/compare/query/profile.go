@@ -14,6 +14,10 @@ import (
 
 // profile repeats a question, and saves the CPU profiles of all nodes as one.
 func (b *bench) profile(ctx context.Context, prefix string, d dunlin, q question) error {
+	return b.profileTurn(ctx, prefix+"-"+q.name, d, questionTurn(d, q))
+}
+
+func (b *bench) profileTurn(ctx context.Context, name string, d dunlin, repeat turn) error {
 	if b.profiles == "" {
 		return nil
 	}
@@ -29,7 +33,7 @@ func (b *bench) profile(ctx context.Context, prefix string, d dunlin, q question
 		})
 	}
 	group.Go(func() error {
-		_, err := questionTurn(d, q)(ctx, b.profileFor)
+		_, err := repeat(ctx, b.profileFor)
 		return err
 	})
 	if err := group.Wait(); err != nil {
@@ -43,5 +47,5 @@ func (b *bench) profile(ctx context.Context, prefix string, d dunlin, q question
 	if err := errors.Join(merged.Write(&encoded), os.MkdirAll(b.profiles, 0o755)); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(b.profiles, prefix+"-"+q.name+".prof"), encoded.Bytes(), 0o644)
+	return os.WriteFile(filepath.Join(b.profiles, name+".prof"), encoded.Bytes(), 0o644)
 }

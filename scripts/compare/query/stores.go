@@ -88,6 +88,7 @@ const (
 	baselineHost = 20
 	largeHost    = 30
 	victoriaHost = 40
+	linesHost    = 50
 )
 
 func (b *bench) hosts(first, count int) (hosts []string) {
@@ -109,7 +110,9 @@ func (b *bench) dunlinStore(name string, d *dataset, binary string, hosts []stri
 	s.ours = binary == b.dunlin
 	s.settling = 62 * time.Second // a node packs its runs again after a minute without writes
 	s.start = func(ctx context.Context) (system, error) {
-		return startDunlin(ctx, binary, s.dir, hosts, b.budgetFlag(), unthrottled)
+		started, err := startDunlin(ctx, binary, s.dir, hosts, b.budgetFlag(), unthrottled)
+		started.pushed = d.shape == pushedShape
+		return started, err
 	}
 	return s
 }
@@ -159,6 +162,9 @@ func (b *bench) neededStores() (groups [][]*store) {
 		case b.has("search"), b.has("scale") && i == 0:
 			groups = append(groups, []*store{b.singleStore(d)})
 		}
+	}
+	if b.has("lines") {
+		groups = append(groups, b.lineStores())
 	}
 	if b.has("quorum") || b.has("appends") {
 		groups = append(groups, []*store{b.clusterStore()})
