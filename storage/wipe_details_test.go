@@ -43,7 +43,7 @@ func TestWipeOfDetails(t *testing.T) {
 		succeed(t, err)
 		// The first range has only these three streams.
 		stem := func(stream int) []byte {
-			return hourlyShape.AppendPartitionPrefix(nil, model.Window, token.FromOrdinal(uint64(stream+1)), secretOf(stream, "name"))
+			return hourlyShape.AppendPartitionPrefix(nil, model.Window, token.FromOrdinal(uint64(stream+1)), secretOf(stream, "stream name"))
 		}
 		stage(t, e, func(b *Batch) {
 			for stream := range 3 {
@@ -53,7 +53,7 @@ func TestWipeOfDetails(t *testing.T) {
 			}
 		})
 		writeEvents(t, e)
-		name, key := secretOf(1, "name"), secretOf(1, "key")
+		name, key := secretOf(1, "stream name"), secretOf(1, "key")
 		described := storedSynopses(t, e, name)
 		if len(described) == 0 || len(storedSynopses(t, e, key)) == 0 || len(decodedFinds(t, fs, e.cfg.Dir, string(described[0]))) == 0 {
 			t.Fatal("no file has a synopsis with the name and the key: the test shows nothing")
@@ -65,7 +65,7 @@ func TestWipeOfDetails(t *testing.T) {
 		if finds := decodedFinds(t, fs, e.cfg.Dir, string(key), string(described[0])); len(finds) > 0 || len(storedSynopses(t, e, name)) > 0 {
 			t.Errorf("the erased stream is still described, in %+v", finds)
 		}
-		if len(storedSynopses(t, e, secretOf(0, "name"))) == 0 {
+		if len(storedSynopses(t, e, secretOf(0, "stream name"))) == 0 {
 			t.Error("the other streams have lost their synopsis")
 		}
 	})

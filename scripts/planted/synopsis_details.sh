@@ -37,6 +37,7 @@ plant_detail_tally 'the first line of a kind has no length' TestDetailsSpareTime
 plant_detail_tally 'an array has the length of its line' TestDetailsSpareTimesAndData logql/projection.go 's/ || (p.needs.length && !p.program.onLabels)//'
 plant_detail_tally 'metadata is never renamed' TestDetailsSpareTimesAndData logql/projection_details.go 's/ || strings.HasPrefix(rest, extractedSuffix)//'
 plant_detail_tally 'a series of all labels lacks the metadata' TestDetailsSpareTimesAndData logql/projection_details.go 's/ && !p.program.keepsRest//'
+plant_detail_tally 'a chart counts a row in the first series' TestBatchesEqualRows logql/tally_chart.go 's/if o.kind == sampled && place/if place/'
 plant_detail_tally 'a digest depends on the packing' TestBatchesEqualRows logql/projection_details.go 's/!p.sparing || //'
 
 plant_detail_model 'no listed stream has a sought label' internal/query/absent.go 's/withoutLabelsOf(absent, \[\]byte(name))/withoutLabelsOf(absent, []byte(name[:0]))/'

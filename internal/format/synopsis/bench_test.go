@@ -116,7 +116,7 @@ func BenchmarkBuild(b *testing.B) {
 			var encoded []byte
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
-				encoded = build(&builder, encoded[:0], packs[i%len(packs)], bindingOf(i))
+				encoded = buildVersion(&builder, synopsis.Version2, encoded[:0], packs[i%len(packs)], bindingOf(i))
 				size += len(encoded)
 			}
 			b.ReportMetric(float64(b.Elapsed())/float64(b.N*packRows), "ns/event")

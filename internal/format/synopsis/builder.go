@@ -98,7 +98,7 @@ func (b *Builder) Append(dst []byte, binding Binding) []byte {
 	}
 	room := binding.PackSize/packShare - keySize - (len(dst) - start)
 	if h.version >= Version2 {
-		dst = b.details.append(dst, h.rows)
+		dst = b.details.append(dst, h.rows, binding.PackSize)
 	}
 	columnsStart := len(dst)
 	if h.flags&hasForms != 0 {

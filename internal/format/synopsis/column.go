@@ -180,15 +180,18 @@ func unpack(codes []uint16, packed []byte, width int) (greatest uint16) {
 		return 0
 	}
 	mask := uint16(1)<<width - 1
-	for len(codes) > 0 {
-		var group uint64
-		if len(packed) >= 8 {
-			group = binary.LittleEndian.Uint64(packed)
-		} else {
-			for i, b := range packed {
-				group |= uint64(b) << (8 * i)
-			}
+	for ; len(codes) > 8 && len(packed) >= 8; codes, packed = codes[8:], packed[width:] {
+		group, shift := binary.LittleEndian.Uint64(packed), width&63
+		next := func() (code uint16) {
+			code, group = uint16(group)&mask, group>>shift
+			greatest = max(code, greatest)
+			return code
 		}
+		codes[0], codes[1], codes[2], codes[3] = next(), next(), next(), next()
+		codes[4], codes[5], codes[6], codes[7] = next(), next(), next(), next()
+	}
+	for len(codes) > 0 {
+		group := bitsAt(packed, 0)
 		some := codes[:min(8, len(codes))]
 		for i := range some {
 			some[i] = uint16(group) & mask

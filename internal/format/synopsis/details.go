@@ -41,6 +41,10 @@ const maxMetadataKeys = 64
 // so a pack of many short streams keeps its names to itself.
 const maxStreams = 8
 
+// In a pack of more streams, the seconds lie far apart and take many bits. If they and the lengths exceed
+// this share of the pack's bytes, the lengths go: far more charts count events than bytes.
+const scatteredShare = 20
+
 // detailsBuilder collects the details. It gives up a part at the first row that does not fit.
 type detailsBuilder struct {
 	lost [detailParts]bool
@@ -159,12 +163,15 @@ func (b *detailsBuilder) keep(text []byte) []byte {
 }
 
 // append appends the details of so many rows, with their size.
-func (b *detailsBuilder) append(dst []byte, rows int) []byte {
+func (b *detailsBuilder) append(dst []byte, rows, packSize int) []byte {
 	b.encoded = b.encoded[:0]
 	for part, lost := range b.lost {
 		b.scratch = b.scratch[:0]
 		if !lost && rows > 0 {
 			b.scratch = b.appendPart(b.scratch, part)
+		}
+		if part == lengthsPart && b.lost[streamsPart] && len(b.encoded)+len(b.scratch) > packSize/scatteredShare {
+			b.scratch = b.scratch[:0]
 		}
 		b.encoded = appendSized(b.encoded, b.scratch)
 	}

@@ -171,6 +171,10 @@ func TestRowsBeyondAGuaranteeCostOnlyThatDetail(t *testing.T) {
 	if got := missingDetails(r); got != "streams" {
 		t.Errorf("a synopsis of many streams lacks %q", got)
 	}
+	small := buildVersion(new(synopsis.Builder), synopsis.Version2, nil, rows, synopsis.Binding{PackSize: 500})
+	if got := missingDetails(open(t, small)); got != "lengths streams" {
+		t.Errorf("that of a small pack lacks %q", got)
+	}
 	if !r.Open(golden(t)) || missingDetails(r) != "keys lengths nanoseconds seconds streams" {
 		t.Errorf("version 1 lacks only %q", missingDetails(r))
 	}

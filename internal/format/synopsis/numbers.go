@@ -121,7 +121,8 @@ func decodeNumbers(dst []int64, column []byte, unit int64) bool {
 	return int(bit+7)/8 == len(entries)
 }
 
-// bitsAt returns at least 57 bits from a position on. Those beyond the end are zeros.
+// bitsAt returns the bits from a position on: 64 from the start of a byte, and else at least 57.
+// Those beyond the end are zeros.
 func bitsAt(packed []byte, bit uint) (word uint64) {
 	packed = packed[min(bit/8, uint(len(packed))):]
 	if len(packed) >= 8 {

@@ -194,7 +194,41 @@ type seriesCells struct {
 
 // sorted returns the cells by series, in the order of the keys.
 func (c *Cells) sorted() []seriesCells {
-	// Each round sorts its cells. Integers sort several times faster than cells with a comparison.
+	cells := c.ordered()
+	all := make([]seriesCells, 0, len(c.series))
+	for run := range runs(cells, func(a, b cell) bool { return a.id.series == b.id.series }) {
+		all = append(all, seriesCells{c.series[run[0].id.series].key, run})
+	}
+	slices.SortFunc(all, func(a, b seriesCells) int { return strings.Compare(a.key, b.key) })
+	return all
+}
+
+// ordered returns the cells by the index of their series, and then by time.
+//
+// Each round orders its cells, and a longer chart has both more rounds and more cells in each. So a
+// chart's cells are not sorted, but put into a table with a place for each possible cell.
+func (c *Cells) ordered() []cell {
+	const placesPerCell = 16
+	stride := c.byID.stride
+	places := uint64(len(c.series)) * stride
+	if places > placesPerCell*uint64(len(c.cells)) {
+		return c.orderedBySort()
+	}
+	table := make([]uint32, places) // the index of a cell plus 1
+	for i, cell := range c.cells {
+		table[uint64(cell.id.series)*stride+cell.id.bucket.number()] = uint32(i) + 1
+	}
+	cells := make([]cell, 0, len(c.cells))
+	for _, place := range table {
+		if place > 0 {
+			cells = append(cells, c.cells[place-1])
+		}
+	}
+	return cells
+}
+
+func (c *Cells) orderedBySort() []cell {
+	// Integers sort several times faster than cells with a comparison.
 	const indexBits, bucketBits = 24, 16 // MaxCells and maxGridPoints leave room
 	order := make([]uint64, len(c.cells))
 	for i, cell := range c.cells {
@@ -205,10 +239,5 @@ func (c *Cells) sorted() []seriesCells {
 	for i, packed := range order {
 		cells[i] = c.cells[packed&(1<<indexBits-1)]
 	}
-	all := make([]seriesCells, 0, len(c.series))
-	for run := range runs(cells, func(a, b cell) bool { return a.id.series == b.id.series }) {
-		all = append(all, seriesCells{c.series[run[0].id.series].key, run})
-	}
-	slices.SortFunc(all, func(a, b seriesCells) int { return strings.Compare(a.key, b.key) })
-	return all
+	return cells
 }

@@ -18,6 +18,7 @@ type Tally struct {
 	outcomes []outcome          // of the open batch, by the number of the combination
 	known    map[string]outcome // of all batches, by setKey
 	bytes    int                // of known
+	places   []uint32           // by series and point, the index of a cell plus 1; see tally_chart.go
 	key      []byte
 	ids      [][16]byte // of the open batch, once they are needed
 	cost     int        // of the open batch, in nanoseconds
@@ -65,7 +66,7 @@ func NewTally(c *Cells, p *Projection) *Tally {
 }
 
 // Bytes estimates the tally's memory, without that of the cells.
-func (t *Tally) Bytes() int { return t.bytes }
+func (t *Tally) Bytes() int { return t.bytes + 4*len(t.places) }
 
 // Add adds the projection's open batch, and returns an estimate of the nanoseconds that this has taken.
 func (t *Tally) Add() (cost int, err error) {
@@ -94,6 +95,10 @@ func (t *Tally) Add() (cost int, err error) {
 		return t.cost, err
 	}
 	times, slack, err := t.timesOfRows(slack)
+	if err == nil && slack == 0 && t.countsChart() {
+		err = t.countChart(rows, numbers, times)
+		return t.cost, err
+	}
 	for err == nil && len(rows) > 0 {
 		at, n := times[rows[0]], 1
 		b, width := t.cells.buckets.following(at)
@@ -152,7 +157,7 @@ func (t *Tally) addRows(rows, numbers []uint16, b bucket, at int64) error {
 		switch o := &outcomes[numbers[row]]; {
 		case o.kind == noSample:
 		case o.kind != sampled:
-			if err := t.addByProgram(row, o, at); err != nil {
+			if err := t.addByProgram(row, o, b, at); err != nil {
 				return err
 			}
 		case o.id.bucket != b && !t.turnTo(o, b):
@@ -180,12 +185,12 @@ func (t *Tally) turnTo(o *outcome, b bucket) (ok bool) {
 }
 
 // addByProgram adds a row whose combination is new in this batch, or has no common outcome.
-func (t *Tally) addByProgram(row uint16, o *outcome, at int64) error {
+func (t *Tally) addByProgram(row uint16, o *outcome, b bucket, at int64) error {
 	p := t.projection
 	stream, typ := p.Event(row)
 	if o.kind == undecided {
 		if substitute, ok := p.Substitute(row); ok {
-			*o = t.decide(stream, typ, substitute, at)
+			*o = t.decide(stream, typ, substitute, b, at)
 			if p.lengths != nil && o.kind == sampled { // the sample was the length of the substitute
 				t.cells.cells[o.cell].value += float64(p.lengths[row]) - o.sample
 			}
@@ -209,13 +214,13 @@ func (t *Tally) addByProgram(row uint16, o *outcome, at int64) error {
 }
 
 // decide adds the first event of a combination in a batch, and returns the outcome for the others.
-func (t *Tally) decide(stream, typ, substitute []byte, at int64) outcome {
+func (t *Tally) decide(stream, typ, substitute []byte, b bucket, at int64) outcome {
 	c := t.cells
 	t.cost += lookupCost
 	keeps := t.setKey(stream, typ, substitute)
 	if keeps {
 		if o, ok := t.known[string(t.key)]; ok {
-			if b, _ := c.buckets.at(at); o.kind == sampled && t.turnTo(&o, b) {
+			if o.kind == sampled && t.turnTo(&o, b) {
 				c.addTo(o.cell, partial{count: 1, value: o.sample})
 			}
 			return o
