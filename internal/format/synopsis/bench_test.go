@@ -93,7 +93,11 @@ func bindingOf(ordinal int) synopsis.Binding {
 }
 
 func build(b *synopsis.Builder, dst []byte, rows []synopsis.Row, binding synopsis.Binding) []byte {
-	b.Reset()
+	return buildVersion(b, synopsis.Version1, dst, rows, binding)
+}
+
+func buildVersion(b *synopsis.Builder, v synopsis.Version, dst []byte, rows []synopsis.Row, binding synopsis.Binding) []byte {
+	b.Reset(v)
 	for _, row := range rows {
 		b.Add(row)
 	}
@@ -112,7 +116,7 @@ func BenchmarkBuild(b *testing.B) {
 			var encoded []byte
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
-				encoded = build(&builder, encoded[:0], packs[i%len(packs)], bindingOf(i))
+				encoded = buildVersion(&builder, synopsis.Version2, encoded[:0], packs[i%len(packs)], bindingOf(i))
 				size += len(encoded)
 			}
 			b.ReportMetric(float64(b.Elapsed())/float64(b.N*packRows), "ns/event")
