@@ -778,7 +778,7 @@ paths:
         A line is identified by its stream, time, text, metadata and position among the request's lines of that stream and nanosecond. So a retry stores
         nothing twice, even if it has grown, or has been split between two nanoseconds of a stream. Entries may come in any order.
 
-        These are refused, and go to `dunlin/refused`: a malformed entry, a line over `limits.event_bytes`, a time before 1990 or the retention cutoff or beyond
+        These are refused, and go to `dunlin/refused`: a malformed entry, a line over `limits.event_bytes`, a time before 1991 or the retention cutoff or beyond
         `events.max_future`, a label with two values, labels whose stream's name cannot be shortened to `limits.key_bytes`, and more than 1,024 names of metadata.
       parameters:
         - {$ref: "#/components/parameters/pushTenant"}

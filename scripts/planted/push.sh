@@ -19,4 +19,4 @@ plant 'push: a large request repeats positions' \
 
 plant 'push: a time that has lost a digit is stored' \
   --test ./httpapi/internal/push TestEntries \
-  --edit httpapi/internal/push/convert.go 's/time.Date(1990,/time.Date(1973,/'
+  --edit httpapi/internal/push/convert.go 's/time.Date(1991,/time.Date(1973,/'

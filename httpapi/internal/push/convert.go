@@ -216,14 +216,15 @@ func (c *converter) convert(e *entry) ingest.Record {
 	return ingest.Record{Text: ev.Data, Event: ev, Err: cmp.Or(c.stream.err, err)}
 }
 
-// earliest is 1990. A present time that has lost a digit is earlier than that, as is a time in a larger
+// earliest is 1991. A present time that has lost a digit is earlier than that, as is a time in a larger
 // unit, and nobody would look for the line there. For example, a sender that joins the second 1767323045
-// and the nanosecond 012345678 without its leading zero writes a time in 1975.
-var earliest = time.Date(1990, 1, 1, 0, 0, 0, 0, time.UTC)
+// and the nanosecond 012345678 without its leading zero writes a time in 1975. The ticks of .NET lie in
+// 1990 until the year 2100. Later times of 18 digits may be true, as in published web logs of 1995.
+var earliest = time.Date(1991, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func checkTime(t time.Time) error {
 	if t.Before(earliest) || !t.Before(event.MaxTime) {
-		return problem.BadInput("time", fmt.Sprintf("is not between 1990 and 2200, but in %d: send nanoseconds since 1970, which have 19 digits", t.UTC().Year()))
+		return problem.BadInput("time", fmt.Sprintf("is not between 1991 and 2200, but in %d: send nanoseconds since 1970, which have 19 digits", t.UTC().Year()))
 	}
 	return nil
 }
