@@ -145,19 +145,28 @@ const headBytes = 128
 // levelOfWords finds the first level that is marked as one: ERROR, [error] or error:. In
 // "retrying after an error", the word is part of the message.
 func levelOfWords(line []byte) string {
+	fallback := ""
 	for from := 0; from < min(len(line), headBytes); from++ {
 		to := from
 		for to < len(line) && isWordByte(line[to]) {
 			to++
 		}
 		if to-from >= len("err") && line[from] > '9' && isMarked(line, from, to) {
-			if level := logql.PushedLevel(line[from:to]); level != "" {
+			level := logql.PushedLevel(line[from:to])
+			if level != "" && !isCommonWord(line[from:to]) {
 				return level
 			}
+			fallback = cmp.Or(fallback, level)
 		}
 		from = to
 	}
-	return ""
+	return fallback
+}
+
+// isCommonWord knows the names of low levels that messages use too. Such a word must not hide a later
+// level, as in "CONFIG ERROR: no such file".
+func isCommonWord(word []byte) bool {
+	return string(word) == "CONFIG" || bytes.EqualFold(word, []byte("fine")) || bytes.EqualFold(word, []byte("verbose"))
 }
 
 func isMarked(line []byte, from, to int) bool {
