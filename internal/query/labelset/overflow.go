@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 
@@ -37,7 +39,7 @@ const (
 	// shortNameBytes is the default of limits.key_bytes. It does not follow the setting, on which nodes may differ.
 	shortNameBytes = 1 << 10
 	hashDigits     = 16
-	// listedBytes is how much of each name the overflow lists.
+	// listedBytes limits each name that the overflow lists.
 	listedBytes = 24
 )
 
@@ -107,7 +109,13 @@ func overflowLabelOf(moved []Label) Label {
 	return Label{OverflowLabel, strings.Join(words, " ")}
 }
 
-func listed(name string) string { return name[:min(len(name), listedBytes)] }
+// listed ends a long name with a checksum, because the names of Kubernetes share long beginnings.
+func listed(name string) string {
+	if len(name) <= listedBytes {
+		return name
+	}
+	return fmt.Sprintf("%s~%08x", name[:listedBytes-len("~01234567")], crc32.ChecksumIEEE([]byte(name)))
+}
 
 // Overflow lists the names of a stream's moved labels, with spaces between them. It is nil if none has moved.
 type Overflow []byte
@@ -130,10 +138,14 @@ func OverflowOf(labels ...RawLabel) Overflow {
 
 // Has reports whether a label has moved, provided that the stream's name lacks that label.
 func (o Overflow) Has(name string) bool {
+	if o == nil {
+		return false
+	}
+	wanted := listed(name)
 	for rest := []byte(o); len(rest) > 0; {
 		var word []byte
 		word, rest, _ = bytes.Cut(rest, []byte(" "))
-		if string(word) == listed(name) {
+		if string(word) == wanted {
 			return true
 		}
 	}

@@ -19,6 +19,16 @@ func TestNameWithOverflow(t *testing.T) {
 	}
 }
 
+func TestOverflowKeepsLongNamesApart(t *testing.T) {
+	const start = "pod_annotation_kubernetes_io_"
+	name, _, _ := Shorten("", []Label{{start + "config", strings.Repeat("x", 1200)}})
+	inName, _ := AppendLabels(nil, []byte(name))
+	overflow := OverflowOf(inName...)
+	if string(overflow) != "pod_annotation_~fa28f57c" || !overflow.Has(start+"config") || overflow.Has(start+"owner") {
+		t.Errorf("the overflow is %s", overflow)
+	}
+}
+
 // Loki accepts 15 labels with names of 1,024 bytes and values of 2,048, and adds service_name.
 func TestSetsWithinLokisLimitsComeBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
