@@ -17,7 +17,7 @@ import (
 // TestWarnings runs testdata/warnings.
 //
 //	events           sets the events: stream, type ("-": none) and data
-//	query [rules=1] [tenant=T]
+//	query [rules=1|2] [tenant=T]
 //	                 runs the query on each line, and prints the size of its result, its samples and its warnings
 func TestWarnings(t *testing.T) {
 	var events []Event
@@ -31,8 +31,8 @@ func TestWarnings(t *testing.T) {
 			return ""
 		}
 		rules := logql.NewestRules
-		if d.HasArg("rules") {
-			rules = logql.Rules1
+		if arg, given := d.Arg("rules"); given {
+			rules = map[string]logql.Rules{"1": logql.Rules1, "2": logql.Rules2}[arg.Vals[0]]
 		}
 		tenant := ""
 		d.MaybeScanArgs(t, "tenant", &tenant)

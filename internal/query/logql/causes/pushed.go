@@ -63,6 +63,9 @@ func (r *review) checkPushedSelector(s *scan) {
 		r.warn(nothingPushed(r.result.Tenant, required))
 		return
 	}
+	if r.rules < logql.Rules3 && r.result.HasPushed(labelset.OverflowLabel) {
+		r.warn(unseenOverflow)
+	}
 	for _, m := range required[:min(len(required), maxLabelChecks)] {
 		if !r.result.HasPushed(m.Name.Value) {
 			r.warn(fmt.Sprintf("No pushed stream that you may read has the label %s. For structured metadata, write | %s after the selector, and for a field of the line, after | json or | logfmt.",
@@ -71,6 +74,9 @@ func (r *review) checkPushedSelector(s *scan) {
 		}
 	}
 }
+
+const unseenOverflow = `Until all nodes are upgraded, a selector misses the longest labels of a set that exceeds limits.key_bytes. ` +
+	`Filter on such a label after the selector, as in {service_name=~".+"} | sql="…".`
 
 func nothingPushed(tenant string, required []*syntax.Comparison) string {
 	switch {
