@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/dunlindb/dunlin/access"
@@ -49,6 +50,14 @@ var bodyLimits = map[string]int64{
 const noDryRunParameter = `nothing was changed: no route takes dry_run as a parameter. For a dry run, POST the same body to ` +
 	`/v1/tables/{table}/plan or /v1/layout/plan, or add "dry_run": true to the body of a route that has that field`
 
+// reachesStreams reports whether a route can show the names or the lines of any tenant's streams. Such
+// a route refuses the tenant header. The others ignore it, since a gateway may add it to every request.
+func reachesStreams(pattern string) bool {
+	_, path, _ := strings.Cut(pattern, " ")
+	starts := []string{"/v1/streams/", "/v1/stream-retention", "/v1/queries", "/v1/backup/", "/v1/restore/"}
+	return path == "/v1/doctor" || slices.ContainsFunc(starts, func(start string) bool { return strings.HasPrefix(path, start) })
+}
+
 // serve makes a route's handler, which lets in its audience and audits what they change.
 func (s *Server) serve(rt route) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -57,7 +66,7 @@ func (s *Server) serve(rt route) http.HandlerFunc {
 			fail(w, status, stranger.Refuse("admin", rt.pattern, err).Error(), "")
 			return
 		}
-		if err := tenancy.Refuse(r.Header); err != nil && rt.who != anybody { // reports and backups cover all tenants
+		if err := tenancy.Refuse(r.Header); err != nil && reachesStreams(rt.pattern) {
 			fail(w, http.StatusForbidden, err.Error(), "")
 			return
 		}

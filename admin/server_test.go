@@ -117,12 +117,23 @@ func TestHealthAndReadiness(t *testing.T) {
 	}
 }
 
-func TestRoutesRefuseATenant(t *testing.T) {
+func TestOnlyRoutesWithStreamsRefuseATenant(t *testing.T) {
 	s := newServer(t, &fakeNode{}, nil)
-	for _, rt := range s.routes() {
-		w := do(s, strings.TrimSuffix(rt.pattern, "{$}"), "", "X-Scope-OrgID: shop")
-		if refused := w.Code == http.StatusForbidden; refused != (rt.who != anybody) {
-			t.Fatalf("%s: %d %s", rt.pattern, w.Code, w.Body)
+	refusing := []string{
+		"GET /v1/doctor", "GET /v1/streams/top", "GET /v1/queries", "DELETE /v1/queries/1",
+		"GET /v1/stream-retention", "POST /v1/stream-retention", "POST /v1/backup/catalog", "POST /v1/backup/segments",
+	}
+	for _, rt := range s.restoreRoutes() {
+		refusing = append(refusing, rt.pattern)
+	}
+	for _, request := range refusing {
+		if w := do(s, request, "", "X-Scope-OrgID: shop"); w.Code != http.StatusForbidden {
+			t.Errorf("%s: %d %s", request, w.Code, w.Body)
+		}
+	}
+	for _, request := range []string{"GET /healthz", "GET /metrics", "GET /v1/status", "GET /v1/layout", "GET /v1/ca", "GET /v1/doctor/safe-to-stop"} {
+		if w := do(s, request, "", "X-Scope-OrgID: shop"); w.Code != do(s, request, "").Code {
+			t.Errorf("%s: %d %s", request, w.Code, w.Body)
 		}
 	}
 }

@@ -35,7 +35,7 @@ func (a *API) postLogs(w *answer, r *http.Request) error {
 	asLoki := r.URL.Path == lokiLogsPath
 	var options push.Options
 	if asLoki {
-		if options, err = a.pushOptions(r); err != nil {
+		if options, err = a.pushOptions(w.tenant.Name()); err != nil {
 			return err
 		}
 	}

@@ -22,6 +22,7 @@ info:
     gives its unit: seconds below 10^11, milliseconds below 10^14, microseconds below 10^17, otherwise nanoseconds. Fractions are allowed.
     A time without a zone is UTC, unless `tz` is set. An ambiguous time, such as `20260314` or `01/02/2026`, is refused unless `time_format`
     is set; the error gives both readings. Responses use the shortest RFC 3339 form, with a precision of 100 ns.
+    A query returns a pushed line with every nanosecond.
 
     **Encodings.** Event bodies may have a byte order mark, use UTF-16 or the `charset` of their `Content-Type`, and end lines with CR.
     gzip and zstd are detected even without a `Content-Encoding` header.

@@ -31,7 +31,7 @@ func (a *API) postPush(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	options, err := a.pushOptions(r)
+	options, err := a.pushOptions(w.tenant.Name())
 	if err != nil {
 		return err
 	}
@@ -62,15 +62,14 @@ func (a *API) postPush(w *answer, r *http.Request) error {
 	return a.serveBulk(w, r, http.NoBody, bulk)
 }
 
-// pushOptions checks that the cluster can store label sets, and reads the tenant.
-func (a *API) pushOptions(r *http.Request) (push.Options, error) {
+// pushOptions checks that the cluster can store label sets, and that the tenant is valid.
+func (a *API) pushOptions(tenant string) (push.Options, error) {
 	if a.env.View().Features < schema.FeatureLabelSets {
 		return push.Options{}, &problem.NotImplementedError{
 			Detail: "Loki's shippers must wait until all nodes are upgraded, because older nodes cannot keep tenants apart in queries: finish the upgrade",
 		}
 	}
-	tenant, err := push.Tenant(r.Header)
-	return push.Options{Tenant: tenant, NameBytes: a.cfg.KeyBytes}, err
+	return push.Options{Tenant: tenant, NameBytes: a.cfg.KeyBytes}, push.CheckTenant(tenant)
 }
 
 // blameMissingTenant names the likelier remedy when a sender without a tenant lacks a right.

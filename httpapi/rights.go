@@ -111,7 +111,7 @@ func (w *answer) allowed() error { return w.caller.Check(&w.grant) }
 
 // allowedOn checks a line of a body. Without a stream it is no event.
 func (w *answer) allowedOn(stream []byte) error {
-	if err := w.tenant.CheckStream(stream); err != nil {
+	if err := w.tenant.CheckAppend(stream); err != nil {
 		return err
 	}
 	switch {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/query/tenancy"
 )
@@ -42,6 +43,8 @@ func (w *answer) confine(r *http.Request, n need) (err error) {
 		return nil // allowedOn checks each line's tenant with its permission
 	case n.on == someGroup:
 		return nil // and groupCall.admit each group's
+	case n == need{access.Append, oneStream}:
+		return w.tenant.CheckAppend([]byte(w.grant.On.Stream))
 	case n.on == oneStream:
 		return w.tenant.CheckStream([]byte(w.grant.On.Stream))
 	case slices.Contains(filteringRoutes, r.Pattern):

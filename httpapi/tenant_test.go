@@ -71,6 +71,7 @@ func TestTenantHeaderRefuses(t *testing.T) {
 		{"GET /new", "", 200},
 		{"GET /new", "shop", 403},
 		{"GET /v1/streams", "bank shop", 403},
+		{pushRoute, "bank shop", 503},
 		{"GET /v1/streams", "shop shop", 200},
 		{"GET /v1/keys?bucket=b", "shop", 200},
 		{"GET /v1/streams/orders/events", "shop", 200},
@@ -85,7 +86,7 @@ func TestTenantHeaderRefuses(t *testing.T) {
 		{"GET /v1/prefix/erased?at=1&prefix=dunlin/", "shop", 403},
 	} {
 		method, path, _ := strings.Cut(c.request, " ")
-		r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(`{"stream":"loki/bank/x","data":1}`))
+		r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(`{"stream":"loki/bank/-/{a=\"b\"}","data":1}`))
 		r.Header.Set("Content-Type", "application/x-ndjson")
 		r.Header[http.CanonicalHeaderKey(labelset.Header)] = strings.Fields(c.tenants)
 		w := httptest.NewRecorder()
@@ -94,6 +95,13 @@ func TestTenantHeaderRefuses(t *testing.T) {
 			t.Errorf("%+v: %d %s", c, w.Code, w.Body)
 		}
 	}
+}
+
+func TestTenantAppendsToOrdinaryStreams(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	f.wantText(f.do("POST /v1/ingest?stream=loki/loki-0/app", `{"log":"a"}`, jsonType, asShop), 200, `"accepted":1`)
+	f.want(f.do("POST /v1/stream/events?stream=loki/loki-0/app", `{"data":1}`, jsonType, asShop), 201)
+	f.want(f.do("POST /v1/stream/events?stream="+url.QueryEscape(`loki/bank/-/{a="b"}`), `{"data":1}`, jsonType, asShop), 403)
 }
 
 func TestTenantPagesThroughStreams(t *testing.T) {

@@ -64,7 +64,7 @@ type route struct {
 func (c *Console) routes() []route {
 	return []route{
 		{http.MethodGet, "/v1/session", c.serveSession},
-		{http.MethodPost, "/v1/cql", c.withData(c.serveCQL)},
+		{http.MethodPost, "/v1/cql", withoutTenant(c.withData(c.serveCQL))},
 	}
 }
 
@@ -86,7 +86,7 @@ func (c *Console) Handler(r *http.Request) http.Handler {
 	}
 	for _, rt := range c.routes() {
 		if rt.path == path {
-			return only(rt.method, withoutTenant(rt.handle))
+			return only(rt.method, rt.handle)
 		}
 	}
 	return nil

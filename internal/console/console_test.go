@@ -157,6 +157,12 @@ func TestDataCanBeTurnedOff(t *testing.T) {
 	check(f.users.Add("ali", "read a/*"))
 }
 
+func TestSessionIgnoresATenant(t *testing.T) {
+	if w := newFixture(t).do(local, "GET /v1/session", "", "X-Scope-OrgID: shop"); w.Code != 200 {
+		t.Errorf("%d %s", w.Code, w.Body)
+	}
+}
+
 func TestCQLChecksOriginAndLogin(t *testing.T) {
 	f := newFixture(t)
 	ali := f.users.Add("ali", "read a/*")

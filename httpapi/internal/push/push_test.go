@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"iter"
 	"math/rand/v2"
-	"net/http"
 	"reflect"
 	"slices"
 	"strconv"
@@ -396,15 +395,6 @@ func TestLostLinesAreNotAcknowledged(t *testing.T) {
 		if status, _, body := Response(&result); status != want {
 			t.Errorf("%+v: %d %s", result, status, body)
 		}
-	}
-}
-
-func TestTwoTenantsAreRefused(t *testing.T) {
-	h := http.Header{}
-	h.Add(labelset.Header, "shop")
-	h.Add(labelset.Header, "bank")
-	if tenant, err := Tenant(h); err == nil {
-		t.Errorf("the tenant is %q", tenant)
 	}
 }
 

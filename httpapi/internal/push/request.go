@@ -2,9 +2,9 @@ package push
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"iter"
-	"net/http"
 
 	"github.com/klauspost/compress/s2"
 
@@ -18,22 +18,13 @@ import (
 // MaxBytes limits a request after decompression.
 const MaxBytes = 64 << 20
 
-// Tenant returns the tenant of a request, or "". A placeholder such as ${TENANT} is refused, so that
+// CheckTenant checks the tenant of a request. A placeholder such as ${TENANT} is refused, so that
 // the shipper keeps its lines until its configuration is repaired.
-func Tenant(h http.Header) (string, error) {
-	tenant := h.Get(labelset.Header)
-	for _, other := range h.Values(labelset.Header) {
-		if other != tenant {
-			return "", problem.BadInput(labelset.Header, "is given with different values: send one tenant in a request")
-		}
+func CheckTenant(tenant string) error {
+	if err := cmp.Or(labelset.CheckTenant(tenant), literal.CheckValue(tenant)); err != nil {
+		return problem.BadInput(labelset.Header, err.Error())
 	}
-	if err := labelset.CheckTenant(tenant); err != nil {
-		return "", problem.BadInput(labelset.Header, err.Error())
-	}
-	if err := literal.CheckValue(tenant); err != nil {
-		return "", problem.BadInput(labelset.Header, err.Error())
-	}
-	return tenant, nil
+	return nil
 }
 
 // Body is a push request that may still be in a block of snappy.

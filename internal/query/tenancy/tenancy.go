@@ -70,6 +70,15 @@ func (s Scope) CheckStream(stream []byte) error {
 	return s.refusal(fmt.Sprintf("the stream %.100q", stream))
 }
 
+// CheckAppend refuses another tenant's label set. A shipper that names streams by namespace and pod
+// may write loki/loki-0/app. That line is no tenant's, and a refusal would block all lines behind it.
+func (s Scope) CheckAppend(stream []byte) error {
+	if s.Hides(stream) && labelset.IsSet(stream) {
+		return s.CheckStream(stream)
+	}
+	return nil
+}
+
 // CheckPrefix refuses a prefix with which the name of a hidden stream could begin. For the tenant shop,
 // it accepts orders/ and loki/shop/, but not loki/shop, which also begins loki/shop2/.
 // The error has the subject in place of the prefix, which the caller may not know.
