@@ -70,6 +70,16 @@ refused "given twice" render --set config.Log.level=debug
 refused "the chart manages it" render --set 'config.listen\.http_port=80'
 refused "give a duration" render --set config.shutdown.delay=10
 refused "give debug, info" render --set config.log.level=verbose
+refused "give at least 64MiB" render --set config.memory.budget=1MiB
+refused "give at most 10m" render --set config.shutdown.delay=9m61s
+refused "give more than 0" render --set config.timeouts.read=-1s
+refused "give a multiple of 1h" render --set config.events.window=90m
+refused "give a unit" render --set config.limits.event_bytes=1.5
+refused "up to 100%" render --set config.hints.total_bytes=120%
+refused "raise resources.limits.memory" render --set resources.limits.memory=256M
+refused "twice config.timeouts.write" render --set config.timeouts.write=3m
+refused "give both, or neither" render --set config.tls.key_file=/tls/key
+render --set resources.limits.memory=256Mi,config.storage.disk_reserve=0,config.timeouts.write=2.5m >/dev/null
 refused "give one value" render --set 'config.datacenter={a,b}'
 render --set 'config.hints\.max_age=1 hour,config.limits.event_bytes=2097152,config.http.hosts={a,b}' >/dev/null
 refused "/config/memory" render --set config.memory=512Mi

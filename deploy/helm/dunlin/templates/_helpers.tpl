@@ -82,7 +82,7 @@ the case of a key, and takes a dot for a level. So two keys that differ for Helm
 {{- end -}}
 {{- end -}}
 
-{{/* A node does not start with an unknown setting or a malformed value, so the chart refuses those before any pod restarts. */}}
+{{/* A node does not start with an unknown setting or an invalid value, so the chart refuses those before any pod restarts. */}}
 {{- define "dunlin.checkSettings" -}}
 {{- $known := .files.Get "files/settings.txt" | fromYaml -}}
 {{- $forms := .files.Get "files/forms.yaml" | fromYaml -}}
@@ -105,6 +105,7 @@ the case of a key, and takes a dot for a level. So two keys that differ for Helm
     {{- if or (not $matches) (kindIs "map" $value) (and (kindIs "slice" $value) (ne $kind "list")) -}}
       {{- fail (printf "config.%s is %s: give %s" $given.key (toJson $value) $form.give) -}}
     {{- end -}}
+    {{- include "dunlin.checkRange" (dict "files" $.files "key" $key "kind" $kind "value" $value) -}}
   {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -128,6 +129,10 @@ the case of a key, and takes a dot for a level. So two keys that differ for Helm
 {{- end -}}
 {{- if and (dig "memory.budget" "value" "" $flat | toString | hasSuffix "%") (not (dig "limits" "memory" "" (default dict .Values.resources))) -}}
   {{- fail "config.memory.budget is a percentage, but resources.limits.memory is not set, so it would be a share of the whole machine: set the limit, or give the budget as a size" -}}
+{{- end -}}
+{{- /* A variable may set the other part of a combination. */ -}}
+{{- if not (contains "DUNLIN_" (toJson .Values.extraEnv)) -}}
+  {{- include "dunlin.checkCombinations" (dict "flat" $flat "files" .Files "limit" (dig "limits" "memory" "" (default dict .Values.resources))) -}}
 {{- end -}}
 
 {{- $hosts := dig "http" "hosts" list $config -}}
