@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -56,8 +57,13 @@ func pathEndsWith(r *http.Request, ends ...string) bool {
 	return slices.ContainsFunc(ends, func(end string) bool { return strings.HasSuffix(clean, end) })
 }
 
-// reject completes a rejection with its origin.
+// quotation matches a part of a request that a reason quotes. A shortened reason may lack the closing quote.
+var quotation = regexp.MustCompile(` "([^"\\]|\\.)*"?`)
+
+// reject completes a rejection with its origin. It removes the sender's text from the reason, because
+// no erasure reaches the node's log. The response and dunlin/refused have the whole reason.
 func (a *API) reject(r *http.Request, x rejects.Rejection) {
+	x.Reason = quotation.ReplaceAllString(x.Reason, " …")
 	x.Path = r.URL.Path
 	x.Sender = cmp.Or(parameter(r.URL.RawQuery, "sender"), senderOf(r))
 	if pathEndsWith(r, "/push", "/otlp", lokiLogsPath) {

@@ -87,6 +87,26 @@ func TestWhatShippersDropIsRecorded(t *testing.T) {
 	})
 }
 
+func TestRejectionsQuoteNoLine(t *testing.T) {
+	inBubble(t, func(t *testing.T, f *front, _ *pipeListener) {
+		for _, c := range [][2]string{
+			{pushRoute, `{"streams":[{"values":[["1","a"b" hunter2"]]}]}`},
+			{pushRoute, `{"streams":[{"stream":{"a":"b"},"values":[["say \"hunter2\"","1"]]}]}`},
+			{"POST /v1/logs", `{"resourceLogs":hunter2}`},
+			{"POST /v1/ingest?stream=s&time=t", `{"t":"hunter2"}`},
+			{"POST /v1/ingest?stream=s&time=t", `{"t":{"a":"hunter2"}}`},
+			{"POST /v1/ingest?stream=s", "{\"a\":hunter2}\n"},
+		} {
+			f.api.env.Rejects, _ = rejects.NewRecorder(f.api.env.Logger, nil) // only a registration can fail
+			f.do(c[0], c[1], jsonType)
+			synctest.Wait()
+			if tallies := f.api.env.Rejects.Tallies(); len(tallies) == 0 || strings.Contains(fmt.Sprint(tallies), "hunter2") {
+				t.Errorf("%s has left %+v", c, tallies)
+			}
+		}
+	})
+}
+
 func TestEmptyResultMentionsRefusedLines(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *front, _ *pipeListener) {
 		f.recordRejections()
