@@ -102,6 +102,8 @@ type Env struct {
 	Abstains func(id token.RangeID) (after time.Time, abstains bool)
 	// LostLog reports whether this replica may lack rows of a range outside its gaps; nil: never.
 	LostLog func(id token.RangeID) bool
+	// RecordLoss is called before rows are given up, which waits for its success; nil: nothing records that.
+	RecordLoss func(ctx context.Context) error
 	// OnCorrupt hears of a range of which something cannot be read; nil: nobody does.
 	OnCorrupt  func(id token.RangeID, err error)
 	Logger     *slog.Logger

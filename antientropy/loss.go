@@ -65,6 +65,9 @@ func (p *pass) drop(ctx context.Context, g storage.Gap) error {
 	case seen[undecided], seen[allDamaged] && !stalemate && !p.accept:
 		return p.reread(ctx, g, progress)
 	}
+	if (seen[allDamaged] || seen[noReplica]) && !p.mayGiveUp(ctx, g) {
+		return nil
+	}
 	g.Unwitnessed = g.Unwitnessed || seen[allDamaged]
 	dropped, err := p.a.env.Gaps.Drop(ctx, g)
 	if dropped && seen[allDamaged] {
@@ -159,8 +162,23 @@ func (r *rebuild) reportLoss(g storage.Gap) {
 	r.a.metrics.lost.Add(float64(len(g.Ranges)))
 }
 
-// Losses is the sum of Status.LostRanges and Status.PossiblyLostRanges, at no cost.
-func (a *AntiEntropy) Losses() int64 { return a.lost.Load() + a.atRisk.Load() }
+// mayGiveUp has the loss of a gap's rows recorded, and reports whether that has succeeded. The record
+// comes first, so that no backup can lack the rows and pass for complete, even after a crash.
+func (p *pass) mayGiveUp(ctx context.Context, g storage.Gap) bool {
+	progress := p.progressOf(g)
+	if progress.lossRecorded || p.a.env.RecordLoss == nil {
+		return true
+	}
+	if !p.triedRecord {
+		p.triedRecord = true
+		p.recordErr = p.a.env.RecordLoss(ctx)
+	}
+	progress.lossRecorded = p.recordErr == nil
+	if !progress.lossRecorded && p.a.Lost(g) {
+		p.lost[g.ID] = true
+	}
+	return progress.lossRecorded
+}
 
 // Lost reports whether no replica can fill a gap, so that it waits for AcceptLoss.
 func (a *AntiEntropy) Lost(g storage.Gap) bool { return (*a.rebuild.lost.Load())[g.ID] }

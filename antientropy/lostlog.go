@@ -1,6 +1,7 @@
 package antientropy
 
 import (
+	"context"
 	"math"
 
 	"github.com/dunlindb/dunlin/antientropy/message"
@@ -22,9 +23,21 @@ func (a *AntiEntropy) vouch(m *message.LeavesRequest) error {
 	return refusal(reasonLostLog, "range %d may lack rows on this node, which has started with a damaged log", m.ID)
 }
 
+// keepUnchecked reports whether the doubt about rows may end although no replica could check them.
+func (p *pass) keepUnchecked(ctx context.Context, g storage.Gap) bool {
+	if !g.LostLog || !p.holds(p.view, g.Leaf) {
+		return true
+	}
+	if !p.mayGiveUp(ctx, g) {
+		return false
+	}
+	p.reportUnchecked(g)
+	return true
+}
+
 // reportUnchecked warns, once for each range, that rows of a damaged log stay although no replica could check them.
 func (p *pass) reportUnchecked(g storage.Gap) {
-	if !g.LostLog || !p.holds(p.view, g.Leaf) || p.unchecked.Has(g.Leaf.Range) {
+	if p.unchecked.Has(g.Leaf.Range) {
 		return
 	}
 	if p.unchecked.Len() == 0 {

@@ -67,6 +67,8 @@ type gapProgress struct {
 	read     time.Time // when its blocks were last read
 	// contested is when another replica was first found damaged beside a witness; see contestedPasses.
 	contested time.Time
+
+	lossRecorded bool // by Env.RecordLoss
 }
 
 // pass is one attempt at all gaps.
@@ -76,6 +78,10 @@ type pass struct {
 	accept bool            // the operator gives up what no replica can read
 	lost   map[uint64]bool // gaps that wait for that
 	done   []storage.Gap   // checked or filled, and not yet recorded as that
+
+	// One call of Env.RecordLoss serves all gaps of a pass.
+	triedRecord bool
+	recordErr   error
 }
 
 func newRebuild(a *AntiEntropy, p peers) *rebuild {
@@ -116,7 +122,7 @@ func (r *rebuild) run(ctx context.Context, accept bool) (err error) {
 	}
 	r.lost.Store(&p.lost)
 	r.forgetAllBut(gaps)
-	return errors.Join(err, p.record())
+	return errors.Join(err, p.recordErr, p.record())
 }
 
 // forgetAllBut drops what is remembered of gaps that have ended.
@@ -180,7 +186,7 @@ func (p *pass) fill(ctx context.Context, g storage.Gap) {
 	lost := g.Unwitnessed && !p.recovered[g.Since.UnixNano()] && p.holds(p.view, g.Leaf)
 	switch {
 	case left:
-	case lost && !p.accept:
+	case lost && !p.accept, lost && !p.mayGiveUp(ctx, g):
 		p.lost[g.ID] = true
 	case lost:
 		p.reportLoss(g)
@@ -194,8 +200,8 @@ func (p *pass) fill(ctx context.Context, g storage.Gap) {
 // Where none has, they stay.
 func (p *pass) check(ctx context.Context, g storage.Gap) {
 	others := p.others(p.view, g.Leaf)
-	if len(others) == 0 {
-		p.reportUnchecked(g)
+	if len(others) == 0 && !p.keepUnchecked(ctx, g) {
+		return
 	}
 	for after := []byte(nil); len(others) > 0; {
 		next, ok := p.checkNext(ctx, p.view, g, others, after)
@@ -231,8 +237,7 @@ func (p *pass) checkNext(ctx context.Context, v *schema.View, g storage.Gap, oth
 			skipTo = next
 		}
 		if refused++; refused == len(others) {
-			p.reportUnchecked(g)
-			return skipTo, true
+			return skipTo, p.keepUnchecked(ctx, g)
 		}
 	}
 	return nil, false

@@ -195,3 +195,34 @@ func testRebuild(t *testing.T) {
 		}
 	}
 }
+
+// TestLossIsRecordedFirst: rows stay in quarantine until their loss is recorded.
+func TestLossIsRecordedFirst(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		for _, g := range []storage.Gap{
+			{Stage: storage.Damaged, Damage: &storage.Damage{}},
+			{Stage: storage.Doubted, LostLog: true},
+			{Stage: storage.Dropped, Unwitnessed: true},
+		} {
+			v := kit.Cluster(t, kit.Members(nodes), nodes).View()
+			g.Leaf = record.Leaf{Range: 7, Table: v.Tables()[0].ID}
+			f := &fake{gaps: []storage.Gap{g}, damaged: true, filled: map[ring.NodeID]int{}}
+			failure, calls := errors.New("no majority"), 0
+			a := &AntiEntropy{cfg: DefaultConfig(), metrics: newMetrics(prometheus.NewRegistry(), func() float64 { return 1 }), wake: make(chan struct{}, 1), env: Env{
+				Self: kit.Node(1), Replica: viewed{v: v}, Gaps: f, Logger: kit.Logger(), Alive: func(ring.NodeID) bool { return true },
+			}}
+			a.env.RecordLoss = func(context.Context) error {
+				calls++
+				return failure
+			}
+			a.rebuild = newRebuild(a, f)
+			if err := a.AcceptLoss(t.Context()); !errors.Is(err, failure) || f.dropped > 0 || len(f.gaps) == 0 {
+				t.Errorf("%d nodes, stage %d, no record: %v, and the gaps %v", nodes, g.Stage, err, f.gaps)
+			}
+			failure = nil
+			if err := a.AcceptLoss(t.Context()); err != nil || len(f.gaps) > 0 || calls != 2 {
+				t.Errorf("%d nodes, stage %d: %v after %d calls, and the gaps %v", nodes, g.Stage, err, calls, f.gaps)
+			}
+		}
+	}
+}

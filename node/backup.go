@@ -38,9 +38,6 @@ func (b *backupSource) Catalog(ctx context.Context, q protocol.CatalogRequest) (
 	if err := n.catalog.Refresh(ctx); err != nil && !q.AllowStale {
 		return nil, fmt.Errorf("cannot confirm that this node has the newest schema: %w", err)
 	}
-	if _, err := n.recordLostRows(ctx); err != nil && !q.AllowStale {
-		return nil, err
-	}
 	view := n.View()
 	c := &protocol.Catalog{
 		Cluster: view.Cluster, Version: view.Version.Number, Time: now,

@@ -37,7 +37,5 @@ func (n *Node) AcceptLoss(ctx context.Context) error {
 	if n.antientropy == nil {
 		return errors.New("anti-entropy is turned off: set antientropy.enabled to true")
 	}
-	err := n.antientropy.AcceptLoss(ctx)
-	_, _ = n.recordLostRows(ctx) // the operator's next command may be a backup; after a failure, the job tries again
-	return err
+	return n.antientropy.AcceptLoss(ctx)
 }

@@ -41,7 +41,7 @@ func (n *Node) openAntiEntropy() error {
 		ReceivePacks:    func(v *schema.View) (antientropy.Reception, error) { return n.replica.ReceivePacks(v) },
 		Engine:          n.engine, Clock: n.clock,
 		Call: n.transport.ControlTo, Alive: liveness{n}.Alive, OnCorrupt: n.replica.Quarantine,
-		Pace: n.pace, Hints: holdings{n}, Abstains: n.replica.Abstains, LostLog: n.replica.LostLog,
+		Pace: n.pace, Hints: holdings{n}, Abstains: n.replica.Abstains, LostLog: n.replica.LostLog, RecordLoss: n.recordLostRows,
 		Logger: n.log, Registerer: n.env.Registry,
 	}
 	var err error

@@ -105,7 +105,6 @@ type Node struct {
 	gone      chan error            // one slot: why this node is no member any more
 	adopted   chan struct{}         // one slot: the catalog has changed
 	republish chan struct{}         // the same, for the file of what clients trust
-	lostRows  atomic.Int64          // how many of anti-entropy's losses the catalog has recorded
 	early     atomic.Bool           // that retention waits for voters' clocks was said
 	outcast   atomic.Pointer[error] // why most peers refuse this node; nil: they do not
 	serving   atomic.Bool           // clients are served; /readyz adds what else must hold

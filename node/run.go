@@ -154,7 +154,6 @@ func (n *Node) startCoordinator(g *group) {
 	g.start("batches", n.job(job{name: "batches", every: batchlog.Grace, step: n.batches.Step}))
 	g.start("stream retention", n.job(job{name: "stream retention", every: expiry.Every, throttle: n.expirer.Pause, step: n.expirer.Step}))
 	g.start("size limits", n.job(job{name: "size limits", every: sizelimit.Every, step: n.sizeLimiter.Step}))
-	g.start("lost rows", n.job(job{name: "lost rows", every: lostRowsEvery, step: n.recordLostRows}))
 	g.start("proposals", n.job(job{name: "proposals", every: proposalsEvery, step: n.tendProposals}))
 }
 

@@ -39,7 +39,7 @@ func (d *Document) TrackCompleteness(next *Document, now time.Time) {
 	}
 }
 
-// RecordLostRows is the change for rows that a node has given up, which no other change shows.
+// RecordLostRows is the change for rows that a node gives up, which no other change shows.
 func (d Document) RecordLostRows() (Document, error) {
 	if d.Completeness() == nil {
 		return d, ErrUnchanged
