@@ -35,15 +35,19 @@ func (b *backupSource) Catalog(ctx context.Context, q protocol.CatalogRequest) (
 	if err := n.fitness.Fault(); err != nil && !q.AllowStale {
 		return nil, fmt.Errorf("this node cannot date a backup: %w", err)
 	}
-	if err := n.catalog.Refresh(ctx); err != nil && !q.AllowStale {
+	err := n.catalog.Refresh(ctx)
+	if err != nil && !q.AllowStale {
 		return nil, fmt.Errorf("cannot confirm that this node has the newest schema: %w", err)
 	}
 	view := n.View()
 	c := &protocol.Catalog{
-		Cluster: view.Cluster, Version: view.Version.Number, Time: now,
+		Cluster: view.Cluster, Version: view.Version.Number, Time: now, Unconfirmed: err != nil,
 		Users: n.catalog.Document().Users, Skips: view.Features >= schema.FeatureSkippingBackups,
 	}
 	c.Events = n.catalog.Document().Completeness() // read after the view, so it knows every loss that the view shows
+	if last := n.LastBackup(); last != nil {
+		c.LastReport = last.Finished
+	}
 	for _, k := range view.Keyspaces() {
 		c.AddKeyspace(k)
 		c.Types = append(c.Types, view.TypesOf(k.Name)...)

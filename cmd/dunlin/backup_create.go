@@ -183,10 +183,14 @@ func refusesLogin(err error, cfg remote.Config) bool {
 	return ok && p.Denied() && cfg.Key(cfg.URLs[0]) == ""
 }
 
-// report records a backup in the cluster. One that was read below a quorum is left out, since it
-// would silence the alert on old backups.
+// isReported is false for a backup below a quorum, which would silence the alert on old backups.
+func (c *backupCreate) isReported() bool {
+	return c.keepsPromise() || c.options.Level == quorum.Quorum.String() || c.options.Level == quorum.LocalQuorum.String()
+}
+
+// report records a backup in the cluster.
 func (c *backupCreate) report(ctx context.Context, cluster *remote.Cluster, repo *backup.Repository, result *create.Result) error {
-	if !c.keepsPromise() && c.options.Level != quorum.Quorum.String() && c.options.Level != quorum.LocalQuorum.String() {
+	if !c.isReported() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
@@ -211,6 +215,7 @@ func (c *backupCreate) create(cmd *cobra.Command, source create.Source, repo *ba
 	defer display.stop()
 	options := c.options
 	options.Progress = display.report
+	options.Reported = len(c.from.dirs) == 0 && c.isReported()
 	result, err := create.Create(cmd.Context(), source, repo, options)
 	switch {
 	case err == nil:

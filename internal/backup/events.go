@@ -50,7 +50,7 @@ func (m *Manifest) describeEvents() *coverage.Backup {
 	}
 	b := m.identity()
 	b.Started, b.Finished = coverage.At(m.Started), coverage.At(m.Finished)
-	b.Trusted = m.Source == SourceCluster && m.readsQuorum()
+	b.Trusted = m.Source == SourceCluster && m.readsQuorum() && !t.Continuity.Unconfirmed
 	b.Lineage = t.Lineage
 	b.Window = int64(t.Definition.Window)
 	b.Cutoff = coverage.At(t.Definition.FloorTime())
@@ -62,6 +62,7 @@ func (m *Manifest) describeEvents() *coverage.Backup {
 		b.Record = &coverage.Record{
 			Since: coverage.At(c.Since), Cutoff: coverage.At(c.Cutoff), LostIn: versionName(c.LostIn), ReopenedIn: versionName(c.ReopenedIn),
 		}
+		t.Continuity.amend(b.Record, b.Origin)
 	}
 	return &b
 }
@@ -90,7 +91,7 @@ func (m *Manifest) readsQuorum() bool {
 	if err != nil {
 		asked = map[string]int{"two": 2, "three": 3}[m.Level]
 	}
-	return asked > 1 && 2*asked > replication.Factor() // a backup at one also accepts a stale catalog
+	return asked > 1 && 2*asked > replication.Factor()
 }
 
 func isBuiltin(k schema.Keyspace) bool { return k.Name == schema.BuiltinKeyspace }

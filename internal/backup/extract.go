@@ -67,7 +67,7 @@ func (m *Manifest) eventsOnly() Contents {
 	return Contents{
 		Finished: m.Finished, Release: m.Release, Source: m.Source, Level: m.Level, Warnings: m.Warnings,
 		Keyspaces: slices.DeleteFunc(slices.Clone(m.Keyspaces), func(k schema.Keyspace) bool { return !isBuiltin(k) }),
-		Tables:    []Table{{Definition: t.Definition, Lineage: t.Lineage, Complete: t.Complete, Oldest: t.Oldest}},
+		Tables:    []Table{{Definition: t.Definition, Lineage: t.Lineage, Complete: t.Complete, Oldest: t.Oldest, Continuity: t.Continuity}},
 	}
 }
 

@@ -98,9 +98,10 @@ type Table struct {
 	// reused from backup to backup, so it changes when that is no longer safe, as after TRUNCATE.
 	Lineage string `json:"lineage"`
 
-	// Only EventsTable has these two, and not in the backups of releases up to 0.5.
-	Complete *schema.Completeness `json:"complete,omitempty"`
-	Oldest   time.Time            `json:"oldest,omitzero"` // no event is earlier
+	// Only EventsTable has these three, and not in the backups of releases up to 0.5.
+	Complete   *schema.Completeness `json:"complete,omitempty"`
+	Oldest     time.Time            `json:"oldest,omitzero"` // no event is earlier
+	Continuity Continuity           `json:"continuity,omitzero"`
 
 	// Commit fills in the rest.
 	Rows  int64 `json:"rows"`  // records, static rows included

@@ -52,7 +52,8 @@ type Summary struct {
 	StoredBytes int64     `json:"stored_bytes"` // what it added to the repository
 	Warnings    []string  `json:"warnings,omitempty"`
 
-	events *coverage.Backup // nil: it has none
+	events     *coverage.Backup // nil: it has none
+	continuity Continuity
 }
 
 // Summary sums a manifest up.
@@ -60,6 +61,9 @@ func (m *Manifest) Summary() Summary {
 	s := Summary{Header: m.Header, State: Finished, Finished: m.Finished, Tables: len(m.Tables), StoredBytes: m.StoredBytes, Warnings: m.Warnings}
 	s.Rows, s.Bytes = m.Totals()
 	s.events = m.describeEvents()
+	if s.events != nil {
+		s.continuity = m.Table(EventsTable).Continuity
+	}
 	if m.Extract != nil {
 		s.State = Archived
 	}

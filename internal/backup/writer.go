@@ -24,6 +24,7 @@ type Writer struct {
 	sources []source
 	used    packUse    // by the sources
 	sizes   *packSizes // of their packs
+	follows *Summary   // see lastRecorded
 
 	pack      []byte // not stored yet
 	packCount int    // stored
@@ -43,6 +44,7 @@ type lineage struct {
 
 func (r *Repository) newWriter(ctx context.Context, h Header, all []Summary) (*Writer, error) {
 	w := &Writer{repo: r, header: h, used: packUse{}, sizes: r.newPackSizes(), lineages: map[string]*lineage{}, ends: map[string]int64{}}
+	w.follows = lastRecorded(all)
 	for _, b := range slices.Backward(all) {
 		if !slices.Contains(h.BuildsOn, b.ID) {
 			continue
@@ -189,5 +191,6 @@ func (w *Writer) Commit(ctx context.Context, contents Contents) (*Manifest, erro
 			t.Rows, t.Bytes, t.Index = l.rows, l.bytes, l.index
 		}
 	}
+	m.noteRewind(w.follows)
 	return m, w.repo.putSealed(ctx, m.ID+"/"+manifestFile, m)
 }

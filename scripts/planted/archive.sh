@@ -32,3 +32,15 @@ plant 'archive: a search misses a new extract' \
 plant 'archive: a gap is a shorter answer' \
   --test ./internal/backup/archive TestOneBadFileCostsNoOther \
   --edit internal/backup/archive/plan.go 's/if len(plan.Gaps) > 0 /if false /'
+
+plant 'archive: a loss during a backup looks like an erasure' \
+  --test ./internal/backup/archive TestLossDuringABackup \
+  --edit internal/backup/continuity.go 's/if c.LostMeanwhile {/if false {/'
+
+plant 'archive: older disks look like an erasure' \
+  --test ./internal/backup/archive TestStartFromOlderDisks \
+  --edit internal/backup/continuity.go 's/if !c.RewoundAt.IsZero() {/if false {/'
+
+plant 'archive: a stale catalog is trusted' \
+  --test ./internal/backup/archive TestUnconfirmedCatalogReplacesNothing \
+  --edit internal/backup/events.go 's/ && !t.Continuity.Unconfirmed//'

@@ -45,6 +45,10 @@ type cluster struct {
 	legacy bool                   // it has no record, and its layers name no windows
 	rows   map[string]round.Event // by segment.Key
 	saved  []string               // the data of all events, in their order
+
+	lastReport time.Time
+	// onCatalog may change a catalog before a backup gets it.
+	onCatalog func(*protocol.Catalog)
 }
 
 func newCluster(t *testing.T) *cluster {
@@ -66,10 +70,13 @@ func (c *cluster) Concurrency() int { return 1 }
 func (c *cluster) Catalog(context.Context) (*protocol.Catalog, error) {
 	catalog := &protocol.Catalog{
 		Cluster: uuid.UUID{1}, Time: c.now, Tables: []*schema.Table{new(c.table), schema.Builtin(1, "dc").Tables[1]},
-		Users: []access.User{{Name: "harbourmaster"}},
+		Users: []access.User{{Name: "harbourmaster"}}, LastReport: c.lastReport,
 	}
 	if !c.legacy {
 		catalog.Events = new(c.record)
+	}
+	if c.onCatalog != nil {
+		c.onCatalog(catalog)
 	}
 	return catalog, nil
 }
@@ -135,8 +142,10 @@ func (c *cluster) repo() *backup.Repository { return backup.Open(c.store) }
 func (c *cluster) backUp(o create.Options) string {
 	c.t.Helper()
 	o.SegmentSize = 256
+	o.Reported = true
 	made, err := create.Create(c.t.Context(), c, c.repo(), o)
 	must(c.t, err)
+	c.lastReport = c.now
 	return made.ID
 }
 

@@ -39,6 +39,8 @@ type Options struct {
 	Rate   int64    // bytes of rows that are read in a second, before compression; 0: no limit
 	// SegmentSize is below segment.DefaultSize in tests; 0 is the default.
 	SegmentSize int
+	// Reported says that the caller will report the finished backup to the cluster.
+	Reported bool
 
 	// Release, Source and Warnings go into the manifest. An empty Source is backup.SourceCluster.
 	Release  string
@@ -77,6 +79,9 @@ type job struct {
 	// indexed is up to which key the index has each table, by id. An empty key is its end.
 	indexed map[uint32]segment.Key
 	oldest  oldestWindows
+	// lossBefore has, by table id, the last loss of events before the table was first read.
+	lossBefore map[uint32]schema.Version
+	continuity backup.Continuity
 
 	began          time.Time
 	nextCheckpoint time.Time
@@ -103,7 +108,8 @@ func Create(ctx context.Context, source Source, repo *backup.Repository, opts Op
 	j := &job{
 		source: source, writer: writer, opts: opts, catalog: catalog, segmentSize: segmentSize(opts),
 		progress: progress{report: opts.Progress},
-		indexed:  map[uint32]segment.Key{}, oldest: oldestWindows{}, began: time.Now(),
+		indexed:  map[uint32]segment.Key{}, oldest: oldestWindows{}, lossBefore: map[uint32]schema.Version{}, began: time.Now(),
+		continuity: backup.Continuity{LastReport: catalog.LastReport, Reported: opts.Reported && len(opts.Tables) == 0},
 	}
 	j.nextCheckpoint = j.began.Add(minCheckpointInterval)
 	if err := j.copyTables(ctx, names); err != nil {
@@ -195,7 +201,9 @@ func (j *job) copyTables(ctx context.Context, names []string) error {
 		if err != nil {
 			return fmt.Errorf("cannot read the schema: %w", err)
 		}
-		if catalog.Version >= j.catalog.Version { // a stale one may come from another node
+		j.continuity.Unconfirmed = catalog.Unconfirmed
+		// A stale catalog may come from another node. A recovery may lower the version too, but records a loss.
+		if catalog.Version >= j.catalog.Version || catalog.LastLoss().After(j.catalog.LastLoss()) {
 			j.catalog = catalog
 		}
 	}
@@ -220,6 +228,9 @@ func lineageOf(t *schema.Table) string { return fmt.Sprint("table-", t.ID) }
 
 func (j *job) copyTable(ctx context.Context, t *schema.Table) error {
 	j.progress.begin(t.FullName(), j.catalog.Sizes[t.ID])
+	if _, begun := j.indexed[t.ID]; !begun {
+		j.lossBefore[t.ID] = j.catalog.LastLoss()
+	}
 	c := &tableCopy{job: j, table: t, lineage: lineageOf(t)}
 	// A table that was dropped during its copy and then undropped continues where it was.
 	c.planner = lookahead{

@@ -30,6 +30,8 @@ func (j *job) describe(t *schema.Table) backup.Table {
 	if t.FullName() == backup.EventsTable {
 		table.Complete = j.catalog.Events
 		table.Oldest = j.oldestTime(t)
+		table.Continuity = j.continuity
+		table.Continuity.LostMeanwhile = j.lossBefore[t.ID] != j.catalog.LastLoss()
 	}
 	return table
 }

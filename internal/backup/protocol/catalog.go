@@ -39,6 +39,10 @@ type Catalog struct {
 	Users     []access.User     `json:"users,omitempty"` // with the hashes of their secrets
 	// Events is nil below schema.FeatureCompleteness.
 	Events *schema.Completeness `json:"events_complete,omitempty"`
+	// Unconfirmed says that the node has made use of CatalogRequest.AllowStale.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
+	// LastReport is when the cluster has last recorded a finished backup.
+	LastReport time.Time `json:"last_report,omitzero"`
 	// Sizes estimates the compressed bytes of one copy of each table, by id.
 	Sizes map[uint32]int64 `json:"sizes,omitempty"`
 	// Warnings go into the manifest. A source of data directories has them; a node does not.
@@ -62,4 +66,12 @@ func (c *Catalog) Table(name string) *schema.Table {
 		return nil
 	}
 	return c.Tables[i]
+}
+
+// LastLoss is the version that has last lost events; zero if none is known.
+func (c *Catalog) LastLoss() schema.Version {
+	if c.Events == nil {
+		return schema.Version{}
+	}
+	return c.Events.LostIn
 }

@@ -1,8 +1,10 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -101,6 +103,37 @@ func TestArchiveLifeCycle(t *testing.T) {
 	u.expect(1, "gap from", "backup", "export", dir, "--since", "20d")
 	u.expect(0, `{"order":9}`, "query", "--archive", dir, `{type="sold"}`, "--since", "20d", "--allow-gaps")
 	prune(0, "Removed 1 backup, kept 1", "--keep-events", "0", "--yes")
+}
+
+// TestArchiveOutlastsAnOlderDisk: a single node starts from a copy that lacks all events, and knows of no loss.
+func TestArchiveOutlastsAnOlderDisk(t *testing.T) {
+	nodes := startAll(newNodesIn(t, 92, 1, 1))
+	u, dir, older := locationUser{t, nodes[0]}, t.TempDir(), t.TempDir()
+	u.backUp(dir)
+	u.node.kill()
+	if err := os.CopyFS(older, os.DirFS(u.node.dir)); err != nil {
+		t.Fatal(err)
+	}
+	startAll(nodes)
+	u.loadMonth(time.Now())
+	u.backUp(dir)
+	u.node.kill()
+	if err := errors.Join(os.RemoveAll(u.node.dir), os.Rename(older, u.node.dir)); err != nil {
+		t.Fatal(err)
+	}
+	startAll(nodes)
+	u.backUp(dir)
+	u.backUp(dir)
+	if list := resultOf(t, "backup", "list", dir, "-o", "json"); strings.Count(list, "did not remember") != 1 {
+		t.Errorf("exactly one backup must warn:\n%s", list)
+	}
+	u.expect(0, "Removed 3 backups", "backup", "prune", dir, "--keep", "0", "--keep-events", "365d")
+	u.expect(0, "Exported 60 events", "backup", "export", dir, "--since", "31d")
+
+	shorten := []string{"backup", "prune", dir, "--keep", "0", "--keep-events", "10d"}
+	askedBy(t, shorten...).answer("n", 1, "Would delete the events")
+	u.expect(0, "Exported 60 events", "backup", "export", dir, "--since", "31d")
+	askedBy(t, shorten...).answer("y", 0, "Deleted the events")
 }
 
 // checkReleaseArchive searches the release's backups, and makes them an archive, which the release must refuse.
