@@ -18,15 +18,34 @@ func Coverage(all []Summary) *coverage.Map {
 	var backups []coverage.Backup
 	for _, b := range all {
 		switch {
-		case b.State == Damaged && b.MayHaveEvents():
+		case b.EventsDamage(all) != "":
 			damaged := b.identity()
-			damaged.Damaged = true
+			damaged.Damaged, damaged.Orphan = true, b.State != Damaged
 			backups = append(backups, damaged)
 		case b.State.Readable() && b.events != nil:
 			backups = append(backups, *b.events)
 		}
 	}
 	return coverage.Of(backups)
+}
+
+// EventsDamage says why the events of one of a location's backups are unknown, or returns "".
+func (s *Summary) EventsDamage(all []Summary) string {
+	switch {
+	case s.State == Damaged && s.MayHaveEvents():
+		return s.Damage
+	case s.isOrphan(all):
+		return fmt.Sprintf("%s/%s is missing: put that file back, or delete its folder to give the events up", s.ID, manifestFile)
+	}
+	return ""
+}
+
+// isOrphan reports an extract that has neither a manifest nor an origin. Most likely its manifest was lost.
+func (s *Summary) isOrphan(all []Summary) bool {
+	if s.Extract == nil || s.State.Readable() {
+		return false
+	}
+	return !slices.ContainsFunc(all, func(other Summary) bool { return other.State.Readable() && other.origin() == s.origin() })
 }
 
 // MayHaveEvents reports whether the backup was to include EventsTable.

@@ -192,13 +192,9 @@ func (a *archiver) retain(all []Summary) map[string]Reason {
 	return kept
 }
 
-// mayBeOnlyCopy reports an extract in the period that has neither a manifest nor an origin. No interruption
-// leaves that, so the manifest was lost, and the operator may yet put it back.
+// mayBeOnlyCopy reports an orphan in the period. The operator may yet put its manifest back.
 func (a *archiver) mayBeOnlyCopy(b *Summary, all []Summary) bool {
-	if a.period == 0 || b.Extract == nil || b.State.Readable() || !b.Extract.Times.Overlaps(coverage.Since(a.start)) {
-		return false
-	}
-	return !slices.ContainsFunc(all, func(other Summary) bool { return other.State.Readable() && other.origin() == b.origin() })
+	return a.period > 0 && b.isOrphan(all) && b.Extract.Times.Overlaps(coverage.Since(a.start))
 }
 
 // checkSuppliers makes sure that the backups which replace the doomed ones have all their files.

@@ -33,8 +33,8 @@ func Open(ctx context.Context, repo *backup.Repository) (*Archive, error) {
 func Of(repo *backup.Repository, backups []backup.Summary) (*Archive, error) {
 	a := &Archive{Coverage: backup.Coverage(backups), repo: repo}
 	for _, b := range backups {
-		if b.State == backup.Damaged && b.MayHaveEvents() {
-			a.damage = append(a.damage, b.Damage)
+		if damage := b.EventsDamage(backups); damage != "" {
+			a.damage = append(a.damage, damage)
 		}
 	}
 	switch {

@@ -216,3 +216,18 @@ func TestUnreadablePeriodDeletesNothing(t *testing.T) {
 		c.expectAll()
 	}
 }
+
+// TestLostManifestOfAnExtractIsAGap: a later backup covers the extract's times in part, and must not stand in.
+func TestLostManifestOfAnExtractIsAGap(t *testing.T) {
+	c := newCluster(t)
+	c.live(1)
+	c.truncate()
+	c.live(1)
+	c.prune(new(year))
+	all, err := c.repo().List(t.Context())
+	must(t, err)
+	delete(c.store.files, all[0].ID+"/manifest.json")
+	if found, _, err := c.search(everything, LogsRequest{Span: days(1, 2)}); !strings.Contains(fmt.Sprint(err), all[0].ID) {
+		t.Errorf("found %v, with the error %v", found, err)
+	}
+}

@@ -11,6 +11,9 @@ type Backup struct {
 	Holds Set
 	// Damaged says that the manifest cannot be read. The fields below are then unknown.
 	Damaged bool
+	// Orphan is set with Damaged for an extract that has neither a manifest nor an origin. The extract was
+	// needed, unless other backups have its times whole.
+	Orphan bool
 
 	Started, Finished int64
 	// Trusted says that a running cluster was read at a quorum. Any other backup may lack any event.
@@ -112,6 +115,8 @@ func (h *history) lastLoss(e *entry) int64 {
 		h.preceded[e.epoch] = h.lastTrusted.Started
 	}
 	switch {
+	case recorded && !seen && h.lastTrusted != nil && e.Record.Since < h.lastTrusted.Started:
+		h.began[e.epoch] = e.Started // the clock that dated the loss was behind
 	case recorded && !seen:
 		h.began[e.epoch] = min(e.Record.Since, e.Finished) // the clock that dated the loss may have been ahead
 	case !recorded && replaced:

@@ -57,13 +57,13 @@ type Need struct {
 func (m *Map) Needs(start int64) map[string]Need {
 	needs := map[string]Need{}
 	seen := map[string]bool{} // origins: the last extract of a backup has the same evidence as the backup
-	for _, e := range slices.Backward(m.entries) {
+	for i, e := range slices.Backward(m.entries) {
 		if e.Damaged {
 			continue
 		}
 		isEvidence := !seen[e.Origin] && m.evidence[e.Origin] > start
 		seen[e.Origin] = true
-		need := e.need(e.windowStart(start))
+		need := e.need(e.windowStart(start), m.finishedBy(i))
 		if len(need.Times) > 0 || isEvidence {
 			needs[e.ID] = need
 		}
@@ -71,9 +71,20 @@ func (m *Map) Needs(start int64) map[string]Need {
 	return needs
 }
 
-func (e *entry) need(start int64) Need {
+// finishedBy dates a backup by its own clock and by the next backup's, since either may have been behind.
+func (m *Map) finishedBy(i int) int64 {
+	e := m.entries[i]
+	for _, next := range m.entries[i:] {
+		if !next.Damaged && next.Origin != e.Origin {
+			return max(e.Finished, next.Started)
+		}
+	}
+	return Forever
+}
+
+func (e *entry) need(start, finished int64) Need {
 	times := e.supplies.Within(Since(start))
-	if times.Bounds().To == Forever && e.Finished < start {
+	if times.Bounds().To == Forever && finished < start {
 		times = nil // no backup has ever replaced this one, which must expire all the same
 	}
 	held := e.Holds.Bounds()

@@ -24,22 +24,31 @@ func Of(backups []Backup) *Map {
 	m := &Map{evidence: past.evidence}
 	for _, b := range backups {
 		m.entries = append(m.entries, past.add(b))
+		m.End = max(m.End, b.Started)
+		if b.Trusted { // also if an earlier backup is dated in the future, or this one before its own cutoff
+			m.End = max(b.Started, b.Cutoff)
+		}
 	}
-	var whole, partial, unknown []Span
+	var whole, partial, unknown, orphaned []Span
+	var reached int64 // the last credible start: a date in the future must not cover a gap
 	for i, e := range m.entries {
-		if e.Damaged {
+		switch {
+		case e.Orphan:
+			orphaned = append(orphaned, e.Holds.Within(Span{0, m.End})...)
+			continue
+		case e.Damaged:
 			unknown = append(unknown, m.maySupply(i)...)
 			continue
+		case e.Started <= m.End:
+			reached = e.Started
 		}
 		e.supplies = e.unreplaced(m.entries[i+1:])
-		partial = append(partial, e.supplies.Within(Span{e.partialFrom(), e.Started})...)
-		m.End = max(m.End, e.Started)
+		partial = append(partial, e.supplies.Within(Span{e.partialFrom(), min(e.Started, m.End)})...)
 		if e.Trusted {
-			whole = append(whole, e.supplies.Within(Span{e.since, e.Started})...)
-			m.End = e.Started // also if an earlier backup is dated in the future
+			whole = append(whole, e.supplies.Within(Span{e.since, reached})...)
 		}
 	}
-	m.Unknown = Union(unknown...)
+	m.Unknown = Union(append(unknown, Union(orphaned...).Without(whole...)...)...)
 	m.Whole = Union(whole...).Without(m.Unknown...)
 	m.Partial = Union(partial...).Without(m.Whole...).Without(m.Unknown...)
 	return m
@@ -87,6 +96,9 @@ func (m *Map) maySupply(i int) Set {
 		return m.entries[i].Holds
 	}
 	span := Since(0)
+	if m.entries[i].Sequence == 0 { // the started file is damaged too, so the neighbors are unknown
+		return Set{span}
+	}
 	var previous *entry
 	var extracted []Span // no later backup has replaced these
 	for _, e := range m.entries[:i] {

@@ -14,7 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/schema"
 )
 
-const whyPartial = "the table was truncated, restored or damaged before their backup, or that backup was not read at a quorum"
+const whyPartial = "the table was truncated, restored or damaged before their backup, or that backup has a wrong date or was not read at a quorum"
 
 // ExplainGap adds what to do to an *archive.GapError.
 func ExplainGap(err error) error {
