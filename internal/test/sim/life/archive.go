@@ -3,6 +3,7 @@ package life
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
@@ -70,6 +71,10 @@ func (w *world) checkArchive(saved *savedBackup, before map[archivedEvent]string
 		case dropped && at.After(saved.manifest.Started): // a TRUNCATE takes the windows of the future
 		case dropped || !r.mayShow("", by):
 			w.violate(WrongData, "the backup %s has taken event %s of %.40q, of %s, from the archive", saved.manifest.ID, key, e.stream, at)
+		case !r.mayBeDeleted(by):
+			w.violate(WrongData, "the backup %s has taken an event from the archive that only a cutoff had dropped: %s", saved.manifest.ID, r)
+		default:
+			w.happened("event left the archive")
 		}
 	}
 	archived := map[*row]bool{}
@@ -92,4 +97,9 @@ func (w *world) checkPrunedArchive(before map[archivedEvent]string) {
 	if after := w.searchArchive(); !maps.Equal(after, before) {
 		w.violate(WrongData, "the archive had %d events before a prune, and has %d after it", len(before), len(after))
 	}
+}
+
+// mayBeDeleted reports whether something other than a table's cutoff can explain the absence of a row.
+func (r *row) mayBeDeleted(by reader) bool {
+	return slices.ContainsFunc(r.candidates(by), func(v version) bool { return !v.cutOff && v.shows("", by.during) })
 }

@@ -2,8 +2,10 @@ package life
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"testing"
+	"time"
 
 	"github.com/dunlindb/dunlin/internal/backup"
 )
@@ -30,4 +32,40 @@ func TestArchiveOutlastsATruncate(t *testing.T) {
 			}
 		})
 	})
+}
+
+// TestArchiveBesideErasureAndSizeLimit: with windows of an hour, erased events leave the archive, and
+// the windows that a size limit drops stay.
+func TestArchiveBesideErasureAndSizeLimit(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the cluster must run for minutes")
+	}
+	report := simulate(t, Options{Seed: 1}, func(o Options) Report {
+		w := newWorld(o)
+		w.settings.EventsWindow = time.Hour
+		return w.live(func() {
+			for range 100 {
+				w.appendLines()
+			}
+			for i := range 3 { // whichever journal an erasure draws
+				w.loadJournalUntil(fmt.Sprint(journalPrefix, i), w.now(), 10)
+			}
+			w.backUpOnce()
+			w.takeSteps(3, []action{{"erase what a query finds", 1, (*world).eraseMatches}})
+			w.backUpOnce()
+			time.Sleep(6 * time.Minute)
+			w.squeeze(eventsTable, 3, 16<<10)
+			time.Sleep(squeezeTime)
+			w.backUpOnce()
+			w.tend()
+			time.Sleep(2 * time.Minute) // the cutoff moves back
+			w.backUpOnce()
+			archived := w.searchArchive()
+			if _, err := w.repo.Prune(context.Background(), backup.PruneOptions{KeepEvents: w.archivePeriod(), Now: w.now()}); err != nil {
+				w.violate(BrokenPromise, "prune: %v", err)
+			}
+			w.checkPrunedArchive(archived)
+		})
+	})
+	expectHappened(t, report, "match deleted", "event left the archive", "retention by size", "event only in the archive")
 }
