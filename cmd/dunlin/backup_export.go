@@ -124,6 +124,9 @@ func exportBackup(cmd *cobra.Command, repo *backup.Repository, id string, o expo
 		fmt.Fprintf(loud, "%s a TTL, which the export does not keep.\n", text.Count(int(counts.Expiring), "row has", "rows have"))
 	}
 	warnOfUnloadable(loud, m.Table(o.Table).Definition, counts)
+	if id == "" && o.Table == eventsTable {
+		noteArchive(cmd.Context(), repo, loud)
+	}
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -106,4 +107,11 @@ func openArchive(ctx context.Context, repo *backup.Repository, id string) (*arch
 		return nil, fmt.Errorf("the backup %s has no table %s", m.ID, eventsTable)
 	}
 	return archive.Of(repo, []backup.Summary{m.Summary()})
+}
+
+// noteArchive follows an export of the newest backup, which lacks the older events of an archive.
+func noteArchive(ctx context.Context, repo *backup.Repository, loud io.Writer) {
+	if period, err := repo.Period(ctx, nil); err == nil && period > 0 {
+		fmt.Fprintln(loud, "The archive may have events that this backup lacks: add --since or --until to export from all backups.")
+	}
 }

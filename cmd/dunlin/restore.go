@@ -237,7 +237,11 @@ func (c *restoreCommand) print(out io.Writer, r *restore.Report) error {
 }
 
 func printRestorePlan(out io.Writer, r *restore.Report) error {
-	fmt.Fprintf(out, "The backup %s has what was written before %s.\n\n", r.Backup, text.Time(&r.Started))
+	if r.Extract != nil {
+		fmt.Fprintf(out, "The backup %s is an extract: it has only the events %s.\n\n", r.Backup, r.Extract.Times)
+	} else {
+		fmt.Fprintf(out, "The backup %s has what was written before %s.\n\n", r.Backup, text.Time(&r.Started))
+	}
 	var rows [][]string
 	replaces := false
 	for _, t := range r.Tables {

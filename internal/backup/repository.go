@@ -89,7 +89,7 @@ func (r *Repository) scan(ctx context.Context) ([]Summary, error) {
 	var all []Summary
 	for _, e := range entries {
 		if !e.Folder && (e.Name == manifestFile || e.Name == startedFile) && idPattern.MatchString(path.Base(r.String())) {
-			return nil, fmt.Errorf("%s is the folder of one backup, which may need files of others: give the location above it, and choose the backup with --backup", r)
+			return nil, fmt.Errorf("%s is the folder of one backup, which may need files of others: give the location above it. To restore, export or verify this backup alone, add --backup", r)
 		}
 		if !isBackupFolder(e) {
 			continue

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/input/cqlname"
 	"github.com/dunlindb/dunlin/internal/input/units"
@@ -16,6 +17,8 @@ type Report struct {
 	Backup  string    `json:"backup"`
 	Started time.Time `json:"backup_started"`
 	DryRun  bool      `json:"dry_run,omitempty"`
+	// Extract is set if the backup has only the events of some times.
+	Extract *backup.Extract `json:"extract,omitempty"`
 	// UndoSeconds is for how long a replaced table can be undropped.
 	UndoSeconds  int64                   `json:"undo_seconds"`
 	NewKeyspaces []protocol.KeyspacePlan `json:"new_keyspaces"`
@@ -57,7 +60,7 @@ type TableReport struct {
 func (r *Restore) Report() *Report {
 	m, plan := r.manifest, r.plan
 	report := &Report{
-		Backup: m.ID, Started: m.Started, UndoSeconds: plan.UndoSeconds, NewKeyspaces: plan.NewKeyspaces,
+		Backup: m.ID, Started: m.Started, Extract: m.Extract, UndoSeconds: plan.UndoSeconds, NewKeyspaces: plan.NewKeyspaces,
 		Tables: []TableReport{}, NewUsers: plan.NewUsers, KeptUsers: plan.KeptUsers, Notes: slices.Concat(m.Warnings, plan.Notes),
 	}
 	for i, t := range plan.Tables {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -129,6 +130,9 @@ func TestArchiveOutlastsAnOlderDisk(t *testing.T) {
 	}
 	u.expect(0, "Removed 3 backups", "backup", "prune", dir, "--keep", "0", "--keep-events", "365d")
 	u.expect(0, "Exported 60 events", "backup", "export", dir, "--since", "31d")
+	u.expect(0, "add --since", "backup", "export", dir, "--table", "dunlin.events")
+	extract := regexp.MustCompile(`\d{8}T\d{6}Z-\w{8}`).FindString(resultOf(t, "backup", "list", dir))
+	u.expect(0, "is an extract", "restore", dir, "--backup", extract, "--replace", "--dry-run")
 
 	shorten := []string{"backup", "prune", dir, "--keep", "0", "--keep-events", "10d"}
 	askedBy(t, shorten...).answer("n", 1, "Would delete the events")

@@ -80,7 +80,10 @@ func PrintPruned(out io.Writer, e *backup.PrunedEvents, dryRun bool) {
 		}
 	}
 	if e.StoredBytes > 0 {
-		fmt.Fprintf(out, "Their copies take %s.\n", text.Bytes(uint64(e.StoredBytes)))
+		fmt.Fprintf(out, "Their copies take %s, which is not subtracted from the freed space.\n", text.Bytes(uint64(e.StoredBytes)))
+	}
+	if dryRun && len(e.Extracted) > 0 {
+		fmt.Fprintf(out, "The figures leave out %s with those events.\n", text.Count(len(e.Extracted), "new extract", "new extracts"))
 	}
 	if len(e.Expired) > 0 {
 		fmt.Fprintf(out, "%s the events %s.\n", deleted, e.Expired)
