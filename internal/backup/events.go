@@ -18,15 +18,34 @@ func Coverage(all []Summary) *coverage.Map {
 	var backups []coverage.Backup
 	for _, b := range all {
 		switch {
-		case b.State == Damaged && b.MayHaveEvents():
+		case b.EventsDamage(all) != "":
 			damaged := b.identity()
-			damaged.Damaged = true
+			damaged.Damaged, damaged.Orphan = true, b.State != Damaged
 			backups = append(backups, damaged)
 		case b.State.Readable() && b.events != nil:
 			backups = append(backups, *b.events)
 		}
 	}
 	return coverage.Of(backups)
+}
+
+// EventsDamage says why the events of one of a location's backups are unknown, or returns "".
+func (s *Summary) EventsDamage(all []Summary) string {
+	switch {
+	case s.State == Damaged && s.MayHaveEvents():
+		return s.Damage
+	case s.isOrphan(all):
+		return fmt.Sprintf("%s/%s is missing: put that file back, or delete its folder to give the events up", s.ID, manifestFile)
+	}
+	return ""
+}
+
+// isOrphan reports an extract that has neither a manifest nor an origin. Most likely its manifest was lost.
+func (s *Summary) isOrphan(all []Summary) bool {
+	if s.Extract == nil || s.State.Readable() {
+		return false
+	}
+	return !slices.ContainsFunc(all, func(other Summary) bool { return other.State.Readable() && other.origin() == s.origin() })
 }
 
 // MayHaveEvents reports whether the backup was to include EventsTable.
@@ -50,7 +69,7 @@ func (m *Manifest) describeEvents() *coverage.Backup {
 	}
 	b := m.identity()
 	b.Started, b.Finished = coverage.At(m.Started), coverage.At(m.Finished)
-	b.Trusted = m.Source == SourceCluster && m.readsQuorum()
+	b.Trusted = m.Source == SourceCluster && m.readsQuorum() && !t.Continuity.Unconfirmed
 	b.Lineage = t.Lineage
 	b.Window = int64(t.Definition.Window)
 	b.Cutoff = coverage.At(t.Definition.FloorTime())
@@ -62,6 +81,7 @@ func (m *Manifest) describeEvents() *coverage.Backup {
 		b.Record = &coverage.Record{
 			Since: coverage.At(c.Since), Cutoff: coverage.At(c.Cutoff), LostIn: versionName(c.LostIn), ReopenedIn: versionName(c.ReopenedIn),
 		}
+		t.Continuity.amend(b.Record, b.Origin)
 	}
 	return &b
 }
@@ -90,7 +110,7 @@ func (m *Manifest) readsQuorum() bool {
 	if err != nil {
 		asked = map[string]int{"two": 2, "three": 3}[m.Level]
 	}
-	return asked > 1 && 2*asked > replication.Factor() // a backup at one also accepts a stale catalog
+	return asked > 1 && 2*asked > replication.Factor()
 }
 
 func isBuiltin(k schema.Keyspace) bool { return k.Name == schema.BuiltinKeyspace }

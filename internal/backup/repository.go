@@ -52,7 +52,8 @@ type Summary struct {
 	StoredBytes int64     `json:"stored_bytes"` // what it added to the repository
 	Warnings    []string  `json:"warnings,omitempty"`
 
-	events *coverage.Backup // nil: it has none
+	events     *coverage.Backup // nil: it has none
+	continuity Continuity
 }
 
 // Summary sums a manifest up.
@@ -60,6 +61,9 @@ func (m *Manifest) Summary() Summary {
 	s := Summary{Header: m.Header, State: Finished, Finished: m.Finished, Tables: len(m.Tables), StoredBytes: m.StoredBytes, Warnings: m.Warnings}
 	s.Rows, s.Bytes = m.Totals()
 	s.events = m.describeEvents()
+	if s.events != nil {
+		s.continuity = m.Table(EventsTable).Continuity
+	}
 	if m.Extract != nil {
 		s.State = Archived
 	}
@@ -85,7 +89,7 @@ func (r *Repository) scan(ctx context.Context) ([]Summary, error) {
 	var all []Summary
 	for _, e := range entries {
 		if !e.Folder && (e.Name == manifestFile || e.Name == startedFile) && idPattern.MatchString(path.Base(r.String())) {
-			return nil, fmt.Errorf("%s is the folder of one backup, which may need files of others: give the location above it, and choose the backup with --backup", r)
+			return nil, fmt.Errorf("%s is the folder of one backup, which may need files of others: give the location above it. To restore, export or verify this backup alone, add --backup", r)
 		}
 		if !isBackupFolder(e) {
 			continue

@@ -14,7 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/schema"
 )
 
-const whyPartial = "the table was truncated, restored or damaged before their backup, or that backup was not read at a quorum"
+const whyPartial = "the table was truncated, restored or damaged before their backup, or that backup has a wrong date or was not read at a quorum"
 
 // ExplainGap adds what to do to an *archive.GapError.
 func ExplainGap(err error) error {
@@ -80,7 +80,10 @@ func PrintPruned(out io.Writer, e *backup.PrunedEvents, dryRun bool) {
 		}
 	}
 	if e.StoredBytes > 0 {
-		fmt.Fprintf(out, "Their copies take %s.\n", text.Bytes(uint64(e.StoredBytes)))
+		fmt.Fprintf(out, "Their copies take %s, which is not subtracted from the freed space.\n", text.Bytes(uint64(e.StoredBytes)))
+	}
+	if dryRun && len(e.Extracted) > 0 {
+		fmt.Fprintf(out, "The figures leave out %s with those events.\n", text.Count(len(e.Extracted), "new extract", "new extracts"))
 	}
 	if len(e.Expired) > 0 {
 		fmt.Fprintf(out, "%s the events %s.\n", deleted, e.Expired)
