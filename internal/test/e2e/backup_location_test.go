@@ -117,25 +117,6 @@ func TestBackupLifeCycle(t *testing.T) {
 	if got := target.events(); len(got) != 220 || !slices.Equal(got, source.events()) {
 		t.Errorf("the %d restored events differ from the source's", len(got))
 	}
-	source.searchS3("s3://backups/archive")
-}
-
-// searchS3 archives the events, and searches them without the cluster and without the right to write.
-func (u locationUser) searchS3(location string) {
-	search := []string{"query", `{stream=~"s/.*"} |= "c0ffe"`, "--limit", "0"}
-	want := resultOf(u.t, append(search, "--node", u.node.host)...)
-	u.t.Setenv("AWS_ACCESS_KEY_ID", "WRITER")
-	u.backUp(location)
-	u.expect(0, "", "cql", "-e", "TRUNCATE dunlin.events", "--node", u.node.host)
-	u.backUp(location)
-	u.node.kill()
-	u.expect(0, "Archived the events", "backup", "prune", location, "--keep", "0", "--keep-events", "365d")
-
-	u.t.Setenv("AWS_ACCESS_KEY_ID", "READER")
-	u.expect(0, "keeps events for 365d", "backup", "list", location)
-	if got := resultOf(u.t, append(search, "--archive", location)...); got != want || got == "" {
-		u.t.Errorf("the archive has %d matches, which differ from the cluster's %d", strings.Count(got, "\n"), strings.Count(want, "\n"))
-	}
 }
 
 func TestBackupToAFullOrReadOnlyDisk(t *testing.T) {
@@ -258,6 +239,25 @@ func TestS3(t *testing.T) {
 	target.expect(0, "", "restore", location, "--yes")
 	if got := target.events(); len(got) != 80_100 || !slices.Equal(got, source.events()) {
 		t.Errorf("the %d restored events differ from the source's", len(got))
+	}
+	source.searchS3("s3://backups/archive")
+}
+
+// searchS3 archives the events, and searches them without the cluster and without the right to write.
+func (u locationUser) searchS3(location string) {
+	search := []string{"query", `{stream=~"s/.*"} |= "c0ffe"`, "--limit", "0"}
+	want := resultOf(u.t, append(search, "--node", u.node.host)...)
+	u.t.Setenv("AWS_ACCESS_KEY_ID", "WRITER")
+	u.backUp(location)
+	u.expect(0, "", "cql", "-e", "TRUNCATE dunlin.events", "--node", u.node.host)
+	u.backUp(location)
+	u.node.kill()
+	u.expect(0, "Archived the events", "backup", "prune", location, "--keep", "0", "--keep-events", "365d")
+
+	u.t.Setenv("AWS_ACCESS_KEY_ID", "READER")
+	u.expect(0, "keeps events for 365d", "backup", "list", location)
+	if got := resultOf(u.t, append(search, "--archive", location)...); got != want || got == "" {
+		u.t.Errorf("the archive has %d matches, which differ from the cluster's %d", strings.Count(got, "\n"), strings.Count(want, "\n"))
 	}
 }
 
