@@ -36,8 +36,22 @@ func runCQL(t *testing.T, n *node, statements string) {
 
 const createShop = "CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3};"
 
+var needsSetup = regexp.MustCompile(`^dunlin_(group_.*|retention_((kept|period|minimum)_seconds|disk_over_limit))$`)
+
+// exportSizeLimitMetrics gives the events a size limit that no usable disk exceeds.
+func exportSizeLimitMetrics(t *testing.T, nodes ...*node) {
+	t.Helper()
+	operator{n: nodes[0]}.table(0, "99%", "set", "dunlin.events", "--max-disk", "99%", "--min-retention", "7d")
+	for _, n := range nodes {
+		await(t, readyDeadline, "the metrics of a size limit", func() bool {
+			_, page := get(n.admin() + "/metrics")
+			return strings.Contains(page, "dunlin_retention_kept_seconds{")
+		})
+	}
+}
+
 // TestIdleSeries holds an idle node to 1,200 series, also with more tables than get their own labels.
-// Every metric that an alert uses must be among them, except those of consumer groups, which need a group.
+// Every metric that an alert uses must be among them, except those that need a consumer group or a size limit.
 func TestIdleSeries(t *testing.T) {
 	nodes := startNodes(t, 191, 3)
 	check := func() {
@@ -50,7 +64,7 @@ func TestIdleSeries(t *testing.T) {
 				t.Fatalf("%s: status %d, %d series", n.host, status, series)
 			}
 			for _, selector := range alertSelectors(t) {
-				if !strings.HasPrefix(selector[1], "dunlin_group_") && !strings.Contains(page, "# TYPE "+selector[1]+" ") {
+				if !needsSetup.MatchString(selector[1]) && !strings.Contains(page, "# TYPE "+selector[1]+" ") {
 					t.Errorf("%s does not export %s, which an alert uses", n.host, selector[1])
 				}
 			}
@@ -68,10 +82,11 @@ func TestIdleSeries(t *testing.T) {
 	check()
 	checkMetrics(t, nodes[0])
 	exportGroupMetrics(t, nodes[0])
+	exportSizeLimitMetrics(t, nodes[0])
 	_, page := get(nodes[0].admin() + "/metrics")
 	for _, selector := range alertSelectors(t) {
 		if !strings.Contains(page, "# TYPE "+selector[1]+" ") {
-			t.Errorf("a node with a group does not export %s, which an alert uses", selector[1])
+			t.Errorf("a node with a group and a size limit does not export %s, which an alert uses", selector[1])
 		}
 	}
 }
@@ -87,6 +102,8 @@ func TestMonitoring(t *testing.T) {
 	bystander := startNodes(t, 197, 1)[0]
 	exportGroupMetrics(t, nodes...)
 	exportGroupMetrics(t, bystander)
+	exportSizeLimitMetrics(t, nodes...)
+	exportSizeLimitMetrics(t, bystander)
 	protect(t, nodes)
 	t.Setenv("DUNLIN_USER", nodes[0].login.User)
 	t.Setenv("DUNLIN_PASSWORD", nodes[0].login.Password)
