@@ -65,11 +65,13 @@ func TestCaughtUpTailLooksOnlyAtNewRows(t *testing.T) {
 	})
 }
 
-// TestTailsSkipNoRow reads each slice twice: as a tail does, and by a walk that skips nothing.
+// TestTailsSkipNoRow reads each slice twice: as a tail does, and by a walk that skips nothing. Timestamps
+// precede places, as those of clients do, so a tombstone from before a slice may delete a row of the slice.
 func TestTailsSkipNoRow(t *testing.T) {
 	for seed := range uint64(4) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 2))
+			client := rand.New(rand.NewPCG(seed, 3))
 			e := mustOpen(t, testConfig(), vfs.NewMem())
 			defer e.Close()
 			logRows(t, e)
@@ -80,8 +82,12 @@ func TestTailsSkipNoRow(t *testing.T) {
 				stage(t, e, func(b *Batch) {
 					for range 1 + random.IntN(6) {
 						key := streamKey(t, stream(), random.IntN(40))
-						live := record.Liveness{Timestamp: now - random.Int64N(30)}
-						row := record.Row{Liveness: live, Cells: []record.Cell{record.PlaceCell(nil, live.Timestamp, live)}}
+						place := now - random.Int64N(30)
+						live := record.Liveness{Timestamp: place - client.Int64N(2)*client.Int64N(2000)}
+						row := record.Row{Liveness: live, Cells: []record.Cell{record.PlaceCell(nil, place, live)}}
+						if client.IntN(4) == 0 {
+							row = record.Row{Deletion: record.Deletion{Timestamp: live.Timestamp, Seconds: 1}}
+						}
 						b.Merge(key, row.Append(nil))
 					}
 				})

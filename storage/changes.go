@@ -68,7 +68,7 @@ func (e *Engine) Changes(ctx context.Context, q *ChangesRequest) (out ChangesAns
 	if c.iter, err = e.runs.NewIter(options); err != nil {
 		return out, corrupted("storage: changes", err)
 	}
-	defer func() { err = errors.Join(err, c.heads.close(), corrupted("storage: changes", c.iter.Close())) }()
+	defer func() { err = errors.Join(err, c.close()) }()
 	// Windows are known before they have rows, so none that the iterator can see is left out.
 	c.windows = windowWalk{left: e.windows.between(q.Shape.Table, 0, math.MaxUint32, q.Floor), index: q.Index, table: q.Shape.Table, partition: q.Partition}
 	prefix := record.AppendSpacePrefix(nil, q.Shape.Table, record.SpaceHeads)
@@ -82,6 +82,7 @@ func (e *Engine) Changes(ctx context.Context, q *ChangesRequest) (out ChangesAns
 type changes struct {
 	q         *ChangesRequest
 	iter      *runs.Iter
+	whole     *runs.Iter // of the same moment, and skips nothing; nil until readWhole needs it
 	heads     headFinder
 	headed    token.Set
 	windows   windowWalk // in which the request's Partition may still come
@@ -90,6 +91,13 @@ type changes struct {
 	bytes     int
 	opening   int // packs that were skipped on the way to the first key
 	scratch   []byte
+}
+
+func (c *changes) close() error {
+	if c.whole != nil {
+		_ = c.whole.Close() // readWhole has returned its error
+	}
+	return errors.Join(c.heads.close(), corrupted("storage: changes", c.iter.Close()))
 }
 
 func (c *changes) walk(ctx context.Context, out *ChangesAnswer) error {
@@ -210,6 +218,12 @@ func (c *changes) take(key *record.Key, out *ChangesAnswer) error {
 		return err
 	}
 	live, _, err := c.state.look(key.Suffix, fragment, c.q.Now)
+	if live && c.mayBeSuperseded(&c.state.row) {
+		if fragment, err = c.readWhole(c.iter.Key()); fragment == nil || err != nil {
+			return corruptedAt("storage: changes", c.iter.Key(), err)
+		}
+		live, _, err = c.state.look(key.Suffix, fragment, c.q.Now)
+	}
 	if err != nil || !live {
 		return err
 	}
@@ -219,6 +233,29 @@ func (c *changes) take(key *record.Key, out *ChangesAnswer) error {
 		c.bytes += record.EntrySize(c.iter.Key(), fragment)
 	}
 	return nil
+}
+
+// mayBeSuperseded reports whether a fragment that the walk skips could delete or overwrite a row of the
+// slice. Such fragments have timestamps up to After, so the row's own timestamp must be as old.
+//
+// For example, an event with the timestamp 10 is deleted at 20, and a retry of its append arrives at 30.
+// A walk after 25 finds the retry, and skips the tombstone.
+func (c *changes) mayBeSuperseded(row *record.Row) bool {
+	return c.q.Appended && row.Liveness.Timestamp <= c.q.After && row.LastPlace(c.q.To) > c.q.After
+}
+
+// readWhole returns the merge of all fragments of a row, or nil. It is valid until the next call.
+func (c *changes) readWhole(key []byte) (fragment []byte, err error) {
+	c.scratch = append(append(c.scratch[:0], key...), 0)
+	if c.whole != nil {
+		c.whole.SetBounds(key, c.scratch)
+	} else if c.whole, err = c.iter.Clone(key, c.scratch); err != nil {
+		return nil, err
+	}
+	if !c.whole.SeekPrefixGE(key) {
+		return nil, c.whole.Error()
+	}
+	return c.whole.ValueAndErr()
 }
 
 // enter reads the head of a row's partition, if it is another's and there may be any.

@@ -170,8 +170,20 @@ func TestChangesSkipNothing(t *testing.T) {
 
 // BenchmarkFollow is what a row costs that is followed live, beside many that are older. One
 // operation is a row; only reading is measured.
-func BenchmarkFollow(b *testing.B) {
-	e := benchEngine(b)
+func BenchmarkFollow(b *testing.B) { benchmarkFollow(b, benchEngine(b), 0) }
+
+// BenchmarkFollowOldTimestamps shows the cost of readWhole, which every row with an age of an hour needs.
+func BenchmarkFollowOldTimestamps(b *testing.B) {
+	for _, age := range []time.Duration{0, time.Hour} {
+		b.Run(age.String(), func(b *testing.B) {
+			e := benchEngine(b)
+			logRows(b, e)
+			benchmarkFollow(b, e, age)
+		})
+	}
+}
+
+func benchmarkFollow(b *testing.B, e *Engine, age time.Duration) {
 	shape := record.Shape{Table: 1, Window: 7 * 24 * time.Hour, Clustering: []record.Component{{Type: types.TimeUUID}}}
 	random := rand.New(rand.NewPCG(1, 7))
 	data := make([]byte, 256)
@@ -198,8 +210,8 @@ func BenchmarkFollow(b *testing.B) {
 				for j := range data {
 					data[j] = byte(random.Uint32())
 				}
-				live := record.Liveness{Timestamp: last}
-				row := record.Row{Liveness: live, Cells: []record.Cell{record.PlaceCell(nil, last, live), {Column: 4, Timestamp: last, Value: data}}}
+				live := record.Liveness{Timestamp: last - age.Microseconds()}
+				row := record.Row{Liveness: live, Cells: []record.Cell{record.PlaceCell(nil, last, live), {Column: 4, Timestamp: live.Timestamp, Value: data}}}
 				group[i] = [2][]byte{key, row.Append(nil)}
 			}
 			slices.SortFunc(group, func(x, y [2][]byte) int { return bytes.Compare(x[0], y[0]) })

@@ -72,3 +72,7 @@ plant 'erasure by a query: the audit log names the streams' \
 plant 'erasure by a query: a retried line stays' \
   --test ./cmd/dunlin/internal/eventerase TestRun \
   --edit cmd/dunlin/internal/eventerase/erase.go 's/!missed && !returned/!missed || returned/'
+
+plant 'erasure by a query: a tail skips an old tombstone' \
+  --test ./storage TestTailsSkipNoRow \
+  --edit storage/changes.go 's/if live && c.mayBeSuperseded/if false \&\& c.mayBeSuperseded/'
