@@ -197,7 +197,7 @@ func resume(tables []*schema.TableView, at eventscan.Position) (left []*schema.T
 func (p *MatchPage) add(t *schema.TableView, matches []eventscan.Match) (size int) {
 	for _, m := range matches {
 		if m.Window >= t.Cutoff() {
-			p.Matches = append(p.Matches, Match{Table: t.ID, Stream: m.Stream, ID: m.ID.String(), Timestamp: m.Latest, Failure: m.Failure, Line: m.Line})
+			p.Matches = append(p.Matches, Match{Table: t.ID, Stream: m.Stream, ID: m.ID.String(), Timestamp: m.Written, Failure: m.Failure, Line: m.Line})
 			size += len(m.Stream) + matchOverhead
 		}
 	}

@@ -55,6 +55,18 @@ func (s leakStory) append(level string, events ...api.Event) {
 	s.check(err)
 }
 
+// appendStamped writes an event through the first node, with a Dunlin-Timestamp.
+func (s leakStory) appendStamped(level string, timestamp int64, e api.Event) {
+	s.t.Helper()
+	got := s.client.do(s.t.Context(), request{
+		method: http.MethodPost, path: "/v1/stream/events", query: url.Values{"stream": {e.Stream}, "w": {level}},
+		contentType: "application/json", timestamp: timestamp, body: fmt.Appendf(nil, `{"id":%q,"data":%s}`, e.ID, e.Data),
+	})
+	if got.status != http.StatusCreated {
+		s.t.Fatalf("the append has failed: %+v", got)
+	}
+}
+
 // fill writes some leaks among as many other events.
 func (s leakStory) fill(count, daysAgo int) (leaks []api.Event) {
 	var others []api.Event
@@ -152,10 +164,7 @@ func TestEraseMatches(t *testing.T) {
 				leaks := s.fill(sealed, 100)
 				s.append("all", s.leak("shop/deleted", 50))
 				// The first is stamped long before its ingest time, and the second expires.
-				s.client.do(s.t.Context(), request{
-					method: http.MethodPost, path: "/v1/stream/events", query: url.Values{"stream": {leakStream}},
-					contentType: "application/json", timestamp: 5, body: fmt.Appendf(nil, `{"data":%q}`, s.password),
-				})
+				s.appendStamped("all", 5, s.leak(leakStream, 0))
 				s.ask(0, wire.All, fmt.Sprintf("INSERT INTO dunlin.events (stream, id, type, data) VALUES ('%s', now(), '', '%q') USING TTL 20", leakStream, s.password))
 				time.Sleep(30 * time.Second)
 				s.requireOnDisk("a pack", func(f remains.Find) bool { return f.Form == remains.S2Pack })
@@ -212,13 +221,15 @@ func TestEraseMatchesOfOneReplica(t *testing.T) {
 	m, repairs := mechanisms{antiEntropy: true}, true
 	m.change = func(c *node.Config) { c.AntiEntropy.Enabled = repairs }
 	runLeakStory(t, 3, m, func(s leakStory) {
-		stale := s.fill(1, 0)[0]
+		stale := s.leak(leakStream, 0)
+		s.appendStamped("all", 5, stale)
 		repairs = false
 		s.restart(0)
 		s.c.Stop(1)
 		s.c.Stop(2)
 		time.Sleep(10 * time.Second)
-		s.append("one", s.leak(leakStream, 0), s.redacted(stale))
+		s.append("one", s.leak(leakStream, 0))
+		s.appendStamped("one", 6, s.redacted(stale)) // a timestamp before the stale version's ingest time
 		s.c.Start(1)
 		time.Sleep(10 * time.Second)
 		if _, err := s.api.PlanEventErasure(s.t.Context(), s.selection(), 10); !strings.Contains(fmt.Sprint(err), "could not be searched") {

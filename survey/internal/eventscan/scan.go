@@ -33,9 +33,7 @@ type Match struct {
 	Range  token.RangeID
 	Window uint32
 
-	// Written is the write's timestamp. Latest is that or its last ingest time, whichever is later.
-	Written, Latest int64
-
+	Written int64  // the write's timestamp
 	Failure string // the label __error__
 	Line    string // the beginning, and only of a scanner's first matches
 }

@@ -53,17 +53,17 @@ func TestScanTellsMatchesFromOldVersions(t *testing.T) {
 	leak := written(10, `"hunter2"`)
 	tombstone := (&record.Row{Deletion: record.Deletion{Timestamp: 10, Seconds: 1}}).Append(nil)
 	for name, c := range map[string]struct {
-		fragments       [][]byte
-		shadow          int64
-		written, latest int64 // 0: no match
-		obsolete        int
+		fragments [][]byte
+		shadow    int64
+		written   int64 // 0: no match
+		obsolete  int
 	}{
 		"another text":     {fragments: [][]byte{written(10, `"hunter3"`)}},
-		"a match":          {fragments: [][]byte{leak}, written: 10, latest: 10},
-		"an escape":        {fragments: [][]byte{written(10, `"hunter\u0032"`)}, written: 10, latest: 10},
-		"a retry":          {fragments: [][]byte{leak, written(20, `"hunter2"`)}, written: 20, latest: 20},
-		"a late arrival":   {fragments: [][]byte{version(record.Live(10, 0, 0), 30, `"hunter2"`)}, written: 10, latest: 30},
-		"expired":          {fragments: [][]byte{version(record.Live(10, 1, 2), 10, `"hunter2"`)}, written: 10, latest: 10},
+		"a match":          {fragments: [][]byte{leak}, written: 10},
+		"an escape":        {fragments: [][]byte{written(10, `"hunter\u0032"`)}, written: 10},
+		"a retry":          {fragments: [][]byte{leak, written(20, `"hunter2"`)}, written: 20},
+		"a late arrival":   {fragments: [][]byte{version(record.Live(10, 0, 0), 30, `"hunter2"`)}, written: 10},
+		"expired":          {fragments: [][]byte{version(record.Live(10, 1, 2), 10, `"hunter2"`)}, written: 10},
 		"overwritten":      {fragments: [][]byte{leak, written(20, `"redacted"`)}, obsolete: 1},
 		"deleted":          {fragments: [][]byte{leak, leak, tombstone}, obsolete: 1},
 		"a deleted stream": {fragments: [][]byte{leak}, shadow: 10, obsolete: 1},
@@ -76,7 +76,7 @@ func TestScanTellsMatchesFromOldVersions(t *testing.T) {
 		scanner.FindObsolete = true
 		part, err := scanner.Scan(t.Context(), table, nil)
 		first := append(part.Matches, Match{})[0]
-		if err != nil || first.Written != c.written || first.Latest != c.latest || len(part.Obsolete) != c.obsolete {
+		if err != nil || first.Written != c.written || len(part.Obsolete) != c.obsolete {
 			t.Errorf("%s: %+v, %v", name, part, err)
 		}
 	}

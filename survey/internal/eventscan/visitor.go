@@ -85,11 +85,11 @@ func (v *visitor) Row(key, fragment []byte, shadow int64) error {
 	if shown.data == nil {
 		return nil
 	}
-	return v.test(key, fragment, shown)
+	return v.test(key, shown)
 }
 
 // test adds the visible row at hand, if it matches.
-func (v *visitor) test(key, fragment []byte, c content) error {
+func (v *visitor) test(key []byte, c content) error {
 	k, err := record.ParseKey(key)
 	if err != nil {
 		return err
@@ -104,7 +104,6 @@ func (v *visitor) test(key, fragment []byte, c content) error {
 	}
 	m.Stream = string(k.Partition)
 	m.Written = v.row.Newest()
-	m.Latest = max(m.Written, record.Latest(fragment))
 	m.Failure = v.runner.Failure(k.Partition, c.typ, c.data)
 	if v.Examples > 0 {
 		v.Examples--

@@ -105,21 +105,16 @@ func (w *world) deleteMatch(m client.StoredMatch, owner string, tombstone versio
 	}
 }
 
-// deleteVersionOf puts a tombstone behind an owner's version, if the row has one. Later versions stay,
-// unless the owner's version may have got an ingest time after theirs.
+// deleteVersionOf puts a tombstone behind an owner's version, if the row has one. Later versions stay.
 func (r *row) deleteVersionOf(owner string, tombstone version) (found bool) {
 	for i, v := range slices.Backward(r.versions) {
 		if !v.ownedBy(owner) {
 			continue
 		}
-		overwrite := slices.IndexFunc(r.versions[i+1:], func(later version) bool { return later.value != "" })
-		switch {
-		case overwrite < 0:
-			r.versions = append(r.versions, tombstone)
-		case v.merged || v.rewritable.After(r.versions[i+1+overwrite].written):
-			r.versions = append(r.versions, version{written: tombstone.written})
-		default:
+		if slices.ContainsFunc(r.versions[i+1:], func(later version) bool { return later.value != "" }) {
 			r.versions = slices.Insert(r.versions, i+1, version{written: v.written})
+		} else {
+			r.versions = append(r.versions, tombstone)
 		}
 		return true
 	}
