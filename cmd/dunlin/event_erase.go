@@ -63,6 +63,7 @@ func newEventErase() *cobra.Command {
 	f.nodes.add(cmd)
 	f.output.add(cmd, "text", "json")
 	f.times.add(cmd)
+	f.times.exact = true
 	flags := cmd.Flags()
 	flags.StringVar(&f.since, "since", "", "start `TIME`: 30d for 30 days ago, a date, RFC 3339, Unix time or a common log format (default all times)")
 	flags.StringVar(&f.until, "until", "", "end `TIME`, exclusive")

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/query/labelset"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 	"github.com/dunlindb/dunlin/internal/query/round"
 )
@@ -13,31 +12,13 @@ import (
 // of 100 ns. Replicas of any release take any two ids as a span, so a log query needs no new rules.
 
 // TimeOf returns the time by which a log query selects an event, and with which it shows the event.
-func TimeOf(stream []byte, id event.ID) time.Time {
-	if rest := labelset.Nanoseconds(id); rest > 0 && labelset.IsSet(stream) {
-		return id.Time().Add(time.Duration(rest))
-	}
-	return id.Time()
-}
+func TimeOf(stream []byte, id event.ID) time.Time { return round.TimeOf(stream, id) }
 
-// span returns the ids that the request's events can have. A selector on names may meet both kinds of
-// events, so the ends of its span can have events that covers rejects.
-func (q *LogsRequest) span() round.Span {
-	span := round.LinesBetween(q.From, q.To)
-	if !q.Program.OnLabels() {
-		span.Last = round.Between(q.From, q.To).Last
-	}
-	return span
-}
+func (q *LogsRequest) times() round.LogTimes { return round.LogTimes{From: q.From, To: q.To} }
 
-// covers reports whether an event lies in the request's times.
-func (q *LogsRequest) covers(ev round.Event) bool {
-	at := ev.ID.Time().UnixNano()
-	if nearBound := at < q.From || at+labelset.MaxNanoseconds >= q.To; nearBound {
-		at = TimeOf(ev.Stream, ev.ID).UnixNano()
-	}
-	return q.From <= at && at < q.To
-}
+func (q *LogsRequest) span() round.Span { return q.times().Span(q.Program) }
+
+func (q *LogsRequest) covers(ev round.Event) bool { return q.times().Has(ev.Stream, ev.ID) }
 
 // metricSpan returns the ids of the events that a program counts.
 func metricSpan(program *logql.Program, grid logql.Grid, notBefore int64) round.Span {

@@ -76,3 +76,7 @@ plant 'erasure by a query: a retried line stays' \
 plant 'erasure by a query: a tail skips an old tombstone' \
   --test ./storage TestTailsSkipNoRow \
   --edit storage/changes.go 's/if live && c.mayBeSuperseded/if false \&\& c.mayBeSuperseded/'
+
+plant 'erasure by a query: bounds lose their nanoseconds' \
+  --test ./internal/test/sim TestEraseMatchesLikeAQuery \
+  --edit survey/internal/eventscan/visitor.go 's/!v.times.Has(k.Partition, m.ID)/false/'

@@ -57,7 +57,7 @@ type Scanner struct {
 	store   Searcher
 	program *logql.Program
 	runner  *logql.Runner
-	span    round.Span
+	times   round.LogTimes
 }
 
 var errProgram = errors.New("the query is no valid log query")
@@ -69,14 +69,15 @@ func New(ctx context.Context, store Searcher, encoded string, from, to time.Time
 		return nil, errProgram
 	}
 	program.InterruptOn(ctx.Done())
-	return &Scanner{store: store, program: program, runner: program.NewRunner(), span: round.Between(from.UnixNano(), to.UnixNano())}, nil
+	return &Scanner{store: store, program: program, runner: program.NewRunner(), times: round.LogTimes{From: from.UnixNano(), To: to.UnixNano()}}, nil
 }
 
 // Scan reads a table of events from a key on, for some milliseconds. It ignores the retention cutoff.
 // ctx must be that of New.
 func (s *Scanner) Scan(ctx context.Context, t *schema.TableView, from []byte) (Part, error) {
-	span, err := s.span.Suffixes(&t.Shape)
-	if err != nil || s.span.Empty() {
+	ids := s.times.Span(s.program)
+	span, err := ids.Suffixes(&t.Shape)
+	if err != nil || ids.Empty() {
 		return Part{}, err
 	}
 	streams := round.Select(s.program, nil)

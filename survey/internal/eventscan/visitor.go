@@ -99,7 +99,7 @@ func (v *visitor) test(key []byte, c content) error {
 		return err
 	}
 	v.runner.Identify(m.ID)
-	if !v.runner.Matches(k.Partition, c.typ, c.data) {
+	if !v.times.Has(k.Partition, m.ID) || !v.runner.Matches(k.Partition, c.typ, c.data) {
 		return nil
 	}
 	m.Stream = string(k.Partition)

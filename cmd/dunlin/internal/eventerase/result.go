@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/query/round"
 )
 
 const examplesMax = 5
@@ -80,7 +81,7 @@ func examplesOf(matches []client.StoredMatch, showText bool) []Example {
 		if m.Line == "" || err != nil {
 			continue
 		}
-		example := Example{Time: client.FormatTime(id.Time()), ID: m.ID}
+		example := Example{Time: client.FormatTime(round.TimeOf([]byte(m.Stream), id)), ID: m.ID}
 		if showText {
 			example.Stream, example.Line = m.Stream, m.Line
 		}
