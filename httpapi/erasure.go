@@ -62,7 +62,7 @@ func (a *API) searchErasure(w *answer, r *http.Request) error {
 	if err := a.readErasure(w, r, &body); err != nil {
 		return err
 	}
-	selection, err := a.selectErasure(w, r, body.erasureQuery)
+	selection, err := a.selectErasure(w, body.erasureQuery)
 	if err != nil {
 		return err
 	}
@@ -112,7 +112,7 @@ func (a *API) checkErasure(w *answer, r *http.Request) error {
 	if err := a.readErasure(w, r, &body); err != nil {
 		return err
 	}
-	selection, err := a.selectErasure(w, r, body.erasureQuery)
+	selection, err := a.selectErasure(w, body.erasureQuery)
 	if err != nil {
 		return err
 	}
@@ -135,7 +135,7 @@ func (a *API) readErasure(w *answer, r *http.Request, into any) error {
 	if r.URL.RawQuery != "" {
 		return problem.BadInput("URL", "has parameters, which proxies log: this route takes only a JSON body")
 	}
-	if err := labelset.CheckTenant(r.Header.Get(labelset.Header)); err != nil {
+	if err := labelset.CheckTenant(w.tenant.Name()); err != nil {
 		return problem.BadInput(labelset.Header, err.Error())
 	}
 	if media, _ := mediaType(r.Header); media != typeJSON {
@@ -154,13 +154,13 @@ func (a *API) readErasure(w *answer, r *http.Request, into any) error {
 }
 
 // selectErasure checks the query, its times and the caller's rights.
-func (a *API) selectErasure(w *answer, r *http.Request, q erasureQuery) (survey.Selection, error) {
+func (a *API) selectErasure(w *answer, q erasureQuery) (survey.Selection, error) {
 	view := a.env.View()
 	t, err := rows.Table(view, schema.EventsTable)
 	if err != nil {
 		return survey.Selection{}, err
 	}
-	program, err := parseSecretQuery(engine.RulesAt(view), r.Header.Get(labelset.Header), q.Query)
+	program, err := parseSecretQuery(engine.RulesAt(view), w.tenant.Name(), q.Query)
 	if err != nil {
 		return survey.Selection{}, err
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/query/labelset"
+	"github.com/dunlindb/dunlin/internal/query/tenancy"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -30,7 +30,7 @@ func (a *API) deleteErasure(w *answer, r *http.Request) error {
 	if err := a.readErasure(w, r, &body); err != nil {
 		return err
 	}
-	scopes, err := a.scopesOfMatches(body.Matches, r.Header.Get(labelset.Header))
+	scopes, err := a.scopesOfMatches(body.Matches, w.tenant)
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (a *API) deleteErasure(w *answer, r *http.Request) error {
 	return w.json(http.StatusOK, map[string]hlc.Timestamp{"at": at})
 }
 
-func (a *API) scopesOfMatches(matches []client.StoredMatch, tenant string) (scopes []access.Scope, err error) {
+func (a *API) scopesOfMatches(matches []client.StoredMatch, tenant tenancy.Scope) (scopes []access.Scope, err error) {
 	if len(matches) == 0 || len(matches) > erasureDeletesMax {
 		return nil, problem.BadInput("matches", fmt.Sprintf("must have 1 to %d items", erasureDeletesMax))
 	}
@@ -70,8 +70,8 @@ func (a *API) scopesOfMatches(matches []client.StoredMatch, tenant string) (scop
 		if err := a.limits.CheckName("stream", []byte(m.Stream)); err != nil {
 			return nil, err
 		}
-		if tenant != "" && labelset.IsForeign(labelset.Prefix(tenant), m.Stream) {
-			return nil, problem.BadInput("stream", "does not belong to the tenant in "+labelset.Header)
+		if tenant.Hides([]byte(m.Stream)) {
+			return nil, tenant.Refusal("the stream of a match") // CheckStream would quote the name
 		}
 		scopes = append(scopes, access.Stream(m.Stream))
 	}

@@ -95,6 +95,7 @@ func TestErasureKeepsItsSecret(t *testing.T) {
 		{request: erasureSearch, body: searchBody(`{stream=~"shop/a|hunter2"}`, ""), status: 403},
 		{request: erasureCheck, body: checkBody(`{namespace="hunter2"}`), status: 403},
 		{request: erasureDelete, body: deleteBody(schema.EventsTable, "hunter2", erasedID, 1), status: 403},
+		{request: erasureDelete, body: deleteBody(schema.EventsTable, "loki/b/hunter2/x", erasedID, 1), header: tenant, status: 403},
 
 		{request: erasureSearch, body: searchBody(`{stream="shop/a"} |= hunter2`, ""), status: 400},
 		{request: erasureCheck, body: checkBody(`{stream="shop/a"} |~ "(hunter2"`), status: 400},
@@ -110,7 +111,6 @@ func TestErasureKeepsItsSecret(t *testing.T) {
 		{request: erasureDelete, body: deleteBody(schema.EventsTable, "shop/a", "hunter2", 1), status: 400},
 		{request: erasureDelete, body: deleteBody(schema.EventsTable, "shop/a", erasedID, 0), status: 400},
 		{request: erasureDelete, body: deleteBody(schema.EventsTable, "shop/a", erasedID, 1<<62), status: 400},
-		{request: erasureDelete, body: deleteBody(schema.EventsTable, "loki/b/hunter2/x", erasedID, 1), header: tenant, status: 400},
 		{request: erasureDelete, body: deleteBody(schema.KVTable, "shop/hunter2", erasedID, 1), status: 409},
 
 		{request: erasureSearch, body: searchBody(valid, ""), err: &survey.UnsearchedError{Node: kit.Node(2), Err: context.DeadlineExceeded}, status: 503},

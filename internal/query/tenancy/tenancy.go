@@ -67,7 +67,7 @@ func (s Scope) CheckStream(stream []byte) error {
 	if !s.Hides(stream) {
 		return nil
 	}
-	return s.refusal(fmt.Sprintf("the stream %.100q", stream))
+	return s.Refusal(fmt.Sprintf("the stream %.100q", stream))
 }
 
 // CheckPrefix refuses a prefix with which the name of a hidden stream could begin. For the tenant shop,
@@ -78,12 +78,13 @@ func (s Scope) CheckPrefix(prefix, subject string) error {
 		return nil
 	}
 	if strings.HasPrefix(prefix, labelset.Root) || strings.HasPrefix(labelset.Root, prefix) || strings.HasPrefix(refusedStream, prefix) {
-		return s.refusal(subject)
+		return s.Refusal(subject)
 	}
 	return nil
 }
 
-func (s Scope) refusal(subject string) error {
+// Refusal returns the error for a subject that the scope hides.
+func (s Scope) Refusal(subject string) error {
 	return &Error{fmt.Sprintf("is %.150q, but %s may have other tenants' lines: stay under %.460s, or send the request without that header",
 		s.name, subject, s.prefix)}
 }

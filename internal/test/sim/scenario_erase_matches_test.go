@@ -299,6 +299,10 @@ func TestEraseMatchesStaysInItsSelection(t *testing.T) {
 		if err != nil || len(plan.Matches) != 1 || plan.Matches[0].ID != selected.ID || !strings.Contains(fmt.Sprint(plan.Unsearched), "dunlin.before") {
 			s.t.Fatalf("the plan is %+v: %v", plan, err)
 		}
+		byName, err := s.api.PlanEventErasure(s.t.Context(), api.EventSelection{Query: `{stream=~".+"}`, Tenant: "b"}, 10)
+		if err != nil || len(byName.Matches) != 1 || byName.Matches[0].Stream != foreign {
+			s.t.Fatalf("a selector on names finds %+v for the tenant b: %v", byName.Matches, err)
+		}
 		ask := s.erase(plan)
 		s.append("all", s.leak(own, 5))
 		s.awaitReason(ask, "has matches in dunlin.before")
