@@ -93,6 +93,15 @@ func TestRun(t *testing.T) {
 	}
 }
 
+func TestReadQueryTakesAllLines(t *testing.T) {
+	const pasted = "{a=\"b\"}\n|= \"hunter2\"\n"
+	for _, terminal := range []bool{false, true} {
+		if got, err := ReadQuery(t.Context(), strings.NewReader(pasted), terminal, new(strings.Builder)); got != pasted || err != nil {
+			t.Errorf("terminal %t: %q, %v", terminal, got, err)
+		}
+	}
+}
+
 func TestCheckQuery(t *testing.T) {
 	for query, says := range map[string]string{
 		`{a="b"} |= "hunter2"` + "\n":            "<nil>",

@@ -1,7 +1,6 @@
 package eventerase
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -14,20 +13,20 @@ import (
 	"github.com/dunlindb/dunlin/internal/query/logql"
 )
 
-// ReadQuery reads one line from a terminal, and all of any other input.
+// ReadQuery reads all input, also from a terminal. The first line of a pasted query may be its selector,
+// which alone matches whole streams.
 func ReadQuery(ctx context.Context, in io.Reader, terminal bool, prompt io.Writer) (string, error) {
 	if terminal {
-		fmt.Fprint(prompt, "Query: ")
+		fmt.Fprintln(prompt, "Type the query, then Enter and Ctrl-D (on Windows, Ctrl-Z and Enter):")
 	}
 	var text []byte
 	done := make(chan error, 1)
 	go func() { // a read cannot be interrupted: after Ctrl-C this ends with the process
-		var err error
-		if terminal {
-			text, err = bufio.NewReader(in).ReadBytes('\n')
-		} else {
-			text, err = io.ReadAll(io.LimitReader(textfile.NewReader(in, nil), logql.MaxText+1))
+		if !terminal {
+			in = textfile.NewReader(in, nil)
 		}
+		var err error
+		text, err = io.ReadAll(io.LimitReader(in, logql.MaxText+1))
 		done <- err
 	}()
 	select {
