@@ -35,6 +35,17 @@ func (f *lineFilter) matches(text []byte) bool {
 // run applies a filter that follows a change of the line. Such a filter has only one form to look at.
 func (f *lineFilter) run(r *Runner) bool { return f.matches(r.line) != f.negated }
 
+// HasOpenFilter reports whether a positive line filter needs no text, such as |= "" or |~ "a|".
+// An arbitrary line tells such a filter from one that asks for empty lines.
+func (p *Program) HasOpenFilter() bool {
+	for _, f := range p.asWritten {
+		if !f.negated && f.matches(nil) && f.matches([]byte("Any line: 1")) {
+			return true
+		}
+	}
+	return false
+}
+
 func (r *Runner) setLine(data []byte) {
 	if r.program.onLabels {
 		data, _ = labelset.SplitData(data)

@@ -113,6 +113,9 @@ func TestCheckQuery(t *testing.T) {
 		`rate({a="b"} |= "hunter2" [1m])`:        "metric",
 		`{a="b"} |= ""`:                          "every line",
 		"{a=\"b\"} |~``":                         "every line",
+		`{a="b"} |~ "hunter2|"`:                  "every line",
+		`{a="b"} |~ "(?i)"`:                      "every line",
+		`{a="b"} |~ "^$"`:                        "<nil>",
 		`{a="b"} |= "hunter2" or ""`:             "every line",
 		`{a="b"}` + strings.Repeat(" ", 100<<10): "longer",
 	} {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -40,9 +39,6 @@ func ReadQuery(ctx context.Context, in io.Reader, terminal bool, prompt io.Write
 	}
 }
 
-// emptyFilter finds what an unset variable leaves of |= "$SECRET", or of an alternative after "or".
-var emptyFilter = regexp.MustCompile("(\\|[=~]|[\"`]\\s*(?i:or))\\s*(\"\"|``)")
-
 // CheckQuery returns a *logql.Error only with ShowText, since such an error may quote the query.
 func (o *Options) CheckQuery() error {
 	switch {
@@ -63,8 +59,8 @@ func (o *Options) CheckQuery() error {
 		return err
 	case query.IsMetric():
 		return errors.New("the query is a metric query: give only its selector and filters")
-	case emptyFilter.MatchString(o.Query):
-		return errors.New("a filter of the query has an empty text, which matches every line: give the text, or remove the filter")
+	case query.Programs()[0].HasOpenFilter(): // as after an unset variable in |= "$SECRET"
+		return errors.New("a filter of the query matches every line, as an empty text or an empty alternative does: give the text, or remove the filter")
 	}
 	return nil
 }
