@@ -63,6 +63,7 @@ func TestScanTellsMatchesFromOldVersions(t *testing.T) {
 		"an escape":        {fragments: [][]byte{written(10, `"hunter\u0032"`)}, written: 10},
 		"a retry":          {fragments: [][]byte{leak, written(20, `"hunter2"`)}, written: 20},
 		"a late arrival":   {fragments: [][]byte{version(record.Live(10, 0, 0), 30, `"hunter2"`)}, written: 10},
+		"before 1970":      {fragments: [][]byte{version(record.Live(-5, 0, 0), 30, `"hunter2"`)}, shadow: record.NoShadow, written: 1},
 		"expired":          {fragments: [][]byte{version(record.Live(10, 1, 2), 10, `"hunter2"`)}, written: 10},
 		"overwritten":      {fragments: [][]byte{leak, written(20, `"redacted"`)}, obsolete: 1},
 		"deleted":          {fragments: [][]byte{leak, leak, tombstone}, obsolete: 1},

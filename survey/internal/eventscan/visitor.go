@@ -103,7 +103,7 @@ func (v *visitor) test(key []byte, c content) error {
 		return nil
 	}
 	m.Stream = string(k.Partition)
-	m.Written = v.row.Newest()
+	m.Written = max(v.row.Newest(), 1) // a CQL driver can send any timestamp, and a delete needs a positive one
 	m.Failure = v.runner.Failure(k.Partition, c.typ, c.data)
 	if v.Examples > 0 {
 		v.Examples--
