@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
@@ -220,8 +221,12 @@ func (w *answer) allowedToErase(scopes []access.Scope, rights ...access.Right) e
 			if role.May(&access.Grant{Right: right, On: scope}) {
 				continue
 			}
-			// Check would write the scope to the audit log.
-			denied := fmt.Errorf("an erasure needs write and read on every stream that it may select: %w", &access.DeniedError{User: w.caller.Name, Lacks: all})
+			// Check would write the scope to the audit log. A tenant's name is no secret.
+			lacks := all
+			if tenant := labelset.Prefix(w.tenant.Name()); strings.HasPrefix(scope.Stream, tenant) {
+				lacks.On = access.Streams(tenant)
+			}
+			denied := fmt.Errorf("an erasure needs write and read on every stream that it may select: %w", &access.DeniedError{User: w.caller.Name, Lacks: lacks})
 			return w.caller.Refuse(right.String(), "the streams of an erasure", denied)
 		}
 	}

@@ -133,6 +133,14 @@ func TestErasureKeepsItsSecret(t *testing.T) {
 	}
 }
 
+func TestErasureNamesTheTenantsGrant(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	r := f.do(erasureSearch, searchBody(`{namespace="hunter2"}`, ""), f.users.Add("ada", "read loki/a/*"), jsonType, "X-Scope-OrgID: a")
+	if r.StatusCode != 403 || !strings.Contains(r.body, "--write 'loki/a/*'") {
+		t.Errorf("status %d: %s", r.StatusCode, r.body)
+	}
+}
+
 // TestErasureSparesALaterVersion: one stale replica may report a version that the others have replaced.
 func TestErasureSparesALaterVersion(t *testing.T) {
 	f := start(t, newFakeStore(t), nil)

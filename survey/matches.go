@@ -14,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/survey/internal/eventscan"
+	"github.com/dunlindb/dunlin/wire"
 )
 
 // This file is the search of an erasure by a query. matches_erased.go is its proof (ADR 91).
@@ -64,7 +65,11 @@ type UnsearchedError struct {
 }
 
 func (e *UnsearchedError) Error() string {
-	return fmt.Sprintf("node %s could not be searched, and may be the only one that has some events: %v. All members must be up", e.Node, e.Err)
+	reason := e.Err.Error()
+	if errors.As(e.Err, new(*wire.Error)) {
+		reason = "it does not respond"
+	}
+	return fmt.Sprintf("node %s could not be searched, and may be the only one that has some events: %s. All members must be up", e.Node, reason)
 }
 
 // ErrCursor is the error of a cursor that is no MatchPage.Next.

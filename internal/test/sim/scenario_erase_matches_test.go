@@ -232,7 +232,7 @@ func TestEraseMatchesOfOneReplica(t *testing.T) {
 		s.appendStamped("one", 6, s.redacted(stale)) // a timestamp before the stale version's ingest time
 		s.c.Start(1)
 		time.Sleep(10 * time.Second)
-		if _, err := s.api.PlanEventErasure(s.t.Context(), s.selection(), 10); !strings.Contains(fmt.Sprint(err), "could not be searched") {
+		if _, err := s.api.PlanEventErasure(s.t.Context(), s.selection(), 10); !strings.Contains(fmt.Sprint(err), "some events: it does not respond") {
 			s.t.Fatalf("a node is down: %v", err)
 		}
 		s.c.Start(2)

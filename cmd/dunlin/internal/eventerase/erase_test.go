@@ -63,6 +63,7 @@ func TestRun(t *testing.T) {
 	}{
 		"a dry run":      {Options: Options{DryRun: true, Wait: true}, searches: "ab", says: "Found 2 events in 2 streams"},
 		"with the text":  {Options: Options{DryRun: true, ShowText: true}, searches: "a", says: "hunter2/a  hunter2"},
+		"a wrong tenant": {Options: Options{DryRun: true, EventSelection: client.EventSelection{Tenant: "shp"}}, says: "stream list loki/shp/"},
 		"refused":        {searches: "a", answer: errors.New("not confirmed"), says: "not confirmed"},
 		"too wide":       {searches: "abcd", says: "nothing was deleted: the query matches more than 3 events"},
 		"a failed stage": {searches: "a!", says: "nothing was deleted: the query also matches"},

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/dunlindb/dunlin/internal/input/textfile"
+	"github.com/dunlindb/dunlin/internal/query/labelset"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 )
 
@@ -66,10 +67,13 @@ func (o *Options) CheckQuery() error {
 }
 
 // remarks are about what a valid query leaves out.
-func (o *Options) remarks() (remarks []string) {
+func (o *Options) remarks(matches int) (remarks []string) {
 	query, err := logql.NewestRules.ParseFor(o.Tenant, o.Query)
 	if err == nil && query.OnLabels() && o.Tenant == "" {
 		remarks = append(remarks, "Only the lines of the tenant default were searched: --tenant selects another.")
+	}
+	if matches == 0 && o.Tenant != "" {
+		remarks = append(remarks, fmt.Sprintf(`Check the tenant's name: "dunlin stream list %s" shows whether it has any streams.`, labelset.Prefix(o.Tenant)))
 	}
 	if _, err := logql.ParseSelector(o.Query); err == nil {
 		remarks = append(remarks, `The query has no filter. If the secret is a label or a stream's name, the erasure leaves it in storage keys and file manifests.`)

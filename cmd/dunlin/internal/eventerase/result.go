@@ -48,7 +48,7 @@ type Example struct {
 func newResult(plan client.EventErasure, o *Options) *Result {
 	r := &Result{
 		Matches: countEvents(plan.Matches), Examples: examplesOf(plan.Matches, o.ShowText), Unsearched: plan.Unsearched,
-		Remarks: o.remarks(), DryRun: o.DryRun, NotCovered: notCovered,
+		Remarks: o.remarks(len(plan.Matches)), DryRun: o.DryRun, NotCovered: notCovered,
 	}
 	streams := map[string]bool{}
 	var inUndo []client.StoredMatch
