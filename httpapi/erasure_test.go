@@ -95,6 +95,7 @@ func TestErasureKeepsItsSecret(t *testing.T) {
 		{request: erasureSearch, body: searchBody(`{stream=~"shop/a|hunter2"}`, ""), status: 403},
 		{request: erasureCheck, body: checkBody(`{namespace="hunter2"}`), status: 403},
 		{request: erasureDelete, body: deleteBody(schema.EventsTable, "hunter2", erasedID, 1), status: 403},
+		{request: erasureDelete, body: deleteBody(schema.EventsTable, "loki/b/hunter2/x", erasedID, 1), header: tenant, status: 403},
 
 		{request: erasureSearch, body: searchBody(`{stream="shop/a"} |= hunter2`, ""), status: 400},
 		{request: erasureCheck, body: checkBody(`{stream="shop/a"} |~ "(hunter2"`), status: 400},
@@ -110,7 +111,6 @@ func TestErasureKeepsItsSecret(t *testing.T) {
 		{request: erasureDelete, body: deleteBody(schema.EventsTable, "shop/a", "hunter2", 1), status: 400},
 		{request: erasureDelete, body: deleteBody(schema.EventsTable, "shop/a", erasedID, 0), status: 400},
 		{request: erasureDelete, body: deleteBody(schema.EventsTable, "shop/a", erasedID, 1<<62), status: 400},
-		{request: erasureDelete, body: deleteBody(schema.EventsTable, "loki/b/hunter2/x", erasedID, 1), header: tenant, status: 400},
 		{request: erasureDelete, body: deleteBody(schema.KVTable, "shop/hunter2", erasedID, 1), status: 409},
 
 		{request: erasureSearch, body: searchBody(valid, ""), err: &survey.UnsearchedError{Node: kit.Node(2), Err: context.DeadlineExceeded}, status: 503},
@@ -130,6 +130,14 @@ func TestErasureKeepsItsSecret(t *testing.T) {
 		if r.StatusCode != c.status || strings.Contains(traces, "hunter2") {
 			t.Errorf("%s %s: status %d, want %d: %s", c.request, c.body, r.StatusCode, c.status, traces)
 		}
+	}
+}
+
+func TestErasureNamesTheTenantsGrant(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	r := f.do(erasureSearch, searchBody(`{namespace="hunter2"}`, ""), f.users.Add("ada", "read loki/a/*"), jsonType, "X-Scope-OrgID: a")
+	if r.StatusCode != 403 || !strings.Contains(r.body, "--write 'loki/a/*'") {
+		t.Errorf("status %d: %s", r.StatusCode, r.body)
 	}
 }
 

@@ -63,6 +63,7 @@ func TestRun(t *testing.T) {
 	}{
 		"a dry run":      {Options: Options{DryRun: true, Wait: true}, searches: "ab", says: "Found 2 events in 2 streams"},
 		"with the text":  {Options: Options{DryRun: true, ShowText: true}, searches: "a", says: "hunter2/a  hunter2"},
+		"a wrong tenant": {Options: Options{DryRun: true, EventSelection: client.EventSelection{Tenant: "shp"}}, says: "stream list loki/shp/"},
 		"refused":        {searches: "a", answer: errors.New("not confirmed"), says: "not confirmed"},
 		"too wide":       {searches: "abcd", says: "nothing was deleted: the query matches more than 3 events"},
 		"a failed stage": {searches: "a!", says: "nothing was deleted: the query also matches"},
@@ -93,6 +94,15 @@ func TestRun(t *testing.T) {
 	}
 }
 
+func TestReadQueryTakesAllLines(t *testing.T) {
+	const pasted = "{a=\"b\"}\n|= \"hunter2\"\n"
+	for _, terminal := range []bool{false, true} {
+		if got, err := ReadQuery(t.Context(), strings.NewReader(pasted), terminal, new(strings.Builder)); got != pasted || err != nil {
+			t.Errorf("terminal %t: %q, %v", terminal, got, err)
+		}
+	}
+}
+
 func TestCheckQuery(t *testing.T) {
 	for query, says := range map[string]string{
 		`{a="b"} |= "hunter2"` + "\n":            "<nil>",
@@ -104,6 +114,9 @@ func TestCheckQuery(t *testing.T) {
 		`rate({a="b"} |= "hunter2" [1m])`:        "metric",
 		`{a="b"} |= ""`:                          "every line",
 		"{a=\"b\"} |~``":                         "every line",
+		`{a="b"} |~ "hunter2|"`:                  "every line",
+		`{a="b"} |~ "(?i)"`:                      "every line",
+		`{a="b"} |~ "^$"`:                        "<nil>",
 		`{a="b"} |= "hunter2" or ""`:             "every line",
 		`{a="b"}` + strings.Repeat(" ", 100<<10): "longer",
 	} {

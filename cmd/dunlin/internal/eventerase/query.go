@@ -1,33 +1,32 @@
 package eventerase
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/dunlindb/dunlin/internal/input/textfile"
+	"github.com/dunlindb/dunlin/internal/query/labelset"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 )
 
-// ReadQuery reads one line from a terminal, and all of any other input.
+// ReadQuery reads all input, also from a terminal. The first line of a pasted query may be its selector,
+// which alone matches whole streams.
 func ReadQuery(ctx context.Context, in io.Reader, terminal bool, prompt io.Writer) (string, error) {
 	if terminal {
-		fmt.Fprint(prompt, "Query: ")
+		fmt.Fprintln(prompt, "Type the query, then Enter and Ctrl-D (on Windows, Ctrl-Z and Enter):")
 	}
 	var text []byte
 	done := make(chan error, 1)
 	go func() { // a read cannot be interrupted: after Ctrl-C this ends with the process
-		var err error
-		if terminal {
-			text, err = bufio.NewReader(in).ReadBytes('\n')
-		} else {
-			text, err = io.ReadAll(io.LimitReader(textfile.NewReader(in, nil), logql.MaxText+1))
+		if !terminal {
+			in = textfile.NewReader(in, nil)
 		}
+		var err error
+		text, err = io.ReadAll(io.LimitReader(in, logql.MaxText+1))
 		done <- err
 	}()
 	select {
@@ -40,9 +39,6 @@ func ReadQuery(ctx context.Context, in io.Reader, terminal bool, prompt io.Write
 		return string(text), nil
 	}
 }
-
-// emptyFilter finds what an unset variable leaves of |= "$SECRET", or of an alternative after "or".
-var emptyFilter = regexp.MustCompile("(\\|[=~]|[\"`]\\s*(?i:or))\\s*(\"\"|``)")
 
 // CheckQuery returns a *logql.Error only with ShowText, since such an error may quote the query.
 func (o *Options) CheckQuery() error {
@@ -64,17 +60,20 @@ func (o *Options) CheckQuery() error {
 		return err
 	case query.IsMetric():
 		return errors.New("the query is a metric query: give only its selector and filters")
-	case emptyFilter.MatchString(o.Query):
-		return errors.New("a filter of the query has an empty text, which matches every line: give the text, or remove the filter")
+	case query.Programs()[0].HasOpenFilter(): // as after an unset variable in |= "$SECRET"
+		return errors.New("a filter of the query matches every line, as an empty text or an empty alternative does: give the text, or remove the filter")
 	}
 	return nil
 }
 
 // remarks are about what a valid query leaves out.
-func (o *Options) remarks() (remarks []string) {
+func (o *Options) remarks(matches int) (remarks []string) {
 	query, err := logql.NewestRules.ParseFor(o.Tenant, o.Query)
 	if err == nil && query.OnLabels() && o.Tenant == "" {
 		remarks = append(remarks, "Only the lines of the tenant default were searched: --tenant selects another.")
+	}
+	if matches == 0 && o.Tenant != "" {
+		remarks = append(remarks, fmt.Sprintf(`Check the tenant's name: "dunlin stream list %s" shows whether it has any streams.`, labelset.Prefix(o.Tenant)))
 	}
 	if _, err := logql.ParseSelector(o.Query); err == nil {
 		remarks = append(remarks, `The query has no filter. If the secret is a label or a stream's name, the erasure leaves it in storage keys and file manifests.`)

@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/query/round"
 )
 
 const examplesMax = 5
@@ -47,7 +48,7 @@ type Example struct {
 func newResult(plan client.EventErasure, o *Options) *Result {
 	r := &Result{
 		Matches: countEvents(plan.Matches), Examples: examplesOf(plan.Matches, o.ShowText), Unsearched: plan.Unsearched,
-		Remarks: o.remarks(), DryRun: o.DryRun, NotCovered: notCovered,
+		Remarks: o.remarks(len(plan.Matches)), DryRun: o.DryRun, NotCovered: notCovered,
 	}
 	streams := map[string]bool{}
 	var inUndo []client.StoredMatch
@@ -80,7 +81,7 @@ func examplesOf(matches []client.StoredMatch, showText bool) []Example {
 		if m.Line == "" || err != nil {
 			continue
 		}
-		example := Example{Time: client.FormatTime(id.Time()), ID: m.ID}
+		example := Example{Time: client.FormatTime(round.TimeOf([]byte(m.Stream), id)), ID: m.ID}
 		if showText {
 			example.Stream, example.Line = m.Stream, m.Line
 		}
