@@ -87,6 +87,9 @@ func (b *batch) open() error {
 		return errNoPack
 	case !b.pack.Open(encoded, s.span.first, s.span.last):
 		return errNoColumns
+	case c.described && b.pack.Header.Rows != c.reader.Rows(): // one number indexes the columns of both
+		s.loseSynopses(c)
+		return errStale
 	}
 	b.opened = true
 	return nil

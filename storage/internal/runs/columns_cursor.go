@@ -8,6 +8,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/format/synopsis"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 )
 
 // runCursor is a ColumnScan's position in one run: a pack, of which it may have read only the synopsis.
@@ -228,7 +229,7 @@ func (s *ColumnScan) readSynopsis(c *runCursor, found bool) bool {
 		encoded, err = c.synopses.ValueAndErr()
 	}
 	err = cmp.Or(err, c.synopses.Error())
-	c.ahead = found && err == nil && c.reader.Open(encoded)
+	c.ahead = found && err == nil && c.reader.Open(encoded) && c.reader.Rows() <= pack.RowsMax
 	switch {
 	case err != nil && !pebble.IsCorruptionError(err):
 		c.dropSynopses() // the error may pass

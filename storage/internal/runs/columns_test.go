@@ -20,6 +20,7 @@ import (
 
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/format/columns"
+	"github.com/dunlindb/dunlin/internal/format/synopsis"
 	"github.com/dunlindb/dunlin/internal/format/words"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
@@ -586,6 +587,19 @@ func TestForeignKeysTakeTheMergedRead(t *testing.T) {
 	}
 }
 
+// withRows returns a sound synopsis of the same pack, but with another number of rows.
+func withRows(encoded []byte, rows int) []byte {
+	var old synopsis.Reader
+	old.Open(encoded)
+	least, _ := old.Times()
+	var builder synopsis.Builder
+	builder.Reset(synopsis.Version2)
+	for range rows {
+		builder.Add(synopsis.Row{Time: least})
+	}
+	return builder.Append(nil, synopsis.Binding{Ordinal: old.Ordinal(), PackHash: old.PackHash()})
+}
+
 func TestWrongSynopsesCostOnlyTime(t *testing.T) {
 	for name, spoil := range map[string]func(w *eventWorld, key, value []byte) error{
 		"a flipped bit": func(w *eventWorld, key, value []byte) error {
@@ -595,11 +609,16 @@ func TestWrongSynopsesCostOnlyTime(t *testing.T) {
 		"no pack": func(w *eventWorld, key, _ []byte) error {
 			return w.db.Delete(slices.Concat(key[:prefixSize], packOfSynopsis(key)), nil)
 		},
-		"another pack": func(w *eventWorld, key, _ []byte) error {
+		"another pack": func(w *eventWorld, key, value []byte) error {
 			var writer pack.Writer
 			row := eventRow(1, 0, "other", "1")
 			must(t, writer.Add(packOfSynopsis(key), row.Append(nil)))
+			must(t, w.db.Set(key, withRows(value, 1), nil)) // only the hash differs
 			return w.db.Set(slices.Concat(key[:prefixSize], packOfSynopsis(key)), writer.Finish(nil, pack.Fast), nil)
+		},
+		"too few rows": func(w *eventWorld, key, value []byte) error { return w.db.Set(key, withRows(value, 1), nil) },
+		"more rows than any pack": func(w *eventWorld, key, value []byte) error {
+			return w.db.Set(key, withRows(value, pack.RowsMax+1), nil)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
