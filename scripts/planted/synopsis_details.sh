@@ -22,6 +22,7 @@ plant_detail_codec 'nanoseconds never pass a second' TestRowsBeyondAGuaranteeCos
 plant_detail_scan 'a second at the end of the span lies outside' TestColumnScanEqualsWalk columns_details.go 's/case s.span.times.meets(at):/case false:/'
 plant_detail_scan 'no other run has a second' TestColumnScanEqualsWalk columns_details.go 's/s.contests(at) || //'
 plant_detail_scan 'a pack has the details of the previous pack' TestColumnScanEqualsWalk columns_batch.go 's/^\tb.details = details{}//'
+plant_detail_scan 'a synopsis has as many rows as its pack' TestWrongSynopsesCostOnlyTime columns_batch.go 's/b.pack.Header.Rows != c.reader.Rows()/false/'
 plant_detail_scan 'a build copies old synopses' TestBackfillRenewsOldSynopses describe.go 's/ && j.copied.reader.Version() == .*/:/'
 plant_detail_scan 'version 2 does not wait for its format' TestBackfillRenewsOldSynopses synopses.go 's/case s.LogsRows():/case true:/'
 plant_detail_scan 'a tombstone is a witness' TestWitnessProvesOnlyLiveRows witness.go 's/ || !w.reader.Plain()//'
@@ -45,3 +46,10 @@ plant_detail_model 'no stream under a prefix has a sought label' internal/query/
 plant_detail_model 'a candidate has no metadata' internal/query/logql/plan_words.go 's/u.setPushedLabels(data, false)//'
 plant_detail_model 'a line has the second of its id' storage/internal/runs/describe.go 's/restOf(key.Suffix)/0/'
 plant_detail_model 'a deleted stream has a witness' storage/slice_witness.go 's/if len(out.Head) > 0 || /if /'
+
+# plant_absent NAME EDIT
+plant_absent() { plant_detail "$1" internal/query TestLabelOfOneStreamIsNotAbsent internal/query/absent.go "$2"; }
+
+plant_absent 'one replica says that a label is absent' 's/, Level: &s.Level//'
+plant_absent 'the first page says that a label is absent' 's/if page.Next == nil {/if true {/'
+plant_absent 'an unfinished listing says that a label is absent' 's/return nil$/return absent/'

@@ -28,7 +28,7 @@ const (
 	writtenDirectory = "testdata/version1/"
 )
 
-// The digests are of what release 0.5 has written. A new format adds files, and changes none of these.
+// The digests are of what releases have written. A new format adds files, and changes none of these.
 func TestStoredFilesAreUnchanged(t *testing.T) {
 	for name, want := range map[string]string{
 		"synopsis.hex": "f63dd2bdf01d74d4",
@@ -36,6 +36,8 @@ func TestStoredFilesAreUnchanged(t *testing.T) {
 		"answers.tsv":  "c02e8b9508ae1913",
 		"choices.tsv":  "59c225b9f82f49be",
 		"rules.tsv":    "cc320374eaca6770",
+
+		"../version2/details.tsv": "5f54deb53a9ee7f3",
 	} {
 		text, err := os.ReadFile(storedDirectory + name)
 		if err != nil || digest(string(text)) != want {

@@ -85,8 +85,8 @@ func (h hostile) data() []byte {
 		line = fmt.Sprintf(`%s=%s %s=%s`, key(), h.value(), key(), h.text())
 	case 4:
 		line = h.text()
-	case 5:
-		return labelset.AppendData(nil, []byte(line), []labelset.Label{{Name: "b", Value: h.text()}})
+	case 5: // metadata, whose names may collide, in any spelling
+		return fmt.Appendf(nil, `[%s,{%s:%s,"b":%s}]`, h.of(line, h.quote(line)), h.quote(key()), h.value(), h.value())
 	}
 	return []byte(h.quote(line))
 }
