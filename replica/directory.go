@@ -21,10 +21,15 @@ type directory struct {
 	stale    atomic.Bool                          // a listing has met some without rows
 	damaged  atomic.Pointer[storage.CorruptError] // some entries cannot be read
 
+	// verified says that no row was hidden from the search that set complete. A listing can do without
+	// that, but a read must not skip a window for a missing entry.
+	verified atomic.Bool
+
 	receptions atomic.Int32 // that are open: their entries are written long before their rows
 
 	// The rest belongs to TidyNames.
 	after []byte    // where the search for rows without entries goes on
+	blind bool      // that search may have missed rows: see hidesRows
 	at    []byte    // where the search for entries without rows goes on; nil: it is over
 	next  time.Time // when that may begin again
 }
@@ -73,6 +78,9 @@ func (r *Replica) TidyNames(ctx context.Context) (idle bool, err error) {
 	if !d.complete.Load() {
 		return false, r.findNames(ctx)
 	}
+	if !d.verified.Load() && !r.hidesRows() {
+		return true, r.findNames(ctx) // with pauses, since listings and reads work meanwhile
+	}
 	if now := time.Now(); d.at == nil {
 		if now.Before(d.next) && !(d.stale.Load() && now.After(d.next.Add(tidyStale-tidyEvery))) {
 			return true, nil
@@ -86,7 +94,7 @@ func (r *Replica) TidyNames(ctx context.Context) (idle bool, err error) {
 
 // TidyPause is how long TidyNames wants to be left alone; 0: until it is due.
 func (r *Replica) TidyPause() time.Duration {
-	if r.directory.at == nil {
+	if r.directory.at == nil && r.directory.after == nil {
 		return 0
 	}
 	return tidyPause
@@ -108,7 +116,12 @@ func (r *Replica) loadNames() error {
 		return err
 	}
 	found := cursor.Seek([]byte(names.Complete))
-	if err := errors.Join(cursor.Err(), cursor.Close()); err != nil {
+	if found {
+		var value []byte
+		value, err = cursor.Value()
+		r.directory.verified.Store(string(value) == names.Verified)
+	}
+	if err := errors.Join(err, cursor.Err(), cursor.Close()); err != nil {
 		return err
 	}
 	r.directory.complete.Store(found)
@@ -126,9 +139,24 @@ func (r *Replica) loadNames() error {
 }
 
 func (r *Replica) completeNames(ctx context.Context) error {
-	err := r.stage(ctx, 0, func(b *storage.Batch, _ *marks) { b.Set([]byte(names.Complete), nil) })
-	r.directory.complete.Store(err == nil)
-	return err
+	d := &r.directory
+	var value []byte
+	if !d.blind {
+		value = []byte(names.Verified)
+	}
+	if err := r.stage(ctx, 0, func(b *storage.Batch, _ *marks) { b.Set([]byte(names.Complete), value) }); err != nil {
+		return err
+	}
+	d.verified.Store(!d.blind)
+	d.complete.Store(true)
+	return nil
+}
+
+// hidesRows reports whether rows may appear later without a write that gives them entries. Cursors
+// skip damaged blocks, which may become readable again. A Reception has written the entries of its
+// open piece already, and damage may have cost those entries since.
+func (r *Replica) hidesRows() bool {
+	return len(damageOf(r.quarantine.all())) > 0 || r.directory.receptions.Load() > 0
 }
 
 // cutNames removes entries that cannot be read.
@@ -169,7 +197,10 @@ func (r *Replica) findNames(ctx context.Context) error {
 	d := &r.directory
 	if d.after == nil {
 		d.after = record.AppendSpacePrefix(nil, 1, record.SpaceHeads)
+		d.blind = false
 	}
+	gaps := r.quarantine.reads.Load()
+	d.blind = d.blind || r.hidesRows()
 	cursor, err := r.engine.Cursor(d.after, nil)
 	if err != nil {
 		return err
@@ -200,6 +231,7 @@ func (r *Replica) findNames(ctx context.Context) error {
 		r.Quarantine(k.Token.Range(), err)
 		return fmt.Errorf("replica: look for names: %w", err)
 	}
+	d.blind = d.blind || r.hidesRows() || r.quarantine.reads.Load() != gaps
 	for c, keys := range found {
 		err := r.stage(ctx, c, func(b *storage.Batch, _ *marks) {
 			for _, key := range keys {
@@ -287,7 +319,8 @@ func (r *Replica) dropStale(b *storage.Batch, c int, entries []names.Entry) erro
 func (r *Replica) hasRows(e *names.Entry) (bool, error) {
 	lower := e.Rows()
 	upper := beyondPartition(lower, nil)
-	if _, met := r.Before(storage.Span{Lower: lower, Upper: upper}, false); met {
+	gaps := r.quarantine.reads.Load()
+	if _, met := gaps.Clip(storage.Span{Lower: lower, Upper: upper}, false); met {
 		return true, nil
 	}
 	cursor, err := r.engine.Cursor(lower, upper)
@@ -296,5 +329,6 @@ func (r *Replica) hasRows(e *names.Entry) (bool, error) {
 	}
 	found := cursor.Seek(lower)
 	unread := errors.Join(cursor.Err(), cursor.Close())
-	return found || unread != nil, nil
+	masked := r.quarantine.reads.Load() != gaps // the cursor may have skipped the rows of a new gap
+	return found || unread != nil || masked, nil
 }

@@ -39,5 +39,6 @@ func (x windowIndex) WindowsOf(table uint32, partition []byte, first, last uint3
 // trusted reports whether every row has its entry. A batch that fails during a rebuild leaves lost
 // set, although that rebuild sets complete.
 func (x windowIndex) trusted() bool {
-	return x.r.directory.complete.Load() && !x.r.directory.lost.Load()
+	d := &x.r.directory
+	return d.complete.Load() && d.verified.Load() && !d.lost.Load()
 }

@@ -3,6 +3,7 @@ package replica
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/test/kit"
@@ -19,6 +20,11 @@ var sparseDays = []int{3, 100, 101, 363}
 // same token range on each of 365 days.
 func startYear(t *testing.T) *fixture {
 	f := start(t, 1, nil)
+	f.writeYear(t)
+	return f
+}
+
+func (f *fixture) writeYear(t *testing.T) {
 	daily := partitionIn(func(id token.RangeID) bool { return id == token.Of([]byte("sparse")).Range() })
 	var entries [][]byte
 	for day := 1; day <= 365; day++ {
@@ -30,7 +36,6 @@ func startYear(t *testing.T) *fixture {
 	for _, day := range sparseDays {
 		f.mustApply(t, group(record.AppendEntry(nil, kit.Days.Key("sparse", day), tailed.Append(nil))))
 	}
-	return f
 }
 
 func TestReadsSkipEmptyWindows(t *testing.T) {
@@ -108,4 +113,80 @@ func TestReadsDistrustAnIncompleteIndex(t *testing.T) {
 	check("after a rebuild during which a batch failed")
 	f.tidy(t)
 	check("after the next rebuild")
+}
+
+// expectSparse requires all rows of the partition "sparse", and says whether reads must use the index.
+func (f *fixture) expectSparse(t *testing.T, indexed bool) {
+	t.Helper()
+	rows, trusted := f.count(t, kit.Days.ID, "sparse"), windowIndex{f.Replica}.trusted()
+	if rows != len(sparseDays) || trusted != indexed {
+		t.Errorf("%d rows, want %d; the index is trusted: %v", rows, len(sparseDays), trusted)
+	}
+}
+
+// reloadNames reads the state of the index, as a start does.
+func (f *fixture) reloadNames(t *testing.T) {
+	t.Helper()
+	if err := f.loadNames(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// loseEntries leaves an index that lacks all entries, and that release 0.5 has called complete.
+func (f *fixture) loseEntries(t *testing.T) {
+	t.Helper()
+	err := f.stage(t.Context(), 0, func(b *storage.Batch, _ *marks) {
+		b.DeleteRange(names.AllBounds())
+		b.Set([]byte(names.Complete), nil)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestIndexOfAnOlderReleaseIsVerified(t *testing.T) {
+	f := startYear(t)
+	f.loseEntries(t)
+	f.reloadNames(t)
+	f.expectSparse(t, false)
+	f.tidy(t)
+	f.reloadNames(t)
+	f.expectSparse(t, true)
+}
+
+// TestIndexIsVerifiedAfterDamageHasPassed: a disk fails for a while, in the index and in a run. The
+// rebuild cannot see the run's rows, and those come back without a write.
+func TestIndexIsVerifiedAfterDamageHasPassed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := start(t, 1, nil)
+		if err := f.engine.StartSealing(); err != nil {
+			t.Fatal(err)
+		}
+		f.writeYear(t)
+		time.Sleep(time.Minute) // until the rows are sealed
+		var gaps []storage.Gap
+		for id := range byte(16) {
+			run := []byte{0xff, 1, 0, 0, 0, id} // see storage/internal/runs/keys.go
+			damage := &storage.Damage{From: run, To: append(slices.Clone(run), 1)}
+			gaps = append(gaps, storage.Gap{Stage: storage.Damaged, Damage: damage})
+		}
+		setGaps := func(to []storage.Gap) {
+			if err := f.changeGaps(func([]storage.Gap) []storage.Gap { return to }); err != nil {
+				t.Fatal(err)
+			}
+		}
+		setGaps(gaps)
+		if rows := f.count(t, kit.Days.ID, "sparse"); rows > 0 {
+			t.Fatalf("the damage leaves %d rows visible", rows)
+		}
+		f.loseEntries(t)
+		f.directory.lose()
+		f.tidy(t)
+		setGaps(nil)
+		f.expectSparse(t, false)
+		f.reloadNames(t)
+		f.expectSparse(t, false)
+		f.tidy(t)
+		f.expectSparse(t, true)
+	})
 }

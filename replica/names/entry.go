@@ -15,6 +15,10 @@ const prefix = "\x00\x00\x00\x00name/"
 // Complete is the key that is there if every partition with rows has its entries.
 const Complete = "\x00\x00\x00\x00names complete"
 
+// Verified is the value of Complete if no row was hidden from the search for entries. Releases up to
+// 0.5 did not check that. They write an empty value, and read none.
+const Verified = "verified"
+
 // Entry is a partition and a window in which it may have rows. Keys sort by table and name;
 // the newest window of a name comes first.
 type Entry struct {

@@ -3,7 +3,11 @@
 
 plant 'windows: reads trust an index that is being rebuilt' \
   --test ./replica TestReadsDistrustAnIncompleteIndex \
-  --edit replica/window_index.go 's/x.r.directory.complete.Load() && //'
+  --edit replica/window_index.go 's/d.complete.Load() && //'
+
+plant 'windows: reads trust an index that was rebuilt beside damage' \
+  --test ./replica TestIndexIsVerifiedAfterDamageHasPassed \
+  --edit replica/window_index.go 's/d.verified.Load() && //'
 
 plant 'windows: the index leaves out the oldest window of a read' \
   --test ./replica TestReadsSkipEmptyWindows \
