@@ -6,11 +6,14 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
-// TransientBytes estimates how much of the stores' disk space holds no present row: hints, logs,
-// running compactions, files that only a reader keeps, the excised parts of files, and what range
+// TransientBytes estimates how much of the stores' disk space comes back by itself: hints, logs, running
+// compactions and merges, files that only a reader keeps, the excised parts of files, and what range
 // deletions cover. So the bytes of a dropped window count at once, whenever its files go.
+//
+// Unsealed rows count too. Nobody knows their final size, which may be a tenth of the present one.
 //
 // A range deletion counts only a moment after it has reached a file. flush has that done first.
 func (e *Engine) TransientBytes(ctx context.Context, flush bool) (uint64, error) {
@@ -23,13 +26,18 @@ func (e *Engine) TransientBytes(ctx context.Context, flush bool) (uint64, error)
 			return 0, corrupted("storage: flush for an estimate", err)
 		}
 	}
-	logged, err := e.loggedBytes()
+	pieces, err := e.runs.PieceBytes()
+	if err != nil {
+		return 0, corrupted("storage: size of unfinished runs", err)
+	}
+	_, spans := e.runs.Footprint(runs.Span{})
+	replaced, err := e.bytesInFiles(spans)
 	if err != nil {
 		return 0, corrupted("storage: size of unsealed rows", err)
 	}
 	rows := e.rows.Metrics()
 	stored := e.storedBytes(rows)
-	return stored - min(stored, readableBytes(rows)+logged), nil
+	return stored - min(stored, readableBytes(rows)) + replaced + pieces, nil
 }
 
 // readableBytes estimates the readable part of a store's table files.
@@ -40,19 +48,22 @@ func readableBytes(m *pebble.Metrics) (live uint64) {
 	return live - min(live, m.Table.Garbage.RangeDeletionsBytesEstimate)
 }
 
-// loggedBytes estimates the rows in logs that table files point to.
-func (e *Engine) loggedBytes() (total uint64, err error) {
-	for _, part := range e.parts(Span{}) {
-		if part.Weight <= 1 {
-			continue
-		}
-		pointers, err := e.rows.EstimateDiskUsage(part.Lower, part.Upper)
+// bytesInFiles estimates what table files have of some spans.
+func (e *Engine) bytesInFiles(spans []runs.PhysicalSpan) (total uint64, err error) {
+	for _, span := range spans {
+		size, err := e.rows.EstimateDiskUsage(span.Lower, span.Upper)
 		if err != nil {
 			return 0, err
 		}
-		total += uint64(float64(pointers) * (part.Weight - 1))
+		total += size
 	}
 	return total, nil
+}
+
+// lastingBytes is diskUsage without unsealed rows, and without the copies that merges have made.
+func (e *Engine) lastingBytes(s Span) (uint64, error) {
+	spans, _ := e.runs.Footprint(runs.Span(s))
+	return e.bytesInFiles(spans)
 }
 
 // WindowBytes estimates the bytes of each window of a table that are not among the TransientBytes.
@@ -63,7 +74,7 @@ func (e *Engine) WindowBytes(table uint32) (map[uint32]uint64, error) {
 	defer e.gate.leave()
 	sizes := map[uint32]uint64{}
 	for _, w := range e.windows.of(table) {
-		size, err := e.diskUsage(Span{Lower: record.AppendWindowPrefix(nil, table, w), Upper: afterWindow(table, w)})
+		size, err := e.lastingBytes(Span{Lower: record.AppendWindowPrefix(nil, table, w), Upper: afterWindow(table, w)})
 		if err != nil {
 			return nil, corrupted("storage: size of windows", err)
 		}
@@ -79,6 +90,6 @@ func (e *Engine) BytesBelow(table, cutoff uint32) (uint64, error) {
 		return 0, ErrClosed
 	}
 	defer e.gate.leave()
-	size, err := e.diskUsage(Span{Lower: record.AppendSpacePrefix(nil, table, record.SpaceWindows), Upper: record.AppendWindowPrefix(nil, table, cutoff)})
+	size, err := e.lastingBytes(Span{Lower: record.AppendSpacePrefix(nil, table, record.SpaceWindows), Upper: record.AppendWindowPrefix(nil, table, cutoff)})
 	return size, corrupted("storage: size of dropped windows", err)
 }

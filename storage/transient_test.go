@@ -3,6 +3,7 @@ package storage
 import (
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -45,4 +46,24 @@ func TestDroppedWindowIsTransientAtOnce(t *testing.T) {
 	succeed(t, e.Between(t.Context(), 0, func() error { return e.Excise(table, 2) }))
 	succeed(t, e.rows.Flush())
 	expect("live after the drop", readableBytes(e.rows.Metrics()), 1)
+}
+
+func TestRowsAreTransientUntilTheirSeal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := fillLogged(t, testConfig(), vfs.NewMem())
+		defer e.Close()
+		lasting := func() int {
+			transient, err := e.TransientBytes(t.Context(), false)
+			succeed(t, err)
+			return int(e.storedBytes(e.rows.Metrics())) - int(transient)
+		}
+		rowBytes := evictedRows * len(sealedText(0))
+		if got := lasting(); got > rowBytes/2 {
+			t.Errorf("%d bytes count before the seal of %d bytes", got, rowBytes)
+		}
+		awaitIdle(t, e)
+		if got := lasting(); got < rowBytes {
+			t.Errorf("%d bytes count after the seal of %d bytes", got, rowBytes)
+		}
+	})
 }

@@ -28,3 +28,7 @@ plant 'size limit: a measurement justifies two drops' \
 plant 'size limit: space that is freed later costs more windows' \
   --test ./internal/test/sim TestSizeLimitDropsOnlyWhatItMust \
   --edit node/internal/sizelimit/measure.go 's/deleted+transient/deleted+0*transient/'
+
+plant 'size limit: a merge counts its rows twice' \
+  --test ./storage/internal/runs TestFootprintCountsNoRowTwice \
+  --edit storage/internal/runs/job.go '/j.reached = /d'

@@ -8,7 +8,7 @@ import (
 )
 
 // samplesNeeded is how many measurements in a row must find a disk over a limit. A measurement is no
-// snapshot, a merge of runs stores rows twice for a moment, and Pebble notices a deletion late.
+// snapshot, and Pebble notices a deletion late.
 const samplesNeeded = 3
 
 // samples has the used bytes of the last measurements at one catalog version.

@@ -45,6 +45,8 @@ type job struct {
 	untrimmed int64   // packed bytes that the inputs have too
 	culprit   *source // the input that could not be read
 
+	reached []byte // next, for those who hold Store.mu
+
 	// Store.editLock guards the fields below against edits.
 	next   []byte // all rows before this logical key are installed
 	edited []byte // the least key from next on that was removed since the snapshot; nil: none
@@ -170,6 +172,7 @@ func (j *job) install(p *piece) error {
 			j.output.widen(p.rows.windows)
 			j.output.volume.add(p.rows.volume)
 			j.output.size += p.rows.raw
+			j.reached = p.end
 			c.wrote(j.merges(), p.rows.volume)
 			c.PackedBytes += p.synopsisBytes
 			s.copied.Add(p.copied)
