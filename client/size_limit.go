@@ -17,7 +17,9 @@ type SizeLimit struct {
 // SizeLimitPlan is what a size limit would delete with the disks as they are now. Sizes are estimates.
 type SizeLimitPlan struct {
 	SizeLimit
-	Disks []LimitedDisk `json:"disks"`
+	// WindowSeconds is the width of the table's windows. So much more than the minimum period may have to stay.
+	WindowSeconds int64         `json:"window_seconds"`
+	Disks         []LimitedDisk `json:"disks"`
 	// MembersMissing have not reported their disks, so more may be deleted than is listed.
 	MembersMissing int `json:"members_missing"`
 	// Before is the start of the first window that stays. It is absent if the limit deletes nothing now.

@@ -45,8 +45,10 @@ func explainUnknownLimit(err error) error {
 
 // printSizeLimitPlan says what a size limit deletes now, and what it may delete later.
 func printSizeLimitPlan(out io.Writer, table string, plan *client.SizeLimitPlan) {
-	fmt.Fprintf(out, "%s: when disks are over %d%% full, the oldest windows are permanently deleted, but never rows of the last %s.\n\n",
+	fmt.Fprintf(out, "%s: when disks are over %d%% full, the oldest windows are permanently deleted, but never rows of the last %s.\n",
 		table, plan.MaxDiskPercent, daysText(plan.MinRetentionSeconds))
+	fmt.Fprintf(out, "Only whole windows of %s go, so the disks must hold up to %s of rows. If those rows fill a disk, its node refuses writes.\n\n",
+		daysText(plan.WindowSeconds), daysText(plan.MinRetentionSeconds+plan.WindowSeconds))
 	printLimitedDisks(out, plan)
 	if len(plan.Windows) == 0 {
 		fmt.Fprintln(out, "The limit deletes nothing now.")

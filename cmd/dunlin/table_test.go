@@ -46,8 +46,9 @@ func (r *retained) PlanTable(_ context.Context, table string, change schema.Sett
 	}
 	if percent := change.MaxDiskPercent; percent != nil && *percent > 0 {
 		plan.SizeLimit = &client.SizeLimitPlan{
-			SizeLimit: client.SizeLimit{MaxDiskPercent: *percent, MinRetentionSeconds: int64(change.MinRetention.Seconds())},
-			Disks:     []client.LimitedDisk{{Node: "0f125b0b", TotalBytes: 2 << 30, UsedBytes: 1 << 30, ReserveBytes: 256 << 20}},
+			SizeLimit:     client.SizeLimit{MaxDiskPercent: *percent, MinRetentionSeconds: int64(change.MinRetention.Seconds())},
+			WindowSeconds: 7 * 86400,
+			Disks:         []client.LimitedDisk{{Node: "0f125b0b", TotalBytes: 2 << 30, UsedBytes: 1 << 30, ReserveBytes: 256 << 20}},
 		}
 	}
 	return plan, nil
@@ -64,6 +65,7 @@ The consumer groups could not be read, and may lose events: see "dunlin group li
 `
 
 const shownLimit = `k.t: when disks are over 80% full, the oldest windows are permanently deleted, but never rows of the last 3d.
+Only whole windows of 7d go, so the disks must hold up to 10d of rows. If those rows fill a disk, its node refuses writes.
 
 MEMBER    DISK     USED
 0f125b0b  2.0 GiB  50.0%

@@ -32,6 +32,7 @@ func (l *Limiter) Preview(ctx context.Context, doc *document.Document, next sche
 	}
 	t := after.Table(table)
 	shown.SizeLimit = describe(t, s.passed)
+	shown.WindowSeconds = int64(t.Window.Duration().Seconds())
 	shown.Obstacle = p.obstacle(t)
 	p.listDrops(shown, t)
 	if len(shown.Windows) == 0 {
