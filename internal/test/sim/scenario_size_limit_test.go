@@ -23,19 +23,28 @@ const (
 	sizeSettled = 90 * time.Second
 )
 
-// sizeStory is a cluster of three that has run for long enough to raise cutoffs. Its table ks.w has
+// sizeStory is a cluster that has run for long enough to raise cutoffs. Its table ks.w has
 // windows of a day, and one partition for each day.
 type sizeStory struct {
 	ruleStory
 	random *rand.ChaCha8
 }
 
-func runSizeStory(t *testing.T, story func(sizeStory)) {
+func runSizeStory(t *testing.T, story func(sizeStory)) { runSizeStoryOf(t, 3, 3, story) }
+
+// runSizeStoryOf starts the first machines as members, each with a replica of all rows.
+func runSizeStoryOf(t *testing.T, machines, members int, story func(sizeStory)) {
 	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
-		small := everyday.with(func(c *node.Config) { c.Storage.DiskReserve = sizeReserve })
-		s := sizeStory{ruleStory{newCQLStory(t, 3, 3, small)}, rand.NewChaCha8([32]byte{})}
-		defer s.end()
+		o := newOutageOf(t, machines, everyday.with(func(c *node.Config) { c.Storage.DiskReserve, c.ReplicationFactor = sizeReserve, members }))
+		defer o.end()
+		for i := members; i < machines; i++ {
+			o.c.Absent(i)
+		}
+		o.begin()
+		s := sizeStory{ruleStory{&cqlStory{o, o.c.newCQLClient()}}, rand.NewChaCha8([32]byte{})}
+		s.run("CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': %d}", members)
+		s.run("CREATE TABLE ks.a (p text PRIMARY KEY)")
 		s.run("CREATE TABLE ks.w (day text, at timestamp, v blob, PRIMARY KEY (day, at)) WITH windows = {'width': '1d', 'retention': '30d'}")
 		time.Sleep(6 * time.Minute)
 		story(s)
@@ -51,7 +60,7 @@ func (s sizeStory) writeDay(age, rows int) {
 	for i := range rows {
 		_, _ = s.random.Read(value)
 		at := daysAgo(age)
-		s.ask(i%3, wire.All, fmt.Sprintf("INSERT INTO ks.w (day, at, v) VALUES ('%s', %d, 0x%x)", at.Format(time.DateOnly), at.UnixMilli(), value))
+		s.ask(i%len(s.running()), wire.All, fmt.Sprintf("INSERT INTO ks.w (day, at, v) VALUES ('%s', %d, 0x%x)", at.Format(time.DateOnly), at.UnixMilli(), value))
 		time.Sleep(time.Second / 4)
 	}
 }
@@ -131,7 +140,7 @@ func TestSizeLimitDropsOnlyWhatItMust(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		s.squeeze(dayBytes*3/2, 0, 1)
-		if plan := s.plan(limit); len(plan.Windows) != 2 || plan.KeptSeconds/86400 != 6 {
+		if plan := s.plan(limit); len(plan.Windows) != 2 || plan.WindowSeconds != 86400 || plan.KeptSeconds/86400 != 6 {
 			t.Errorf("the preview is %+v", plan)
 		}
 		s.squeeze(dayBytes*3/2, 0)
@@ -189,6 +198,53 @@ func TestSizeLimitSparesRowsForAnUndo(t *testing.T) {
 		if done := s.undrop(0, "ks.w", api.UndropOptions{Replace: true}); !strings.Contains(fmt.Sprint(done.Warnings), "--max-disk 50% --min-retention 1h") {
 			t.Errorf("the undrop warns %q", done.Warnings)
 		}
+	})
+}
+
+// TestSizeLimitWaitsForAMove: a new node relieves one of two full disks, and no window goes.
+func TestSizeLimitWaitsForAMove(t *testing.T) {
+	const days, rows, dayBytes = 20, 16, 16 * sizeRowBytes
+	runSizeStoryOf(t, 4, 3, func(s sizeStory) {
+		for age := range days {
+			s.writeDay(age, rows)
+		}
+		time.Sleep(time.Minute)
+		s.squeeze(dayBytes*3/2, 0, 1)
+		s.c.Stop(2) // the join cannot end without this node
+		s.c.Enter(3)
+		time.Sleep(10 * time.Second)
+		s.mustCall(http.MethodPut, "/v1/tables/ks.w", api.TableSettings{MaxDisk: "50%", MinRetention: "2d"}, nil)
+		s.settlesAt(days, rows, "topology change")
+		s.c.Start(2)
+		if left := s.c.awaitSettled(settledPatience); left != "" {
+			s.t.Fatal(left)
+		}
+		s.settlesAt(days, rows, "")
+
+		// The limit acts again, by the new ring.
+		s.squeeze(dayBytes/2, 0, 1, 2, 3)
+		time.Sleep(sizeSettled)
+		if kept := s.daysKept(rows); kept != days-1 {
+			s.t.Errorf("%d days are kept after the move, want %d", kept, days-1)
+		}
+	})
+}
+
+// TestSizeLimitWaitsOnANewSingleNode, whose clock nobody confirms.
+func TestSizeLimitWaitsOnANewSingleNode(t *testing.T) {
+	const days, rows, dayBytes = 6, 16, 16 * sizeRowBytes
+	limit := api.TableSettings{MaxDisk: "50%", MinRetention: "2d"}
+	runSizeStoryOf(t, 1, 1, func(s sizeStory) {
+		for age := range days {
+			s.writeDay(age, rows)
+		}
+		time.Sleep(time.Minute)
+		s.squeeze(dayBytes*3/2, 0)
+		if plan := s.plan(limit); len(plan.Windows) != 2 || !strings.Contains(plan.Pause, "not confirmed") {
+			s.t.Errorf("the preview is %+v", plan)
+		}
+		s.mustCall(http.MethodPut, "/v1/tables/ks.w", limit, nil)
+		s.settlesAt(days, rows, "not confirmed")
 	})
 }
 
