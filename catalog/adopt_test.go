@@ -178,3 +178,23 @@ func TestDryRunSeesAStoredRecovery(t *testing.T) {
 		}
 	})
 }
+
+// TestCatchUpWaitsForItsOwnAdoption: a node's replica refuses a write while the node drops windows for
+// a version that no other member has.
+func TestCatchUpWaitsForItsOwnAdoption(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := newFabric(t, 1).cluster(1)
+		defer stopAll(nodes)
+		n, caughtUp := nodes[0], make(chan error, 1)
+		n.adopt = func(v *schema.View) error {
+			n.adopt = nil
+			go func() { caughtUp <- n.catalog.CatchUp(t.Context(), n.catalog.Self(), v.Version.Number) }()
+			time.Sleep(time.Second)
+			return nil
+		}
+		n.defines(tables(0))
+		if err := <-caughtUp; err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -132,11 +132,27 @@ func (c *Catalog) reach(ctx context.Context, h news) error {
 	}
 	ctx, cancel := bounded(ctx, c.cfg.ProposeTimeout)
 	defer cancel()
+	if err := c.awaitAdoption(ctx, h.version); err != nil || c.knows(h) {
+		return err
+	}
 	if err := c.pulling.acquire(ctx); err != nil {
 		return fmt.Errorf("catalog: waiting to catch up: %w", err)
 	}
 	defer c.pulling.release()
 	return c.pullUntil(ctx, h)
+}
+
+// awaitAdoption waits while this node applies a version. Its replica refuses requests of older versions
+// from the start of that work. If this node has proposed the version, no other member can supply it yet.
+func (c *Catalog) awaitAdoption(ctx context.Context, version schema.Version) error {
+	if version.After(c.durable.Load().at()) {
+		return nil
+	}
+	if err := c.adopting.acquire(ctx); err != nil {
+		return fmt.Errorf("catalog: waiting for version %s to be applied: %w", version, err)
+	}
+	c.adopting.release()
+	return nil
 }
 
 func (c *Catalog) knows(h news) bool { return !h.version.After(c.current.Load().at()) }
@@ -160,6 +176,9 @@ func (c *Catalog) pullUntil(ctx context.Context, h news) error {
 	}
 	if c.knows(h) {
 		return nil
+	}
+	if len(errs) == 0 {
+		return fmt.Errorf("catalog: no member supplied version %s", h.version)
 	}
 	return fmt.Errorf("catalog: no member supplied version %s: %w", h.version, errors.Join(errs...))
 }

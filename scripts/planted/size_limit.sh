@@ -32,3 +32,7 @@ plant 'size limit: space that is freed later costs more windows' \
 plant 'size limit: a merge counts its rows twice' \
   --test ./storage/internal/runs TestFootprintCountsNoRowTwice \
   --edit storage/internal/runs/job.go '/j.reached = /d'
+
+plant 'size limit: a write fails while its coordinator drops windows' \
+  --test ./catalog TestCatchUpWaitsForItsOwnAdoption \
+  --edit catalog/learn.go 's/if version.After(c.durable.Load().at())/if true/'
