@@ -46,6 +46,10 @@ func (t *Table) checkRetention(d time.Duration) error {
 		return fmt.Errorf("a retention of %s: give whole seconds, or 0 for unlimited", units.FormatDuration(d))
 	case !t.Windowed() && d > 0:
 		return errors.New("retention needs time windows, which are set when a table is created; use a TTL to expire single rows")
+	case d > 0 && d < t.Window.Duration() && t.Identity() == EventsTable:
+		return fmt.Errorf("a retention of %s is shorter than the table's window of %s: give at least that, or 0 for unlimited; "+
+			"a shorter period needs a rule by prefix, or a new cluster with --events-window (see docs/retention.md)",
+			units.FormatDuration(d), units.FormatDuration(t.Window.Duration()))
 	case d > 0 && d < t.Window.Duration():
 		return fmt.Errorf("a retention of %s is shorter than the table's window of %s: give at least that, or 0 for unlimited",
 			units.FormatDuration(d), units.FormatDuration(t.Window.Duration()))

@@ -105,6 +105,7 @@ func TestShorterRetention(t *testing.T) {
 		{flags: "--max-disk 80% --min-retention 3d --yes", out: changed, loud: shownLimit, changes: 1},
 		{flags: "--retention 30d --max-disk 80% --min-retention 3d --dry-run", out: shownLoss + shownLimit + dry},
 		{flags: "--max-disk off", out: changed, changes: 1},
+		{flags: "--max-disk OFF", out: changed, changes: 1},
 		{flags: "--max-disk 0.8% --min-retention 3d", fails: true},
 		{flags: "--max-disk 80 --min-retention 3d", fails: true},
 		{flags: "--max-disk 80% --min-retention 120m", fails: true},

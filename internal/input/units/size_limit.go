@@ -4,12 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 	"time"
 )
 
 // ParseDiskLimit reads the percentage of a table's size limit. It returns 0 for "off".
 func ParseDiskLimit(text string) (int, error) {
-	if text == "off" {
+	if strings.EqualFold(text, "off") {
 		return 0, nil
 	}
 	// A fraction is refused, because 0.8% may be meant as 80%.

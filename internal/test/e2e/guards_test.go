@@ -142,5 +142,5 @@ func TestDoctorNotesZonesAndSettings(t *testing.T) {
 
 	n.says(0, strings.Fields("node invite"), "--listen-host ADDRESS --zone ZONE\n", "The cluster has: a, b.")
 	n.says(1, strings.Fields("node invite --ttl 31d"), "cannot be valid for 31d: give 10s to 30d")
-	n.says(1, strings.Fields("table set dunlin.events --retention 3d"), "a retention of 3d is shorter than the table's window of 7d")
+	n.says(1, strings.Fields("table set dunlin.events --retention 3d"), "a retention of 3d is shorter than the table's window of 7d", "--events-window")
 }
