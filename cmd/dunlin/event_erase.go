@@ -98,7 +98,7 @@ func (f *eventEraseFlags) run(cmd *cobra.Command, args []string) (err error) {
 			Options: f.Options, Cluster: c, Messages: cmd.ErrOrStderr(),
 			Confirm: func(question string) error { return f.confirm(cmd, question) },
 			Await: func(ctx context.Context, ask func() ([]client.Waiting, error)) error {
-				return awaitErasure(ctx, cmd.ErrOrStderr(), ask)
+				return awaitErasure(ctx, cmd, ask)
 			},
 		}
 		result, err := erasure.Run(cmd.Context())

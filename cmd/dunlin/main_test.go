@@ -46,7 +46,7 @@ func TestWrongCommandLinesExitWithTwo(t *testing.T) {
 // TestWrongArgumentsSayWhatIsRight: nobody has to look for it in the help.
 func TestWrongArgumentsSayWhatIsRight(t *testing.T) {
 	for line, want := range map[string]string{
-		"event delete sessions":  `unknown command "delete" for "dunlin event": its commands are append, export, load, read, tail`,
+		"event delete sessions":  `unknown command "delete" for "dunlin event": its commands are append, erase, export, load, read, tail`,
 		"event append":           "accepts between 1 and 2 arg(s), received 0: dunlin event append STREAM [FILE|-] [flags]",
 		"kv put settings colour": "accepts 3 arg(s), received 2: dunlin kv put BUCKET KEY VALUE|- [flags]",
 	} {

@@ -257,7 +257,7 @@ func (e *eraser) otherStream(ctx context.Context, prefix, name string) (string, 
 
 // await is awaitErasure for a wait that --at can resume.
 func (e *eraser) await(ctx context.Context, ask func() ([]client.Waiting, error)) error {
-	err := awaitErasure(ctx, e.cmd.ErrOrStderr(), ask)
+	err := awaitErasure(ctx, e.cmd, ask)
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("interrupted (%w): the erasure is not confirmed. Resume with the --at value above", ctx.Err())
 	}
@@ -266,7 +266,7 @@ func (e *eraser) await(ctx context.Context, ask func() ([]client.Waiting, error)
 
 // awaitErasure asks until no node has anything any more, and says what it waits for.
 // That no node answers is something to wait for too.
-func awaitErasure(ctx context.Context, loud io.Writer, ask func() ([]client.Waiting, error)) error {
+func awaitErasure(ctx context.Context, cmd *cobra.Command, ask func() ([]client.Waiting, error)) error {
 	progress := waitReport{seen: map[string]bool{}}
 	for {
 		waiting, err := ask()
@@ -288,7 +288,7 @@ func awaitErasure(ctx context.Context, loud io.Writer, ask func() ([]client.Wait
 		case len(waiting) == 0:
 			return nil
 		}
-		fmt.Fprint(loud, progress.update(lines, time.Now()))
+		fmt.Fprint(cmd.ErrOrStderr(), progress.update(lines, time.Now()))
 		if err := conc.Sleep(ctx, eraseEvery); err != nil {
 			return err
 		}
