@@ -25,18 +25,18 @@ const (
 	noiseWindowBytes = batchesPerWindow * noiseBatchEvents * noiseEventBytes
 )
 
-// TestSizeLimitOutlastsAWriter that would fill real disks three times over. The writer loads six days of
+// TestDiskLimitOutlastsAWriter that would fill real disks three times over. The writer loads six days of
 // hourly windows, the oldest first. No replica may refuse a write, and only needed drops may happen.
-func TestSizeLimitOutlastsAWriter(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the writer runs for minutes")
+func TestDiskLimitOutlastsAWriter(t *testing.T) {
+	if !*mustMount {
+		t.Skip("make disks runs this: the writer takes a quarter of an hour")
 	}
 	const (
 		windows = 3 * limitedDiskBytes / noiseWindowBytes
 		percent = 15
 		// A step takes 15 s and drops half of the excess, so a disk needs room for 40 s of writes above
-		// the limit. That is half of the disk at this pace, and the logs take most of the rest.
-		writingTime = 4 * time.Minute
+		// the limit. That is an eighth of the disk at this pace, and the logs take another third.
+		writingTime = 16 * time.Minute
 	)
 	nodes := startOnSmallDisks(t)
 	operator{n: nodes[0]}.table(0, "must hold up to 3h", "set", "dunlin.events", "--max-disk", fmt.Sprint(percent, "%"), "--min-retention", "2h")
@@ -86,7 +86,7 @@ func startOnSmallDisks(t *testing.T) []*node {
 	for _, n := range nodes {
 		volume := filepath.Dir(n.dir)
 		if err := syscall.Mount("tmpfs", volume, "tmpfs", 0, fmt.Sprint("size=", limitedDiskBytes)); err != nil {
-			t.Skip("cannot mount a file system:", err)
+			t.Fatal("cannot mount a file system:", err)
 		}
 		t.Cleanup(func() { _ = syscall.Unmount(volume, syscall.MNT_DETACH) })
 		n.program, n.env = program, []string{"TRUST_CLOCK=1"}
