@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dunlindb/dunlin/internal/format/columns"
 	"github.com/dunlindb/dunlin/internal/format/jsontext"
 )
 
@@ -27,10 +28,10 @@ func (p *Projection) openDetails() {
 		return
 	}
 	if p.needs.length {
-		p.lengths, _ = p.batch.Lengths()
+		p.lengths, _ = columns.DetailsOf(p.batch).Lengths()
 	}
 	if p.metadata && !p.program.keepsRest {
-		keys, known := p.batch.MetadataKeys()
+		keys, known := columns.DetailsOf(p.batch).MetadataKeys()
 		p.idleMetadata = known && !slices.ContainsFunc(keys, p.mayFillSlot)
 	}
 }

@@ -48,7 +48,10 @@ type batch struct {
 	has       struct{ nanos, ids, data, types bool }
 }
 
-var _ columns.Batch = (*batch)(nil)
+var (
+	_ columns.Batch   = (*batch)(nil)
+	_ columns.Details = (*batch)(nil)
+)
 
 func (b *batch) begin(s *ColumnScan) {
 	b.scan, b.needsPacks = s, !s.OnlyRows

@@ -28,7 +28,7 @@ func (r timeRange) intersect(o timeRange) timeRange {
 	return timeRange{max(r.least, o.least), min(r.greatest, o.greatest)}
 }
 
-// Seconds implements columns.Batch.
+// Seconds implements columns.Details.
 func (b *batch) Seconds(ofLines bool) (_ []int64, ok bool) {
 	seconds, ok := b.seconds()
 	return seconds, ok && (!ofLines || b.cursor.reader.SecondsHoldForLines())
@@ -44,7 +44,7 @@ func (b *batch) seconds() (_ []int64, ok bool) {
 	return d.seconds, d.seconds != nil
 }
 
-// Lengths implements columns.Batch.
+// Lengths implements columns.Details.
 func (b *batch) Lengths() (_ []int64, ok bool) {
 	if !b.cursor.described {
 		return nil, false
@@ -53,7 +53,7 @@ func (b *batch) Lengths() (_ []int64, ok bool) {
 	return b.cursor.reader.Lengths()
 }
 
-// MetadataKeys implements columns.Batch.
+// MetadataKeys implements columns.Details.
 func (b *batch) MetadataKeys() (_ [][]byte, ok bool) {
 	if !b.cursor.described {
 		return nil, false
