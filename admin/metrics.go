@@ -30,7 +30,7 @@ func metricsHandler(from prometheus.Gatherer) http.Handler {
 	plain := promhttp.HandlerFor(used, promhttp.HandlerOpts{})
 	open := promhttp.HandlerFor(withDistinctFamilies(used), promhttp.HandlerOpts{EnableOpenMetrics: true})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if expfmt.NegotiateIncludingOpenMetrics(r.Header).FormatType() == expfmt.TypeOpenMetrics {
+		if expfmt.NegotiateAccept(r.Header, expfmt.DefaultOpenMetricsAcceptedFormats()...).FormatType() == expfmt.TypeOpenMetrics {
 			open.ServeHTTP(w, r)
 			return
 		}
