@@ -177,13 +177,20 @@ const (
 	layerTableHead   = "| layer | packages |\n|---|---|\n"
 )
 
+// TestTheArchitecturePageShowsTheLayers of the packages at the root. With all packages, the page would
+// be too long for one read.
 func TestTheArchitecturePageShowsTheLayers(t *testing.T) {
 	table := layerTableHead
 	for layer, packages := range layers {
 		var cells []string
 		for _, entry := range packages {
 			name, purpose, _ := strings.Cut(entry, ": ")
-			cells = append(cells, strings.TrimSpace("`"+name+"` "+purpose))
+			if !strings.Contains(name, "/") {
+				cells = append(cells, strings.TrimSpace("`"+name+"` "+purpose))
+			}
+		}
+		if len(cells) == 0 {
+			continue
 		}
 		table += fmt.Sprintf("| %d | %s |\n", layer, strings.Join(cells, " · "))
 	}
