@@ -3,6 +3,7 @@
 #   docker build -f deploy/Dockerfile --build-arg VERSION=$(scripts/dist/version.sh) -t dunlin:local .
 #
 # "make dist" builds the same image without a container engine, with the same scripts.
+# No container engine has ever built this file: see docs/tested.md.
 FROM golang:1-bookworm AS build
 WORKDIR /src
 COPY .go-version go.mod go.sum ./

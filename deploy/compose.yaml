@@ -1,4 +1,7 @@
-# Three nodes, Prometheus and Grafana on one machine, for a trial. In this directory:
+# Three nodes, Prometheus and Grafana on one machine, for a trial.
+# Docker Compose accepts this file, but has never started it, and Grafana has never run: see docs/tested.md.
+#
+# In this directory:
 #
 #   echo DUNLIN_JOIN_TOKEN=$(openssl rand -hex 16) > .env
 #   docker compose up -d

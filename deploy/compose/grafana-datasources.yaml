@@ -1,3 +1,4 @@
+# This file follows Grafana's documentation, and Grafana has never read it: see docs/tested.md.
 apiVersion: 1
 datasources:
   - {name: Prometheus, type: prometheus, access: proxy, url: "http://prometheus:9090", isDefault: true}

@@ -1,3 +1,5 @@
+# This chart has never run on a real Kubernetes cluster: see docs/tested.md.
+
 image:
   # Required. No image is published: push the one from "make dist" to your registry, and name it here.
   repository: ""
