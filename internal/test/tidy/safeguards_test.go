@@ -12,18 +12,17 @@ var (
 	suiteFolders = map[string]string{"e2e": "../e2e", "sim": "../sim"}
 )
 
-// TestSafeguardsNameTheirTests: each promise has a page, and a test in a suite that runs whole nodes.
-func TestSafeguardsNameTheirTests(t *testing.T) {
+func sourcesOfSuites(t *testing.T) map[string]string {
 	sources := map[string]string{}
 	for suite, folder := range suiteFolders {
-		files, err := filepath.Glob(filepath.Join(folder, "*_test.go"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, file := range files {
-			sources[suite] += readText(t, file)
-		}
+		sources[suite] = readMatching(t, filepath.Join(folder, "*_test.go"))
 	}
+	return sources
+}
+
+// TestSafeguardsNameTheirTests: each promise has a page, and a test in a suite that runs whole nodes.
+func TestSafeguardsNameTheirTests(t *testing.T) {
+	sources := sourcesOfSuites(t)
 	_, rows, _ := strings.Cut(readText(t, "../../../docs/reference/safeguards.md"), "|---|---|---|\n")
 	if rows == "" {
 		t.Fatal("the page has no table")
