@@ -8,29 +8,22 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/HdrHistogram/hdrhistogram-go"
-)
-
-// Latencies are recorded in microseconds, up to ten minutes, to three digits.
-const (
-	latencyMax    = 10 * time.Minute
-	latencyDigits = 3
+	"github.com/dunlindb/dunlin/internal/measure/latency"
 )
 
 // recording is what one worker saw of one kind of operation.
 type recording struct {
-	latency *hdrhistogram.Histogram
+	latency latency.Histogram
 	events  int64
 	failed  int64
 }
 
 func newRecording() recording {
-	return recording{latency: hdrhistogram.New(1, latencyMax.Microseconds(), latencyDigits)}
+	return recording{latency: latency.New()}
 }
 
-func (r *recording) add(latency time.Duration, events int) {
-	// The only error is a value above the maximum, which min excludes.
-	_ = r.latency.RecordValue(max(1, min(latency, latencyMax).Microseconds()))
+func (r *recording) add(took time.Duration, events int) {
+	r.latency.Add(took)
 	r.events += int64(events)
 }
 
@@ -115,7 +108,7 @@ func (r *run) result(workers []*worker, length, cpu time.Duration) Result {
 		us := float64(cpu.Microseconds())
 		res.CPU = &CPU{
 			Seconds:      cpu.Seconds(),
-			PerOperation: us / float64(max(1, reads.latency.TotalCount()+writes.latency.TotalCount())),
+			PerOperation: us / float64(max(1, reads.latency.Count()+writes.latency.Count())),
 			PerEvent:     us / float64(max(1, reads.events+writes.events)),
 		}
 	}
@@ -124,37 +117,16 @@ func (r *run) result(workers []*worker, length, cpu time.Duration) Result {
 
 func (r *recording) summary(seconds float64, openLoop bool) *Operations {
 	h := r.latency
-	count := h.TotalCount()
+	count := h.Count()
 	if !openLoop {
-		h = corrected(h)
+		h = h.Corrected()
 	}
-	ms := func(micros int64) float64 { return float64(micros) / 1000 }
 	return &Operations{
 		Operations: count, Failed: r.failed, Events: r.events,
 		OperationsPerSecond: float64(count) / seconds,
 		EventsPerSecond:     float64(r.events) / seconds,
-		Latency: Latency{
-			P50: ms(h.ValueAtPercentile(50)), P90: ms(h.ValueAtPercentile(90)), P99: ms(h.ValueAtPercentile(99)),
-			P999: ms(h.ValueAtPercentile(99.9)), Max: ms(h.Max()),
-		},
+		Latency:             Latency(h.Percentiles()),
 	}
-}
-
-// corrected adds the operations that a worker would have sent, one a median,
-// while it waited for a slow answer.
-func corrected(h *hdrhistogram.Histogram) *hdrhistogram.Histogram {
-	interval := h.ValueAtPercentile(50)
-	if interval == 0 {
-		return h
-	}
-	out := hdrhistogram.New(1, latencyMax.Microseconds(), latencyDigits)
-	for _, bar := range h.Distribution() {
-		for late := bar.To; bar.Count > 0 && late > 0; late -= interval {
-			// Values come from a histogram with the same bounds.
-			_ = out.RecordValues(min(late, latencyMax.Microseconds()), bar.Count)
-		}
-	}
-	return out
 }
 
 // Print writes the result as text.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/test/eventgen"
+	"github.com/dunlindb/dunlin/internal/measure/eventgen"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 	"github.com/dunlindb/dunlin/token"

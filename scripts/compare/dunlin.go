@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/bench"
-	"github.com/dunlindb/dunlin/internal/test/eventgen"
+	"github.com/dunlindb/dunlin/internal/measure/eventgen"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/format/synopsis"
 	"github.com/dunlindb/dunlin/internal/format/words"
-	"github.com/dunlindb/dunlin/internal/test/eventgen"
+	"github.com/dunlindb/dunlin/internal/measure/eventgen"
 )
 
 // A usual pack of an access log has this many rows and bytes.

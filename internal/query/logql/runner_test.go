@@ -14,8 +14,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/measure/eventgen"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
-	"github.com/dunlindb/dunlin/internal/test/eventgen"
 )
 
 func drawObject(t *rapid.T, depth int) map[string]any {

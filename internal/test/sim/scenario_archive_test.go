@@ -18,9 +18,9 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/coverage"
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
+	"github.com/dunlindb/dunlin/internal/measure/eventgen"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 	"github.com/dunlindb/dunlin/internal/query/round"
-	"github.com/dunlindb/dunlin/internal/test/eventgen"
 	"github.com/dunlindb/dunlin/node"
 )
 

@@ -27,7 +27,7 @@ var libraryOf = map[string][]string{
 	"github.com/minio/minlz":                  {"transport"},
 	"gopkg.in/ini.v1":                         {"internal/backup/objstore"},
 	"github.com/pierrec/lz4/v4":               {"cql/wire"},
-	"github.com/HdrHistogram/hdrhistogram-go": {"bench"},
+	"github.com/HdrHistogram/hdrhistogram-go": {"internal/measure/latency"},
 	"github.com/schollz/progressbar/v3":       {"cmd/dunlin"},
 	"golang.org/x/crypto":                     {"access"},
 	"golang.org/x/crypto/x509roots":           {"cmd/dunlin"},

@@ -56,6 +56,8 @@ var layers = [][]string{
 		"internal/measure/traffic: the console's counters",
 		"internal/measure/metric: makes and registers metrics",
 		"internal/measure/machine: the limits of the machine or cgroup",
+		"internal/measure/eventgen: realistic events",
+		"internal/measure/latency",
 		"internal/measure/schedwait: waits for a processor",
 		"internal/query/logql/syntax",
 		"internal/query/logql/logfmt",

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/test/eventgen"
+	"github.com/dunlindb/dunlin/internal/measure/eventgen"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/loop"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/test/eventgen"
+	"github.com/dunlindb/dunlin/internal/measure/eventgen"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/loop"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/test/eventgen"
+	"github.com/dunlindb/dunlin/internal/measure/eventgen"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 

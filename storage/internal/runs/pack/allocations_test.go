@@ -7,7 +7,7 @@ package pack
 import (
 	"testing"
 
-	"github.com/dunlindb/dunlin/internal/test/eventgen"
+	"github.com/dunlindb/dunlin/internal/measure/eventgen"
 )
 
 func TestReuseAllocatesNothing(t *testing.T) {

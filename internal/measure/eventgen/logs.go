@@ -44,7 +44,12 @@ func appendPadded(dst []byte, n int) []byte {
 
 // AppendData appends the data of event n, a JSON object, and also returns the event's type.
 func (l Logs) AppendData(dst []byte, n int64) (data []byte, kind string) {
-	t, s := l.choose(n, l.Stream(n))
+	return l.AppendDataIn(dst, n, l.Stream(n))
+}
+
+// AppendDataIn is AppendData for a caller that chooses the stream. It uses only Seed.
+func (l Logs) AppendDataIn(dst []byte, n int64, stream int) (data []byte, kind string) {
+	t, s := l.choose(n, stream)
 	return t.append(dst, &s), t.kind
 }
 
