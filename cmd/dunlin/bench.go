@@ -30,7 +30,9 @@ writes and reads. Reads find the events that were written with the same --stream
 With --rate the load is an open loop, and latency counts from when an operation was
 due. Without it, each client sends its next request when it has a response, and
 latency is corrected for coordinated omission. Errors are counted by kind. Requests
-are not retried unless --attempts is above 1.`,
+are not retried unless --attempts is above 1.
+
+"dunlin bench soak" is a load that also checks its writes.`,
 		Example: `  dunlin bench write --batch 100 --duration 10s
   dunlin bench get --admin http://127.0.0.1:7483,http://127.0.0.2:7483,http://127.0.0.3:7483
   dunlin bench mixed --rate 2000 --clients 32 --node 127.0.0.1,127.0.0.2`,
@@ -77,6 +79,7 @@ are not retried unless --attempts is above 1.`,
 	f.StringSliceVar(&ports, "admin", nil, "admin `URLS` of all nodes, with commas, to measure their CPU time")
 	f.Uint64Var(&cfg.Seed, "seed", cfg.Seed, "random seed for streams and data")
 	f.IntVar(&target.attempts, "attempts", 1, "attempts per request, each on the next node; 1 reports every failure")
+	cmd.AddCommand(newSoakCommand())
 	return cmd
 }
 

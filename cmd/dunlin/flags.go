@@ -112,7 +112,7 @@ func isOverride(f *pflag.Flag) bool {
 // namesPath reports whether a flag names a local file or directory.
 func namesPath(flag string) bool {
 	lastWord := flag[strings.LastIndex(flag, "-")+1:]
-	return slices.Contains([]string{"file", "dir", "config", "history"}, lastWord)
+	return slices.Contains([]string{"file", "dir", "config", "history", "ledger"}, lastWord)
 }
 
 // checkPaths refuses a remote location or a placeholder in a flag that names a local path.

@@ -80,6 +80,9 @@ func run(ctx context.Context, args []string, out, loud io.Writer) int {
 	if errors.Is(err, client.ErrConditionFailed) {
 		code = exitConditionFailed
 	}
+	if errors.As(err, new(noVerdictError)) {
+		code = exitNoVerdict
+	}
 	if text := advice(cmd, err); text != "" {
 		fmt.Fprintln(loud, text)
 	}
@@ -159,7 +162,8 @@ The exit code is 0 on success, 1 on failure, 2 for a wrong command line, and 3 i
 // given, and gives commands that only group others an answer to an unknown name.
 func checkArguments(cmd *cobra.Command) {
 	check := cmd.Args
-	if cmd.HasSubCommands() {
+	onlyGroups := cmd.HasSubCommands() && len(cmd.ValidArgs) == 0
+	if onlyGroups {
 		check = func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return fmt.Errorf("unknown command %q for %q: its commands are %s", args[0], cmd.CommandPath(), strings.Join(commandNames(cmd), ", "))
@@ -176,7 +180,7 @@ func checkArguments(cmd *cobra.Command) {
 			switch {
 			case err == nil:
 				return nil
-			case !cmd.HasSubCommands():
+			case !onlyGroups:
 				err = fmt.Errorf("%w: %s", err, cmd.UseLine())
 			}
 			return &usageError{err}

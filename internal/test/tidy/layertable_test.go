@@ -155,7 +155,7 @@ var layers = [][]string{
 		"internal/backup/datadir: reads stopped nodes",
 		"internal/diagnose/stalecheck",
 	},
-	9:  {"node: wiring", "bench"},
+	9:  {"node: wiring", "bench", "internal/measure/soak: a load that checks its writes"},
 	10: {"config"},
 	11: {"cmd/dunlin"},
 }

@@ -1,0 +1,159 @@
+package main
+
+import (
+	"errors"
+	"log"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/measure/soak"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
+)
+
+// exitNoVerdict is for every failure of "bench soak" other than a loss, so that 1 always means a loss.
+const exitNoVerdict = 4
+
+type noVerdictError struct{ error }
+
+func (e noVerdictError) Unwrap() error { return e.error }
+
+const soakHelp = `Append log events, overwrite and delete keys, and follow the events with a consumer
+group and with queries, while you pull cables and power cords. Then check that each
+acknowledged write is there, that nothing is doubled or has come back, and that
+counts are exact. The report also has rates, latencies, each period without service,
+and the cluster's bytes for an event.
+
+The ledger records the run. After Ctrl-C or a kill, the same command line goes on with
+the run, and --check checks the writes so far. The data stays under soak/RUN/ until
+--cleanup.
+
+Give all nodes in --node. The command also reads their admin ports, so a protected
+cluster needs an administrator's login.
+
+The exit code is 0 for a pass, 1 for a loss, 2 for a wrong command line, and 4 if
+there is no verdict, as after Ctrl-C or when the cluster cannot be read.`
+
+// soakCommand has the flags of "bench soak".
+type soakCommand struct {
+	cfg            soak.Config
+	nodes          httpFlag
+	ports          string
+	output         outputFlag
+	check, cleanup bool
+}
+
+func newSoakCommand() *cobra.Command {
+	var s soakCommand
+	cmd := &cobra.Command{
+		Use:   "soak",
+		Short: "Generate load under faults, and check that no write is lost",
+		Long:  soakHelp,
+		Example: `  dunlin bench soak --node 10.0.0.1,10.0.0.2,10.0.0.3 --duration 24h --rate 20000
+  dunlin bench soak --check --ledger soak.ledger -o json
+  dunlin bench soak --cleanup --ledger soak.ledger`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := s.configure(cmd); err != nil {
+				return &usageError{err}
+			}
+			err := wrap(commandName(cmd), s.run(cmd))
+			switch {
+			case err == nil, errors.Is(err, reportedError{soak.ErrLoss}):
+				return err
+			case errors.As(err, new(soak.FlagError)):
+				return &usageError{err}
+			}
+			return noVerdictError{err}
+		},
+	}
+	s.nodes.add(cmd)
+	s.output.add(cmd, "table", "json")
+	levelFlag(cmd, "w", &s.cfg.WriteLevel)
+	levelFlag(cmd, "r", &s.cfg.ReadLevel)
+	f := cmd.Flags()
+	f.StringVar(&s.ports, "admin", "", "exact `URLS` of the admin ports, with commas; overrides --node")
+	f.StringVar(&s.cfg.Ledger, "ledger", "soak.ledger", "`FILE` that records the run")
+	f.DurationVar(&s.cfg.Duration, "duration", time.Hour, "length of the load")
+	f.Int64Var(&s.cfg.Rate, "rate", 1000, "events per second")
+	f.Int64Var(&s.cfg.Clients, "clients", 16, "concurrent writers of events, each with 16 streams")
+	f.Int64Var(&s.cfg.Batch, "batch", 0, "events per request (default: a twentieth of --rate, at most 100)")
+	f.BoolVar(&s.check, "check", false, "generate no load, and check the ledger's writes")
+	f.BoolVar(&s.cleanup, "cleanup", false, "delete the run's streams, keys and group, and then the ledger")
+	f.BoolVar(&s.cfg.IgnoreSizeLimit, "ignore-size-limit", false, "write although dunlin.events has a size limit, which may then delete real events")
+	f.DurationVar(&s.cfg.Patience, "patience", 5*time.Minute, "how long a check or a cleanup waits for a cluster without service")
+	f.DurationVar(&s.cfg.Progress, "progress", 10*time.Second, "time between progress lines; 0 prints none")
+	return cmd
+}
+
+func (s *soakCommand) configure(cmd *cobra.Command) (err error) {
+	if s.check && s.cleanup {
+		return errors.New("give either --check or --cleanup")
+	}
+	cfg := &s.cfg
+	cfg.Given = cmd.Flags().Changed
+	cfg.Seed = newRandom().Uint64()
+	cfg.Log = log.New(cmd.ErrOrStderr(), "", log.Ltime)
+	if cfg.Login, err = loginFromEnvironment(); err != nil {
+		return err
+	}
+	if cfg.Transport, err = nodehttp.Login(cfg.Login).Transport(); err != nil {
+		return err
+	}
+	if cfg.Nodes, err = s.nodes.urls(cfg.Login); err != nil {
+		return err
+	}
+	urls, err := s.adminURLs()
+	if err != nil {
+		return err
+	}
+	for _, url := range urls {
+		port, err := client.NewAdmin(url, cfg.Login, "")
+		if err != nil {
+			return err
+		}
+		cfg.Admins = append(cfg.Admins, port)
+	}
+	return nil
+}
+
+// adminURLs never combines an exact URL with a default, which could be that of another cluster.
+func (s *soakCommand) adminURLs() ([]string, error) {
+	exact := s.ports != ""
+	if exact != s.nodes.exact() && !s.nodes.node.given("node") {
+		return nil, errors.New("give both --http and --admin, or give --node")
+	}
+	if exact {
+		return strings.Split(s.ports, ","), nil
+	}
+	urls, err := s.nodes.node.urls(defaultAdminPort, s.cfg.Login)
+	if urls == nil {
+		urls = []string{defaultAdmin}
+	}
+	return urls, err
+}
+
+func (s *soakCommand) run(cmd *cobra.Command) error {
+	if s.cleanup {
+		removed, err := soak.Cleanup(cmd.Context(), s.cfg)
+		if err != nil {
+			return err
+		}
+		return s.output.print(cmd, removed, removed.Print)
+	}
+	work := soak.Run
+	if s.check {
+		work = soak.Check
+	}
+	report, err := work(cmd.Context(), s.cfg)
+	if err != nil {
+		return err
+	}
+	printed := s.output.print(cmd, report, report.Print)
+	if err := report.Err(); err != nil {
+		return reportedError{err}
+	}
+	return printed
+}
