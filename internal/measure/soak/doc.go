@@ -5,11 +5,11 @@
 // says which writes must exist, and a check generates those writes again. The ledger holds the
 // counters, with statistics of a bounded size (ledger.go).
 //
-//	       during the load (load.go)           in the final check (verify.go)
-//	events.go   appends, and reads back        reads every stream
-//	keys.go     reads, then overwrites         reads every key
-//	counts.go   counts the newest seconds      counts all seconds
-//	group.go    notes each delivery            waits for the remaining deliveries
+//	file        during the load (load.go)    in the final check (verify.go)
+//	events.go   appends, and reads back      reads every stream
+//	keys.go     reads, then overwrites       reads every key
+//	counts.go   counts the newest seconds    counts all seconds
+//	group.go    notes each delivery          waits for the remaining deliveries
 //
 // A check excuses only events before a cutoff that the cluster has reported (cluster.go), and old
 // data at levels that do not overlap (promises.go). A check that did not finish is never a pass.

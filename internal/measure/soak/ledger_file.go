@@ -86,7 +86,7 @@ func lockLedger(path string) (unlock func(), err error) {
 		return nil, fmt.Errorf("lock the ledger: %w", err)
 	}
 	locked, err := tryLock(f)
-	if err == nil && !(locked && isLinked(f)) {
+	if err == nil && (!locked || !isLinked(f)) {
 		err = fmt.Errorf("another command is using %s: wait for it, or stop it with Ctrl-C", path)
 	}
 	if err != nil {

@@ -57,16 +57,21 @@ func (c *backupCluster) command(args ...string) *exec.Cmd {
 
 func (c *backupCluster) start(args ...string) *process {
 	c.t.Helper()
-	p := &process{Cmd: c.command(args...), out: &buffer{}, log: &buffer{}, done: make(chan struct{})}
+	return startProcess(c.t, c.command(args...))
+}
+
+func startProcess(t *testing.T, cmd *exec.Cmd) *process {
+	t.Helper()
+	p := &process{Cmd: cmd, out: &buffer{}, log: &buffer{}, done: make(chan struct{})}
 	p.Stdout, p.Stderr = p.out, p.log
 	if err := p.Start(); err != nil {
-		c.t.Fatal(err)
+		t.Fatal(err)
 	}
 	go func() {
 		_ = p.Wait() // exitCode has the result
 		close(p.done)
 	}()
-	c.t.Cleanup(p.kill)
+	t.Cleanup(p.kill)
 	return p
 }
 
