@@ -132,7 +132,7 @@ fuzz: ## each fuzzer for FUZZ=20s or for FUZZ=2000x inputs: ONLY=regexp picks so
 	done
 
 .PHONY: chaos
-chaos: build ## kill, stop and restart nodes of a real cluster for CHAOS=2m, then check every event: SEED=k fixes the faults
+chaos: build ## kill, stop and restart nodes of a real cluster for CHAOS=2m, under dunlin bench soak: SEED=k fixes the faults
 	$(GO) test ./internal/test/e2e -run TestChaos -count=1 -v -timeout 20m -args -chaos $(CHAOS) $(if $(SEED),-chaos-seed $(SEED))
 
 # The linker flag lets the tests make runs small, so that power losses meet seals and merges.

@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"maps"
@@ -11,12 +10,11 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/measure/soak"
 )
 
 var (
@@ -25,48 +23,10 @@ var (
 )
 
 const (
-	chaosClients  = 8
-	chaosStreams  = 64
-	chaosPace     = 8 * time.Millisecond // between two writes of a client
 	chaosDownMost = 2
 	chaosPause    = 2 * time.Second // at most between two faults
 	settleTime    = 5 * time.Minute
 )
-
-// impatient makes a client that soon leaves a node that hangs.
-func impatient(t *testing.T, seed uint64, nodes ...*node) *client.Client {
-	t.Helper()
-	cfg := client.DefaultConfig()
-	cfg.Nodes, cfg.Attempts, cfg.Timeout = nil, 3, 2*time.Second
-	for _, n := range nodes {
-		cfg.Nodes = append(cfg.Nodes, n.url())
-	}
-	cfg.Rand = rand.New(rand.NewPCG(seed, 11))
-	c, err := client.New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
-}
-
-// write appends events at quorum until ctx ends, and reads every eighth back.
-func write(ctx context.Context, c *client.Client, j *journal, who int) {
-	pace := time.NewTicker(chaosPace)
-	defer pace.Stop()
-	for n := 0; ; n++ {
-		select {
-		case <-ctx.Done():
-			return
-		case <-pace.C:
-		}
-		stream := fmt.Sprintf("chaos/%02d", (who*31+n)%chaosStreams)
-		data := fmt.Sprintf(`{"client":%d,"n":%d}`, who, n)
-		id, err := j.append(ctx, c, stream, data, "quorum")
-		if err == nil && n%8 == 0 {
-			j.readBack(ctx, c, stream, id, data)
-		}
-	}
-}
 
 // condition is what became of a node.
 type condition int
@@ -208,22 +168,12 @@ func (c *chaos) report() {
 		c.rows[hintedRows], c.rows[pulledRows], c.rows[readRepairedRows])
 }
 
-// run does harm under load for a time, heals, and ends the load.
-func (c *chaos) run(j *journal, d time.Duration) {
+// run does harm under load for a time, heals, and interrupts the load. The command's own final
+// check would come before the nodes have settled, and its reads would repair them.
+func (c *chaos) run(s *soakUser, d time.Duration) {
 	c.t.Helper()
-	ctx, stop := context.WithCancel(c.t.Context())
-	var clients sync.WaitGroup
-	defer clients.Wait()
-	defer stop()
-	for i := range chaosClients {
-		cl := impatient(c.t, uint64(i), c.nodes...)
-		clients.Go(func() { write(ctx, cl, j, i) })
-	}
-	acknowledged := func(more int) {
-		from, _ := j.counts()
-		await(c.t, readyDeadline, "writes to go on", func() bool { n, _ := j.counts(); return n >= from+more })
-	}
-	acknowledged(500)
+	load := s.start(c.nodes, "--duration", "30d", "--rate", "1000", "--batch", "1")
+	s.awaitEvents(load, 500)
 	for end := time.Now().Add(d); time.Now().Before(end); {
 		c.step()
 		select {
@@ -233,7 +183,13 @@ func (c *chaos) run(j *journal, d time.Duration) {
 		}
 	}
 	c.heal()
-	acknowledged(500)
+	s.awaitEvents(load, 500)
+	report := s.interrupt(load)
+	for _, check := range []string{"live_events", "live_keys"} {
+		if report.Checks[check].Verdict != soak.Pass {
+			c.t.Errorf("%s has not passed: %+v", check, report.Checks[check])
+		}
+	}
 }
 
 // settle waits until nodes have nothing left to replay, and have seen every range
@@ -270,9 +226,9 @@ func explain(t *testing.T, nodes []*node) {
 	}
 }
 
-// TestChaos: nodes are killed, stopped and restarted under load, two at once. When
+// TestChaos: nodes are killed, stopped and restarted under "dunlin bench soak", two at once. When
 // it is over, replicas become equal by themselves: each node's own copy has every
-// acknowledged event, and so have reads of all replicas through two nodes each.
+// acknowledged write, and so have reads of all replicas through two nodes each.
 func TestChaos(t *testing.T) {
 	if *chaosTime <= 0 {
 		t.Skip("chaos takes minutes: make chaos, or go test ./internal/test/e2e -run TestChaos -v -args -chaos 2m")
@@ -291,25 +247,19 @@ func TestChaos(t *testing.T) {
 		n.awaitReady()
 	}
 	t.Cleanup(func() { explain(t, nodes) })
-	j, c := newJournal(), newChaos(t, seed, nodes)
-	c.run(j, *chaosTime)
-	acked, failed := j.counts()
-	t.Logf("%d events acknowledged, %d failed", acked, failed)
-	for _, err := range j.wrong {
-		t.Error(err)
-	}
+	s, c := newSoakUser(t), newChaos(t, seed, nodes)
+	c.run(s, *chaosTime)
 	from := time.Now()
 	settle(t, nodes)
 	t.Logf("settled %s after the load ended", time.Since(from).Round(time.Millisecond))
 	c.report()
-	names := j.names()
 	for _, n := range nodes { // a node asks itself first, so this is every replica's own copy
-		j.check(t, connect(t, 1, n), n.host, "one", names...)
+		s.finish(s.start([]*node{n}, "--check", "--r", "one"), 0)
 	}
-	for i, stream := range names {
-		for _, n := range []*node{nodes[i%len(nodes)], nodes[(i+1+i/len(nodes)%(len(nodes)-1))%len(nodes)]} {
-			j.check(t, connect(t, 2, n), n.host, "all", stream)
-		}
+	s.finish(s.start(nodes[:2], "--check", "--r", "all"), 0)
+	report := s.finish(s.start(nodes[2:], "--check", "--r", "all"), 0)
+	if err := report.Print(t.Output()); err != nil {
+		t.Error(err)
 	}
 	t.Logf("checked %s after the load ended", time.Since(from).Round(time.Millisecond))
 }

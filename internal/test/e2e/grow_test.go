@@ -113,7 +113,7 @@ func grow(t *testing.T, nodes []*node, known []*node) *growing {
 // load appends events at quorum and reads every fourth back until done. Whatever fails
 // although the client has tried other nodes is wrong.
 func (g *growing) load(done <-chan struct{}, c *client.Client, who int) {
-	pace := time.NewTicker(chaosPace)
+	pace := time.NewTicker(8 * time.Millisecond)
 	defer pace.Stop()
 	for n := 0; ; n++ {
 		select {

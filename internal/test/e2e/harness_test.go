@@ -275,6 +275,22 @@ func connect(t *testing.T, seed uint64, nodes ...*node) *client.Client {
 	return c
 }
 
+// impatient makes a client that soon leaves a node that hangs.
+func impatient(t *testing.T, seed uint64, nodes ...*node) *client.Client {
+	t.Helper()
+	cfg := client.DefaultConfig()
+	cfg.Nodes, cfg.Attempts, cfg.Timeout = nil, 3, 2*time.Second
+	for _, n := range nodes {
+		cfg.Nodes = append(cfg.Nodes, n.url())
+	}
+	cfg.Rand = rand.New(rand.NewPCG(seed, 11))
+	c, err := client.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
 // cli runs a command to its end.
 func cli(t *testing.T, args ...string) (code int, out string) {
 	t.Helper()
