@@ -63,11 +63,11 @@ func TestDiskLimitOutlastsAWriter(t *testing.T) {
 	}
 	// Of the windows that fit under the limit, one pays for the nodes' own files, and one for estimates.
 	const kept = limitedDiskBytes*percent/100/noiseWindowBytes - 2
+	// Only after the last drop can the reads below show that the limit has not taken too much.
+	var preview string
 	await(t, 3*time.Minute, "the last drop", func() bool {
-		_, page := get(nodes[0].admin() + "/metrics")
-		over := strings.Contains(page, `disk_over_limit{keyspace="dunlin",table="events"} 1`)
-		_, status := get(nodes[0].admin() + "/v1/status")
-		return !over || strings.Contains(status, "only one node")
+		preview = operator{n: nodes[0]}.table(0, "That leaves the last", "set", "dunlin.events", "--min-retention", "2h", "--dry-run")
+		return strings.Contains(preview, "The limit deletes nothing now")
 	})
 	for age := range kept {
 		events := outputOf(t, "", "event", "read", fmt.Sprintf("age-%d/*", age), "--node", nodes[0].host)
@@ -75,7 +75,7 @@ func TestDiskLimitOutlastsAWriter(t *testing.T) {
 			t.Errorf("the window of %d hours ago has %d events, want %d", age, got, want)
 		}
 	}
-	t.Log(operator{n: nodes[0]}.table(0, "That leaves the last", "set", "dunlin.events", "--min-retention", "2h", "--dry-run"))
+	t.Log(preview)
 }
 
 // startOnSmallDisks starts three nodes, each on a file system of its own. They trust their clocks, or
