@@ -22,6 +22,15 @@ func (l *ledger) nextSeconds(from, to int64) span {
 	return span{from, min(to, from+countEvents/l.Plan.Rate)}
 }
 
+// nextFinalSeconds is nextSeconds for the final check. The seconds with unacknowledged batches get
+// queries of their own: their count is a range, which would hide a surplus in the complete seconds.
+func (l *ledger) nextFinalSeconds(from int64) span {
+	if complete := l.nextSeconds(from, l.completeSeconds()); complete.length() > 0 {
+		return complete
+	}
+	return l.nextSeconds(from, l.begunSeconds())
+}
+
 // countBounds returns how many events some seconds must have, and may have. The two are equal
 // except at the end of a load that stopped with unacknowledged batches.
 func (l *ledger) countBounds(seconds span) (least, most int64) {
@@ -55,7 +64,7 @@ func (r *run) followCounts(ctx context.Context) error {
 
 func (r *run) verifyCounts(ctx context.Context, done *atomic.Int64) error {
 	for counted := int64(0); ; {
-		seconds := view(r, func(l *ledger) span { return l.nextSeconds(counted, l.begunSeconds()) })
+		seconds := view(r, func(l *ledger) span { return l.nextFinalSeconds(counted) })
 		if seconds.length() == 0 {
 			return nil
 		}

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/dunlindb/dunlin/client"
 )
 
 // TestFaultsAreOutagesAndNoLoss: one silent node costs seconds, and two or three stop the service.
@@ -260,6 +262,37 @@ func TestExpiredEventsAreNoLoss(t *testing.T) {
 				expire("1d")
 				w.expect(w.check(), Incomplete, nil)
 			})
+		})
+	}
+}
+
+// stopAfter presses Ctrl-C during the load.
+func (w *world) stopAfter(d time.Duration) {
+	report := w.runWhile(func(interrupt func()) {
+		time.Sleep(d)
+		interrupt()
+	})
+	w.expect(report, Incomplete, nil)
+}
+
+// TestCountsOfAnInterruptedRunAreExact: only a query sees the surplus, which is in a stream of its own.
+func TestCountsOfAnInterruptedRunAreExact(t *testing.T) {
+	simulate(t, 1, func(w *world) {
+		w.stopAfter(2500 * time.Millisecond)
+		w.expect(w.check(), Pass, nil)
+		ev := w.ledger().Plan.event(0)
+		_, err := w.client.Append(w.t.Context(), ev.Stream+"-copy", client.Event{ID: ev.ID, Data: ev.Data}, "all")
+		w.must(err)
+		w.expect(w.check(), Loss, defects{"counts overcounted": 1})
+	})
+}
+
+// TestAWrongClockIsNoLoss: the events' times come from the clock of the command's machine.
+func TestAWrongClockIsNoLoss(t *testing.T) {
+	for skew, verdict := range map[time.Duration]string{-50 * time.Hour: Pass, 50 * time.Minute: Pass, 2 * time.Hour: Incomplete} {
+		simulate(t, 1, func(w *world) {
+			w.setLedger(newLedger(plan{w.cfg.Load, 1, time.Now().Add(skew).Truncate(time.Second)}))
+			w.expect(w.run(), verdict, nil)
 		})
 	}
 }
