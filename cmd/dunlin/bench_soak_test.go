@@ -2,6 +2,7 @@ package main
 
 import (
 	"io"
+	"os"
 	"strings"
 	"testing"
 )
@@ -25,6 +26,28 @@ func TestBenchCommandLines(t *testing.T) {
 		var log strings.Builder
 		if code := run(t.Context(), strings.Fields(line), io.Discard, &log); code != 2 || !strings.Contains(log.String(), want) {
 			t.Errorf("%s: exit code %d, want 2 and %q: %s", line, code, want, &log)
+		}
+	}
+}
+
+func TestSoakLeavesOtherFilesAlone(t *testing.T) {
+	t.Chdir(t.TempDir())
+	files := map[string]string{"notes": "text", "notes.lock": "", "yarn.lock": "text"}
+	for name, content := range files {
+		if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for ledger, want := range map[string]string{"notes": "not a ledger", "yarn": "does not exist", ".": "not a regular file"} {
+		var log strings.Builder
+		code := run(t.Context(), []string{"bench", "soak", "--cleanup", "--ledger", ledger}, io.Discard, &log)
+		if code != 2 || !strings.Contains(log.String(), want) {
+			t.Errorf("%s: exit code %d, want 2 and %q: %s", ledger, code, want, &log)
+		}
+	}
+	for name, want := range files {
+		if got, err := os.ReadFile(name); err != nil || string(got) != want {
+			t.Errorf("%s has %q: %v", name, got, err)
 		}
 	}
 }

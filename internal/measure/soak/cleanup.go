@@ -33,7 +33,7 @@ func Cleanup(ctx context.Context, cfg Config) (*Removed, error) {
 		if err != nil {
 			return nil, fmt.Errorf("some data remains, so repeat --cleanup: %w", err)
 		}
-		return removed, os.Remove(cfg.Ledger)
+		return removed, os.Remove(r.cfg.Ledger)
 	})
 }
 

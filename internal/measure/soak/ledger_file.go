@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 )
@@ -31,7 +32,7 @@ func decodeLedger(content []byte) (*ledger, error) {
 	_, body, _ := bytes.Cut(content, []byte("\n"))
 	switch {
 	case err != nil:
-		return nil, errors.New("the file is not a ledger: give another --ledger")
+		return nil, badFlag("the file is not a ledger: give another --ledger")
 	case format != ledgerFormat:
 		return nil, fmt.Errorf("the ledger has format %d: use the release that wrote it", format)
 	case checksum != crc32.ChecksumIEEE(body):
@@ -56,6 +57,27 @@ func readLedger(path string) (*ledger, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return l, nil
+}
+
+// locateLedger follows a symbolic link, which a checkpoint would replace. It refuses a file that is
+// no ledger, before the lock and the checkpoints touch that file's neighbours.
+func locateLedger(path string) (string, error) {
+	info, err := os.Lstat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return path, nil
+	}
+	if err == nil && info.Mode()&fs.ModeSymlink != 0 {
+		target, err := filepath.EvalSymlinks(path)
+		if err != nil {
+			return "", badFlag("--ledger %s is a broken link: name the file itself", path)
+		}
+		return locateLedger(target)
+	}
+	if err == nil && !info.Mode().IsRegular() {
+		return "", badFlag("--ledger %s is not a regular file: name a file, such as soak.ledger", path)
+	}
+	_, err = readLedger(path)
+	return path, err
 }
 
 // replaceFile leaves the old content or the new one, also after a power cut. The caller holds the lock.
@@ -93,8 +115,11 @@ func lockLedger(path string) (unlock func(), err error) {
 		return nil, errors.Join(err, f.Close())
 	}
 	return func() {
-		_ = os.Remove(f.Name()) // a file that stays locks nobody out
-		_ = f.Close()           // nothing was written
+		// A file with content is another program's: "--ledger yarn" must not delete yarn.lock.
+		if info, err := f.Stat(); err == nil && info.Size() == 0 {
+			_ = os.Remove(f.Name()) // a file that stays locks nobody out
+		}
+		_ = f.Close() // nothing was written
 	}, nil
 }
 

@@ -80,6 +80,10 @@ func withRun[T any](ctx context.Context, cfg Config, m mode, work func(*run) (*T
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
+	var err error
+	if cfg.Ledger, err = locateLedger(cfg.Ledger); err != nil {
+		return nil, err
+	}
 	unlock, err := lockLedger(cfg.Ledger)
 	if err != nil {
 		return nil, err

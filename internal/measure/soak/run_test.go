@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"regexp"
 	"strings"
 	"sync"
@@ -295,4 +296,16 @@ func TestAWrongClockIsNoLoss(t *testing.T) {
 			w.expect(w.run(), verdict, nil)
 		})
 	}
+}
+
+func TestCheckpointsFollowALink(t *testing.T) {
+	simulate(t, 1, func(w *world) {
+		w.stopAfter(time.Second)
+		target := w.cfg.Ledger
+		w.cfg.Ledger += "-link"
+		w.must(os.Symlink(target, w.cfg.Ledger))
+		w.expect(w.run(), Pass, nil)
+		w.cfg.Ledger = target
+		w.expect(w.check(), Pass, nil)
+	})
 }
