@@ -52,3 +52,7 @@ plant 'soak: a size limit needs no flag' \
 plant 'soak: writes in doubt hide a count that is too high' \
   --test ./internal/measure/soak TestCountsOfAnInterruptedRunAreExact \
   --edit internal/measure/soak/counts.go 's/complete.length() > 0/false/'
+
+plant 'soak: an outdated copy of the ledger is checked' \
+  --test ./internal/measure/soak TestACopyOfTheLedgerIsRefused \
+  --edit internal/measure/soak/outdated.go 's/if r.ledger.Finished {/if true {/'

@@ -49,23 +49,25 @@ func (k key) value(version int64) []byte {
 	return fmt.Appendf(nil, "version %d of key %s", version, k)
 }
 
+// isAmong reports whether a read matches one of the key's versions, from and to included.
+func (k key) isAmong(got []byte, from, to int64) bool {
+	for version := from; version <= to; version++ {
+		want := k.value(version)
+		if (got == nil) == (want == nil) && bytes.Equal(got, want) {
+			return true
+		}
+	}
+	return false
+}
+
 // judge compares a read with the writer's progress. got is nil if the key was not found.
 func (k key) judge(got []byte, p keyProgress) defect {
-	isAmong := func(from, to int64) bool {
-		for version := from; version <= to; version++ {
-			want := k.value(version)
-			if (got == nil) == (want == nil) && bytes.Equal(got, want) {
-				return true
-			}
-		}
-		return false
-	}
 	switch acknowledged := k.versionAfter(p.Acknowledged); {
-	case isAmong(acknowledged, k.versionAfter(p.Sent)):
+	case k.isAmong(got, acknowledged, k.versionAfter(p.Sent)):
 		return intact
 	case got == nil:
 		return missing
-	case !isAmong(1, acknowledged):
+	case !k.isAmong(got, 1, acknowledged):
 		return altered
 	case k.value(acknowledged) == nil:
 		return resurrected

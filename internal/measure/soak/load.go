@@ -29,6 +29,9 @@ func (r *run) prepare(ctx context.Context) error {
 		return err
 	}
 	if !r.ledger.Watermark.IsZero() {
+		if err := r.refuseOutdatedLedger(ctx, r.plan.ReadLevel); err != nil {
+			return err
+		}
 		if err := r.findAcknowledged(ctx, r.plan.ReadLevel); err != nil {
 			return err
 		}

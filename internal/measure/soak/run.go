@@ -71,7 +71,14 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 // Check checks the writes of a ledger, whether or not its load has ended.
 func Check(ctx context.Context, cfg Config) (*Report, error) {
 	return withRun(ctx, cfg, checking, func(r *run) (*Report, error) {
-		return r.report(ctx, r.verify(ctx)), nil
+		err := r.refuseOutdatedLedger(ctx, r.promises.finalLevel)
+		if errors.As(err, new(FlagError)) {
+			return nil, err
+		}
+		if err == nil {
+			err = r.verify(ctx)
+		}
+		return r.report(ctx, err), nil
 	})
 }
 

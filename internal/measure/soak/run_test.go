@@ -309,3 +309,21 @@ func TestCheckpointsFollowALink(t *testing.T) {
 		w.expect(w.check(), Pass, nil)
 	})
 }
+
+// TestACopyOfTheLedgerIsRefused: an operator copies the locked ledger, to check while the load runs.
+func TestACopyOfTheLedgerIsRefused(t *testing.T) {
+	simulate(t, 1, func(w *world) {
+		other := *w
+		other.cfg.Ledger += "-copy"
+		report := w.runWhile(func(func()) {
+			time.Sleep(1500 * time.Millisecond)
+			other.setLedger(w.ledger())
+			for _, command := range []func(context.Context, Config) (*Report, error){Check, Run} {
+				if report, err := command(w.t.Context(), other.cfg); !errors.As(err, new(FlagError)) {
+					w.t.Errorf("the copy gives %+v, %v", report, err)
+				}
+			}
+		})
+		w.expect(report, Pass, nil)
+	})
+}
