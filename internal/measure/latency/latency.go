@@ -25,6 +25,9 @@ func (h Histogram) Add(d time.Duration) {
 	_ = h.micros.RecordValue(max(1, min(d, longest).Microseconds()))
 }
 
+// Clone makes an independent copy.
+func (h Histogram) Clone() Histogram { return Histogram{hdrhistogram.Import(h.micros.Export())} }
+
 // Merge adds the operations of another histogram.
 func (h Histogram) Merge(other Histogram) { h.micros.Merge(other.micros) }
 

@@ -1,6 +1,7 @@
 package soak
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -59,6 +60,33 @@ func newLedger(p plan) *ledger {
 		l.Services[s.name] = &serviceStats{Latency: latency.New(), Errors: map[string]int64{}}
 	}
 	return l
+}
+
+// clone makes a copy that shares no memory with the ledger.
+func (l *ledger) clone() *ledger {
+	c := *l
+	c.Next = slices.Clone(l.Next)
+	c.Cutoffs = slices.Clone(l.Cutoffs)
+	c.Outages = slices.Clone(l.Outages)
+	c.Delivered = slices.Clone(l.Delivered)
+	for i, seen := range l.Delivered {
+		c.Delivered[i].Gaps = slices.Clone(seen.Gaps)
+	}
+	c.Checks = map[string]*Findings{}
+	for name, original := range l.Checks {
+		f := *original
+		f.Defects = maps.Clone(f.Defects)
+		f.Examples = slices.Clone(f.Examples)
+		c.Checks[name] = &f
+	}
+	c.Services = map[string]*serviceStats{}
+	for name, original := range l.Services {
+		s := *original
+		s.Latency = s.Latency.Clone()
+		s.Errors = maps.Clone(s.Errors)
+		c.Services[name] = &s
+	}
+	return &c
 }
 
 // allowForKill puts in doubt the writes of keys that a killed command may have sent: see awaitCheckpoint.

@@ -1,6 +1,8 @@
 package soak
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
@@ -45,8 +47,8 @@ func TestADamagedLedgerIsRefused(t *testing.T) {
 	}
 }
 
-// TestTheLedgerOfADayIsSmall builds the ledger of 1.7 billion events and 5,000 outages.
-func TestTheLedgerOfADayIsSmall(t *testing.T) {
+// ledgerOfADay has 1.7 billion events and 5,000 outages.
+func ledgerOfADay(t testing.TB) *ledger {
 	p := plan{Load{Duration: 24 * time.Hour, Rate: 20_000, Clients: 16, Batch: 100}, 1, testStart}
 	l := newLedger(p)
 	for writer := range l.Next {
@@ -68,6 +70,11 @@ func TestTheLedgerOfADayIsSmall(t *testing.T) {
 			t.Errorf("%s has %d outages of %s", s.name, got.Outages, got.Downtime)
 		}
 	}
+	return l
+}
+
+func TestTheLedgerOfADayIsSmall(t *testing.T) {
+	l := ledgerOfADay(t)
 	content, err := l.encode()
 	if err != nil || len(content) > 256<<10 || l.acknowledged() != 1_728_000_000 {
 		t.Errorf("%d events take %d bytes: %v", l.acknowledged(), len(content), err)
@@ -75,4 +82,42 @@ func TestTheLedgerOfADayIsSmall(t *testing.T) {
 	if least, most := l.countBounds(l.nextSeconds(80_000, l.begunSeconds())); least != countEvents || most != countEvents {
 		t.Errorf("a query covers %d to %d events", least, most)
 	}
+}
+
+func TestACloneKeepsItsContent(t *testing.T) {
+	l := ledgerOfADay(t)
+	l.Delivered[0].Gaps = []span{{1, 5}}
+	l.Checks[checkGroup] = &Findings{Defects: map[string]int64{"missing": 1}, Examples: []string{"first"}}
+	want, wantErr := l.encode()
+	clone := l.clone()
+
+	l.Next[0]++
+	l.Cutoffs[0]++
+	l.Outages[0].Seconds++
+	l.Delivered[0].add(1)
+	l.Checks[checkGroup].Defects["missing"]++
+	l.Checks[checkGroup].Examples[0] = "second"
+	l.Services[appends.name].Latency.Add(time.Second)
+	l.Services[appends.name].Errors["timeout"]++
+	got, gotErr := clone.encode()
+	if err := errors.Join(wantErr, gotErr); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("the clone differs from the ledger as it was: %v", err)
+	}
+}
+
+// BenchmarkCheckpoint compares the part of a checkpoint for which the writers wait with the rest.
+func BenchmarkCheckpoint(b *testing.B) {
+	l := ledgerOfADay(b)
+	b.Run("clone", func(b *testing.B) {
+		for b.Loop() {
+			l.clone()
+		}
+	})
+	b.Run("encode", func(b *testing.B) {
+		for b.Loop() {
+			if _, err := l.encode(); err != nil {
+				b.Fatal(err)
+			}
+		}
+	})
 }

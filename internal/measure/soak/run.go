@@ -205,17 +205,16 @@ func (r *run) announce(change func(*ledger) string) {
 
 // save writes a checkpoint. Only one goroutine at a time calls it.
 func (r *run) save() error {
-	r.mu.Lock()
-	keys := r.ledger.Keys
-	content, err := r.ledger.encode()
-	r.mu.Unlock()
+	// Encoding compresses the histograms. Under the mutex, that time would count as the cluster's latency.
+	checkpoint := view(r, (*ledger).clone)
+	content, err := checkpoint.encode()
 	if err == nil {
 		err = replaceFile(r.cfg.Ledger, content)
 	}
 	if err != nil {
 		return fmt.Errorf("save the ledger: %w", err)
 	}
-	r.savedKeys.Store(&keys)
+	r.savedKeys.Store(&checkpoint.Keys)
 	return nil
 }
 
