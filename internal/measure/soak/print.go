@@ -36,7 +36,7 @@ func (r *Report) printLoad(w io.Writer) {
 		fmt.Fprintln(w, "Bytes\tunknown")
 		return
 	}
-	fmt.Fprintf(w, "Bytes\t%.0f for an event, %.0f on each replica, by the growth of dunlin.events\n",
+	fmt.Fprintf(w, "Bytes\t%.0f for an event, %.0f on each replica, by the growth of dunlin.events (other writers count too)\n",
 		r.BytesPerEvent, r.BytesPerEvent/float64(r.Replicas))
 }
 
@@ -75,6 +75,9 @@ func (r *Report) printChecks(w io.Writer) {
 		result := c.Verdict
 		if c.Verdict == Loss {
 			result = "LOSS: " + listCounts(c.Defects)
+		}
+		if c.Verdict == Incomplete && r.Error == "" {
+			result = "nothing checked"
 		}
 		if !c.Promised {
 			result += fmt.Sprintf(" (not promised, %d tolerated)", c.Tolerated)

@@ -13,10 +13,14 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 // forever is the patience of the load, which waits out every outage.
 const forever = conc.Forever
+
+// explainPause is the least time between two lines about retries.
+const explainPause = 30 * time.Second
 
 // mode is the purpose of a start of the command.
 type mode int
@@ -45,8 +49,9 @@ type run struct {
 	// completed names the parts of the final check that have reached their end.
 	completed []string
 
-	mu     sync.Mutex // guards what ledger points to, while the run has several goroutines
-	ledger *ledger
+	mu        sync.Mutex // guards the fields below, while the run has several goroutines
+	ledger    *ledger
+	explained time.Time // when explainWait last logged
 }
 
 // Run begins a run or goes on with the ledger's run, and then checks it. An error means that the
@@ -218,9 +223,25 @@ func (r *run) save() error {
 	return nil
 }
 
-// patiently repeats a request that is not part of the load.
+// patiently repeats a request that is not part of the load, and logs from time to time why it waits.
 func (r *run) patiently(ctx context.Context, request func() error) error {
-	return retry(ctx, r.cfg.Patience, request)
+	return retry(ctx, r.cfg.Patience, func() error {
+		err := request()
+		if err != nil && ctx.Err() == nil {
+			r.explainWait(err)
+		}
+		return err
+	})
+}
+
+func (r *run) explainWait(cause error) {
+	r.announce(func(*ledger) string {
+		if time.Since(r.explained) < explainPause {
+			return ""
+		}
+		r.explained = time.Now()
+		return fmt.Sprintf("retrying for up to --patience %s: %.300s", units.FormatDuration(r.cfg.Patience), cause)
+	})
 }
 
 // progress makes a helper for alongside, which logs a line at intervals.

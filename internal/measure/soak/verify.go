@@ -15,10 +15,10 @@ const checkers = 8
 // The ledger is not saved after the group has been drained. So the file keeps the findings of the
 // load, which cannot be repeated, while each final check judges the stored data afresh.
 func (r *run) verify(ctx context.Context) error {
-	r.cfg.Log.Printf("Checking %d events at r=%s.", r.ledger.acknowledged(), r.promises.finalLevel)
 	if err := r.findAcknowledged(ctx, r.promises.finalLevel); err != nil {
 		return fmt.Errorf("read the newest events: %w", err)
 	}
+	r.cfg.Log.Printf("Checking %d events at r=%s.", r.ledger.acknowledged(), r.promises.finalLevel)
 	// A group that is stuck or gone must not keep a loss of stored data from being found.
 	groupErr := r.verifyGroup(ctx)
 	return errors.Join(groupErr, r.verifyStoredData(ctx))
