@@ -179,8 +179,13 @@ func New(cfg Config) (*Client, error) {
 	return c, nil
 }
 
-// Close closes the connections that are not in use.
-func (c *Client) Close() { c.cfg.HTTP.CloseIdleConnections() }
+// Close ends the probes of silent nodes, and closes the connections that are not in use.
+func (c *Client) Close() {
+	for _, n := range c.nodes {
+		n.stopProbe()
+	}
+	c.cfg.HTTP.CloseIdleConnections()
+}
 
 // NewID makes the id of a new event.
 func (c *Client) NewID(t time.Time) event.ID { return c.ids.Next(t) }

@@ -98,6 +98,7 @@ func (l *loader) run(ctx context.Context) error {
 		}
 		if l.decided() > before || c.waitsOut(err) {
 			pauses, barren = 0, 0
+			l.tried = nil
 		} else if barren++; barren >= c.cfg.Attempts {
 			return fmt.Errorf("client: no progress after %d attempts: %w", barren, l.reason(err))
 		}
@@ -136,7 +137,8 @@ type loader struct {
 
 	// These belong to Load's goroutine.
 	result  LoadResult
-	refused error // the last line of this attempt that a node refused for now
+	tried   nodeSet // since the last progress
+	refused error   // the last line of this attempt that a node refused for now
 }
 
 // errSilent ends an attempt at a node that has not answered for too long.
@@ -221,7 +223,8 @@ func (l *loader) attempt(ctx context.Context) error {
 		_ = pr.Close() // wakes a sender that is blocked
 		helpers.Wait()
 	}()
-	n := l.c.pick()
+	n := l.c.pick(l.tried...)
+	l.tried.add(n)
 	resp, err := l.c.open(ctx, n, l.request(), pr)
 	if err != nil {
 		return err
@@ -230,7 +233,7 @@ func (l *loader) attempt(ctx context.Context) error {
 	err = l.answers(resp.Body)
 	l.c.clock.observe(readClock(resp.Trailer))
 	if err = silence(ctx, err); errors.Is(err, errSilent) {
-		n.shun()
+		n.fellSilent()
 	}
 	return err
 }

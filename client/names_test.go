@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -116,5 +117,23 @@ func TestAnUnreachableNameLeavesNoDoubt(t *testing.T) {
 		if got := verdictOf(err); got != "not applied" {
 			t.Errorf("%q: %s: %v", addresses, got, err)
 		}
+	}
+}
+
+func TestCallsDoNotReturnToASilentAddress(t *testing.T) {
+	t.Parallel()
+	var caught atomic.Int32
+	c := clientOfName(t, Config{Timeout: 2 * time.Second}, func(_ http.ResponseWriter, r *http.Request) {
+		caught.Add(1)
+		<-r.Context().Done()
+	}, []string{faultyAddress, healthyAddress})
+	for range 4 {
+		if _, err := c.Get(t.Context(), "b", "k", ""); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(avoidFor / 2)
+	}
+	if caught.Load() > 1 {
+		t.Errorf("the silent address got %d requests", caught.Load())
 	}
 }

@@ -11,43 +11,15 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
-const (
-	// avoidFor is how long a node that could not be reached is passed over, while
-	// others can be.
-	avoidFor = time.Second
-	// answerMax bounds an answer: a page ends at 4 MiB, a value at what the
-	// cluster's configuration says.
-	answerMax = 128 << 20
-)
-
-// node is one node of the cluster, as this client sees it.
-type node struct {
-	url    string
-	avoid  atomic.Int64  // Unix nanoseconds until which others are preferred
-	served atomic.Uint64 // requests that have succeeded, without those for the time
-	told   told          // guarded by the client's clock
-}
-
-// shun prefers other nodes for a while.
-func (n *node) shun() { n.avoid.Store(time.Now().Add(avoidFor).UnixNano()) }
-
-// pick is the next node of the round, of those that were reachable lately.
-func (c *Client) pick() *node {
-	now := time.Now().UnixNano()
-	for range c.nodes {
-		if n := c.nodes[int(c.next.Add(1)%uint32(len(c.nodes)))]; n.avoid.Load() <= now {
-			return n
-		}
-	}
-	return c.nodes[int(c.next.Add(1)%uint32(len(c.nodes)))]
-}
+// answerMax bounds an answer: a page ends at 4 MiB, a value at what the
+// cluster's configuration says.
+const answerMax = 128 << 20
 
 // request is what an attempt sends; the body is repeated for each.
 type request struct {
@@ -63,6 +35,7 @@ type request struct {
 	// first is asked next; nil: whose turn it is. A question for the time has here in the
 	// end who has answered.
 	first *node
+	tried nodeSet
 	// failed is the error of a first attempt that was made as part of a batch.
 	failed error
 	// mayRetry, if set, hears of each failed attempt, and can forbid another.
@@ -137,6 +110,7 @@ func (c *Client) do(ctx context.Context, r *request) (*answer, error) {
 	if err := c.stamp(ctx, r); err != nil {
 		return nil, err
 	}
+	r.tried = nil // the request may have been sent before, in another form
 	var last error
 	var asked time.Duration
 	allowed := c.cfg.Attempts
@@ -255,8 +229,10 @@ func (c *Client) once(ctx context.Context, r *request) (*answer, error) {
 	defer cancel()
 	n := r.first
 	if r.first = nil; n == nil {
-		n = c.pick()
+		n = c.pick(r.tried...)
 	}
+	r.tried.add(n)
+	c.probeOthers(ctx, n)
 	req, err := c.newRequest(ctx, n, r, bytes.NewReader(r.body))
 	if err != nil {
 		return nil, err
@@ -274,6 +250,7 @@ func (c *Client) once(ctx context.Context, r *request) (*answer, error) {
 	defer resp.Body.Close()
 	body, err := nodehttp.ReadBody(resp, answerMax)
 	if err != nil {
+		n.failed(err, 0)
 		return nil, fmt.Errorf("client: read the response from %s: %w", n.url, err)
 	}
 	c.clock.observe(readClock(resp.Trailer)) // of a response that began before the write
@@ -301,6 +278,7 @@ func (c *Client) attemptContext(ctx context.Context, r *request) (context.Contex
 // open sends a request whose response is read as it comes. The caller closes the response's body.
 // Statuses from 300 on become a *Problem.
 func (c *Client) open(ctx context.Context, n *node, r *request, body io.Reader) (*http.Response, error) {
+	c.probeOthers(ctx, n)
 	req, err := c.newRequest(ctx, n, r, body)
 	if err != nil {
 		return nil, err
@@ -344,18 +322,17 @@ func (c *Client) newRequest(ctx context.Context, n *node, r *request, body io.Re
 
 // send sends a request and notes what its answer's head tells.
 func (c *Client) send(n *node, req *http.Request) (*http.Response, error) {
+	sent := time.Now()
 	resp, err := c.cfg.HTTP.Do(req)
 	if err != nil {
-		if !errors.Is(err, context.Canceled) {
-			n.shun()
-		}
+		n.failed(err, time.Since(sent))
 		return nil, fmt.Errorf("client: %w", err)
 	}
 	if err := lostWrite(req, resp); err != nil {
 		resp.Body.Close()
 		return nil, err
 	}
-	n.avoid.Store(0)
+	n.responded()
 	c.clock.observe(readClock(resp.Header))
 	return resp, nil
 }

@@ -75,7 +75,7 @@ func (s *stay) responded() bool { return s.node.served.Load() != s.served }
 
 // healthy reports whether the node is reachable, and has not been silent for too long.
 func (s *stay) healthy(now time.Time) bool {
-	if s.node == nil || s.node.avoid.Load() > now.UnixNano() {
+	if s.node == nil || s.node.avoided(now) {
 		return false
 	}
 	return s.responded() || now.Sub(s.asked) <= s.patience

@@ -94,8 +94,9 @@ type tail struct {
 	c     *Client
 	o     TailOptions
 	yield func(Tailed, error) bool
-	known bool // a node has accepted the tail once
-	news  bool // something came since the last pause
+	known bool    // a node has accepted the tail once
+	news  bool    // something came since the last pause
+	tried nodeSet // since something last came
 
 	began time.Time // of the first attempt; only its monotonic reading is used
 }
@@ -125,6 +126,7 @@ func (t *tail) run(ctx context.Context) error {
 		}
 		if t.news {
 			rounds, t.news = 0, false
+			t.tried = nil
 		}
 		earlier, asked := 0, time.Duration(0) // the next node may be well
 		if failures%len(t.c.nodes) == 0 {
@@ -139,7 +141,8 @@ func (t *tail) run(ctx context.Context) error {
 
 // once follows events at one node. Without an error that has ended the answer, since it stops.
 func (t *tail) once(ctx context.Context) error {
-	n := t.c.pick()
+	n := t.c.pick(t.tried...)
+	t.tried.add(n)
 	if err := t.pinNow(ctx, n); err != nil {
 		return err
 	}
@@ -149,7 +152,7 @@ func (t *tail) once(ctx context.Context) error {
 	defer silent.Stop()
 	defer func() {
 		if errors.Is(context.Cause(ctx), errSilent) {
-			n.shun()
+			n.fellSilent()
 		}
 	}()
 	resp, err := t.c.open(ctx, n, t.request(), http.NoBody)

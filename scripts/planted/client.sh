@@ -32,3 +32,19 @@ plant 'client: a retry returns to the hung address of a name' \
 plant 'client: a CA file that verifies nothing replaces the old CAs' \
   --test ./client TestClientsFollowTheirCAFile \
   --edit internal/nodehttp/trust.go 's/if err == nil {/if true {/'
+
+plant 'client: callers return to a silent node after a second' \
+  --test ./client TestASilentNodeCostsOneTimeout \
+  --edit client/rotation.go '/n.silent.Store(true)/d'
+
+plant 'client: a dial that slowly finds no route counts as refused' \
+  --test ./client TestASilentNodeCostsOneTimeout \
+  --edit client/rotation.go 's/ || waited >= silentAfter:/:/'
+
+plant 'client: a silent node is never used again' \
+  --test ./client TestASilentNodeCostsOneTimeout \
+  --edit client/rotation.go '/c.startProbe(ctx, n)/d'
+
+plant 'client: a call fails without trying an avoided node' \
+  --test ./client TestASilentNodeIsTheLastResort \
+  --edit client/rotation.go 's/slices.Contains(tried, n)/false/'

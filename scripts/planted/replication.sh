@@ -34,7 +34,7 @@ plant 'what a node knows of itself is not synced' \
 
 plant 'wide: batches stay with a node that has failed' \
   --test ./client TestBatchesStayWithOneNode \
-  --edit client/stay.go 's/ || s.node.avoid.Load() > now.UnixNano() {/ {/'
+  --edit client/stay.go 's/ || s.node.avoided(now) {/ {/'
 
 plant 'wide: a node takes over the batches before it has served one' \
   --test ./client TestASickNodeGetsFewBatches \
