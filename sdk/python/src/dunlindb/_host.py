@@ -46,13 +46,13 @@ class Host:
         return min(node.drawbacks() for node in self.nodes)
 
     async def pick(self, tried: Collection[Node]) -> Node:
-        """Returns the next node in turn, if possible one that was reachable lately and that was not tried."""
+        """Returns the next node in turn, if possible one that was not tried and that was reachable lately."""
         self.refresh()
         if self._lookup and now() < self._wait_until:
             await asyncio.wait([self._lookup], timeout=self._wait_until - now())
         first = (self._turn + 1) % len(self.nodes)
         in_turn = self.nodes[first:] + self.nodes[:first]
-        node = min(in_turn, key=lambda node: (node.is_silent(), node in tried, node.drawbacks()))
+        node = min(in_turn, key=lambda node: (node in tried, node.drawbacks()))
         self._turn = self.nodes.index(node)
         return node
 

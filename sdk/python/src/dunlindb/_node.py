@@ -59,6 +59,9 @@ class Node:
         """Returns whether the node may hang. This needs no timeout, for which a caller may never wait."""
         return now() >= self._silent_at
 
+    def needs_probe(self) -> bool:
+        return self.is_silent() and now() >= self._avoid_until
+
     def drawbacks(self) -> tuple[bool, bool, bool]:
         """Returns the reasons to choose another node, the gravest first."""
         return self.is_silent(), now() < self._avoid_until, self._permits.locked()
@@ -142,7 +145,8 @@ class Node:
     def _failure(self, error: Exception) -> Unavailable:
         timed_out = isinstance(error, httpx.TimeoutException)
         self._avoid_until = now() + _AVOID_SECONDS
-        self._silent_at = now() if timed_out else math.inf
+        # Only a response ends a silence. With a pulled cable, timeouts alternate with "no route to host".
+        self._silent_at = now() if timed_out or self.is_silent() else math.inf
         reason = "timed out" if timed_out else str(error) or "the connection was closed"
         if is_untrusted(error) and self._trust.has_ca:
             self._trust.reload()

@@ -126,7 +126,7 @@ class Session:
         node = await self.hosts[url].pick(tried)
         self.check_usable()
         for other in (other for host in self.hosts.values() for other in host.nodes):
-            if other is not node and other.is_silent() and other not in self._probes:
+            if other is not node and other.needs_probe() and other not in self._probes:
                 self._probes[other] = asyncio.create_task(self._probe(other))
         return node
 

@@ -53,11 +53,13 @@ async def follow(
     reported = True
     established = False
     is_first = True
+    tried: list[Node] = []  # in this round, since something last came
     began = now()
     while True:
         error: DunlinError = Unavailable("the node has ended the tail")
         try:
-            node = await session.pick()
+            node = await session.pick(tried)
+            tried.append(node)
             if params["after"] == "now" and not is_first:  # a second "now" would skip the events since the first
                 params["after"] = await _cluster_time_at(began, session, node)
             async with aclosing(connection(session, node, path, params, headers)) as arrivals:
@@ -65,6 +67,7 @@ async def follow(
                     retries = Retries(len(session.hosts), float("inf"))
                     reported = False
                     established = True
+                    tried.clear()
                     for item in items:
                         if isinstance(item, Watermark):
                             params["after"] = item.after
@@ -75,6 +78,8 @@ async def follow(
                 raise
             error = failure
         is_first = False
+        if len(tried) >= sum(len(host.nodes) for host in session.hosts.values()):
+            tried.clear()
         pause = retries.pause_after(error)
         if pause is None:
             raise error
