@@ -65,6 +65,19 @@ test("a node that hangs is avoided for longer than a dead one, and is still a re
   assert.deepEqual(picks(49_000), ["dead", "hung", "well"]);
 });
 
+test("a silent node gets one probe at a time, a second after the last, and comes after a dead node", () => {
+  const rotation = new Rotation(["silent", "dead"], 0);
+  rotation.fellSilent("silent", 0);
+  const probes = (...times) => times.map((nowMs) => rotation.takeProbes(nowMs, "dead").length);
+  assert.deepEqual(probes(999, 1000, 5000), [0, 1, 0]);
+  rotation.probed("silent", 6000, false);
+  assert.deepEqual(probes(6999, 7000), [0, 1]);
+  rotation.failed("dead", 7000, 1);
+  assert.equal(rotation.pick(7000), "dead");
+  rotation.probed("silent", 7000, true);
+  assert.equal(rotation.pick(7000), "silent");
+});
+
 test("timestamps follow a node's clock, and rise", () => {
   const at = (ms, wallMs = ms) => ({ monotonicMs: ms, wallMs });
   const node = {};

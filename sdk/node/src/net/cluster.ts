@@ -2,11 +2,11 @@
 import { randomInt } from "node:crypto";
 import type http from "node:http";
 import { amend, asDunlinError, ConnectionError, DunlinError, messageOf, problemError, ResponseError } from "../core/errors.js";
-import { type Scope, sleep } from "../core/scope.js";
+import { Scope, sleep } from "../core/scope.js";
 import type { Ticks } from "../core/time.js";
 import { ClusterClock, type Instant, parseClock } from "./clock.js";
 import { addressOf, type Config } from "./config.js";
-import { Exchange, refusal, type Response } from "./exchange.js";
+import { Exchange, refusal, type Response, SilenceError } from "./exchange.js";
 import { Host, type Node } from "./host.js";
 import { LineSplitter } from "./lines.js";
 import { Attempts, blamesRequest, isForeign, isGatewayFault, isRateLimit, isRetryable } from "./retry.js";
@@ -15,6 +15,8 @@ import { Trust } from "./trust.js";
 
 /** A tail sends a watermark at least every 10 s. */
 const tailSilenceMs = 30_000;
+/** After this wait, any failure counts as silence. For example, a pulled cable may give EHOSTUNREACH before a timeout. */
+const silentAfterMs = 1000;
 
 const clockPath = "/v1/openapi.yaml";
 /** A slower report of the time may have waited for this process, and be old. It is requested again, twice at most. */
@@ -60,6 +62,7 @@ export class Cluster {
   readonly clock = new ClusterClock();
   readonly #hosts: Host[];
   readonly #rotation = new Rotation<Node>([], 0);
+  readonly #probes = new Scope();
 
   constructor(readonly config: Config) {
     const trust = config.ca && new Trust(config.ca);
@@ -68,6 +71,7 @@ export class Cluster {
   }
 
   close(): void {
+    this.#probes.end();
     this.#hosts.forEach((host) => host.close());
   }
 
@@ -90,8 +94,8 @@ export class Cluster {
   }
 
   /** Yields the decoded lines of an endless response from one node. The caller may take its time between them. */
-  async *follow<T>(scope: Scope, request: Request, decode: (line: string) => T): AsyncGenerator<T> {
-    const node = await this.#pick(scope);
+  async *follow<T>(scope: Scope, request: Request, decode: (line: string) => T, round = new Set<Node>()): AsyncGenerator<T> {
+    const node = await this.#pick(scope, round);
     const exchange = this.#begin(scope, node, request);
     try {
       exchange.expectWithin(this.config.timeoutMs);
@@ -112,6 +116,7 @@ export class Cluster {
       }
     } catch (cause) {
       if (!scope.ended) {
+        this.#addToRound(round, node);
         node.host.failed();
         this.#noteFailure(node, exchange, cause); // a deadline is the normal end of a tail, and no fault of the node
       }
@@ -122,10 +127,16 @@ export class Cluster {
   }
 
   /** Asks one node for the cluster's time. */
-  async time(scope: Scope): Promise<Ticks> {
+  async time(scope: Scope, round: Set<Node>): Promise<Ticks> {
     const question = { ...this.#clockRequest({}), mayRetry: () => false };
-    const { micros } = await this.#failOver(scope, question, undefined, (node) => this.#askTime(scope, node, question));
-    return micros * 10n;
+    const node = await this.#pick(scope, round);
+    try {
+      const { micros } = await this.#failOver(scope, question, node, () => this.#askTime(scope, node, question));
+      return micros * 10n;
+    } catch (error) {
+      this.#addToRound(round, node);
+      throw error;
+    }
   }
 
   /**
@@ -151,9 +162,38 @@ export class Cluster {
     for (;;) {
       scope.throwIfEnded();
       const node = this.#rotation.pick(performance.now(), tried);
+      this.#rotation.takeProbes(performance.now(), node).forEach((silent) => void this.#probe(silent));
       if (await node.host.prepare(scope, node)) {
         return node;
       }
+    }
+  }
+
+  /** Notes a node that has failed a call, and reports whether that has ended the call's round. */
+  #addToRound(round: Set<Node>, node: Node): boolean {
+    const isOver = round.add(node).size >= this.#rotation.nodes.length;
+    if (isOver) {
+      round.clear();
+    }
+    return isOver;
+  }
+
+  /** Lets a silent node show that it responds again. A caller's request would risk a whole timeout for that. */
+  async #probe(node: Node): Promise<void> {
+    const scope = new Scope(this.#probes).endAfter(this.config.clockTimeoutMs, undefined, { background: true });
+    let exchange: Exchange | undefined;
+    try {
+      await node.host.prepare(scope, node); // no request resolves the name while all its nodes are silent
+      exchange = this.#begin(scope, node, { method: "HEAD", path: clockPath, unpooled: true });
+      exchange.unref();
+      await exchange.head;
+      this.#rotation.probed(node, performance.now(), true);
+    } catch {
+      node.host.failed();
+      this.#rotation.probed(node, performance.now(), false);
+    } finally {
+      exchange?.close();
+      scope.end();
     }
   }
 
@@ -178,10 +218,8 @@ export class Cluster {
           if (isRetryable(error) || isForeign(error)) {
             node.host.failed();
           }
-          round.add(node);
-          if (round.size >= this.#rotation.nodes.length) {
+          if (this.#addToRound(round, node)) {
             triedAll = true;
-            round.clear();
           }
           const allowed = request.mayRetry?.(error) !== false && (request.persist?.(error) !== false || !triedAll);
           const retriesForeign = request.outlastsGateway || (isPortDoubtful && blamesRequest(error));
@@ -298,6 +336,9 @@ export class Cluster {
     const deadline = error instanceof DunlinError && (error.cause as Error | undefined)?.name === "TimeoutError";
     if (deadline || error instanceof ConnectionError) {
       this.#rotation.failed(node, performance.now(), exchange.waitedMs);
+    }
+    if (deadline || error instanceof SilenceError || exchange.waitedMs >= silentAfterMs) {
+      this.#rotation.fellSilent(node, performance.now());
     }
   }
 }

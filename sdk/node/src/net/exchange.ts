@@ -138,6 +138,11 @@ export class Exchange {
     }
   }
 
+  /** Lets the program exit while the exchange waits. Call it before the exchange has its socket. */
+  unref(): void {
+    this.#request.once("socket", (socket) => socket.unref());
+  }
+
   /** Yields the body as it arrives. A body that is cut off ends with an error. */
   async *chunks(): AsyncGenerator<Buffer> {
     try {

@@ -3,6 +3,7 @@ import { type CallOptions, checkCallback, checkName, checkOptions, type Level, l
 import { type Scope, sleep } from "../core/scope.js";
 import { formatTime, positionText, type Ticks, ticksPerMs, type Time } from "../core/time.js";
 import type { Cluster, Request } from "../net/cluster.js";
+import type { Node } from "../net/host.js";
 import { isForeign, isRetryable, pauseMs, retryAfterMs } from "../net/retry.js";
 import { decodeEventLine, type EventLine, StoredEvent } from "./event.js";
 import { tenantHeader } from "./query.js";
@@ -47,10 +48,10 @@ export interface Watermark {
 }
 
 /** Follows one node. The lines end without an error when that node stops. */
-export function tailOnce(cluster: Cluster, scope: Scope, query: Request["query"], headers?: Record<string, string>): AsyncGenerator<EventLine | Watermark> {
+export function tailOnce(cluster: Cluster, scope: Scope, query: Request["query"], headers?: Record<string, string>, round?: Set<Node>): AsyncGenerator<EventLine | Watermark> {
   const stream = query?.stream;
   const request = { method: "GET", path: stream === undefined ? "/v1/events" : "/v1/stream/tail", query, headers, unpooled: true };
-  return cluster.follow(scope, request, (text) => decodeEventLine(text, stream) ?? decodeWatermark(text));
+  return cluster.follow(scope, request, (text) => decodeEventLine(text, stream) ?? decodeWatermark(text), round);
 }
 
 function decodeWatermark(text: string): Watermark {
@@ -79,8 +80,8 @@ function tailQuery(options: TailOptions, now: Ticks) {
 }
 
 /** Returns the cluster's time at a past reading of the monotonic clock. The local wall clock may be wrong. */
-async function clusterTimeAt(cluster: Cluster, scope: Scope, monotonicMs: number): Promise<string> {
-  const now = await cluster.time(scope);
+async function clusterTimeAt(cluster: Cluster, scope: Scope, monotonicMs: number, round: Set<Node>): Promise<string> {
+  const now = await cluster.time(scope, round);
   return formatTime(now - BigInt(Math.ceil(performance.now() - monotonicMs)) * ticksPerMs);
 }
 
@@ -89,15 +90,17 @@ export async function* tail<T>(cluster: Cluster, scope: Scope, now: Ticks, optio
   const headers = tenantHeader(options.tenant);
   const { config } = cluster;
   const beganMs = performance.now();
+  const round = new Set<Node>(); // the nodes that have failed since the last line
   let served = false;
   let rounds = 0;
   for (let failures = 1; ; failures++) {
     let error: DunlinError | undefined;
     try {
       if (failures > 1 && (query.after ?? "now") === "now") {
-        query.after = await clusterTimeAt(cluster, scope, beganMs - startMarginMs);
+        query.after = await clusterTimeAt(cluster, scope, beganMs - startMarginMs, round);
       }
-      for await (const line of tailOnce(cluster, scope, query, headers)) {
+      for await (const line of tailOnce(cluster, scope, query, headers, round)) {
+        round.clear();
         served = true;
         rounds = 0;
         if ("kind" in line) {
