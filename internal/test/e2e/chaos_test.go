@@ -253,11 +253,15 @@ func TestChaos(t *testing.T) {
 	settle(t, nodes)
 	t.Logf("settled %s after the load ended", time.Since(from).Round(time.Millisecond))
 	c.report()
-	for _, n := range nodes { // a node asks itself first, so this is every replica's own copy
-		s.finish(s.start([]*node{n}, "--check", "--r", "one"), 0)
+	// A settled cluster must serve, so the checks do not wait out minutes of failing reads.
+	check := func(level string, through ...*node) soak.Report {
+		return s.finish(s.start(through, "--check", "--r", level, "--patience", "10s"), 0)
 	}
-	s.finish(s.start(nodes[:2], "--check", "--r", "all"), 0)
-	report := s.finish(s.start(nodes[2:], "--check", "--r", "all"), 0)
+	for _, n := range nodes { // a replica reads events and keys from its own copy, unless it hedges
+		check("one", n)
+	}
+	check("all", nodes[:2]...)
+	report := check("all", nodes[2:]...)
 	if err := report.Print(t.Output()); err != nil {
 		t.Error(err)
 	}
