@@ -17,9 +17,9 @@ const (
 
 // healthChecker is a transport that keeps requests away from silent nodes, as a load balancer does.
 //
-// A machine without power or cable resets no connection. The client alone would try that node again
-// a second after each timeout, so that all writers would wait there most of the time. The report
-// would then show outages of a cluster that serves.
+// A machine without power or cable resets no connection. The client alone notices that only after
+// its timeout, for which all writers would wait. The report would then show an outage of a cluster
+// that serves.
 type healthChecker struct {
 	next http.RoundTripper
 	log  *log.Logger
