@@ -194,8 +194,8 @@ func (p *part) Stage(b *storage.Batch) {
 	}
 	p.tooLate = a.r.arrived(a.group.Place, c.closed)
 	accepted := a.group.Born.Seconds()
-	repeats := a.mayRepeat()
-	if repeats {
+	late, repeats := a.lateness()
+	if late {
 		a.r.noteBehind()
 	}
 	for row := range p.each {

@@ -23,13 +23,23 @@ const repeatAge = hlc.Timestamp(500 * time.Millisecond / time.Microsecond)
 // behindFor is how long a replica counts as behind after a late write: the longest pause of a hint replay.
 const behindFor = hlc.Timestamp(30 * time.Second / time.Microsecond)
 
-// mayRepeat reports whether the group is old enough to be a hint, or a write that its hint has overtaken.
-func (a *apply) mayRepeat() bool {
+// lateness reports whether the group is old enough to be a hint, or a write that its hint has overtaken,
+// and whether its rows are worth a lookup.
+//
+// A group from before this node's start is not. The sums began again with the start, so anti-entropy pulls
+// the rows of the downtime at once, and overtakes their hints. Nearly every hinted row would be a repeat,
+// and new writes would wait for seconds while the committer looks each row up.
+func (a *apply) lateness() (late, lookUp bool) {
 	clock := a.r.env.Clock
 	if clock == nil || a.guard != nil || a.group.Pulled {
-		return false
+		return false, false
 	}
-	return clock.Last()-a.group.Born >= repeatAge
+	age := clock.Last() - a.group.Born
+	if age < repeatAge {
+		return false, false
+	}
+	uptime := hlc.Timestamp(time.Since(a.r.started).Microseconds())
+	return true, age <= uptime
 }
 
 // noteBehind records that a write has come late, or was refused for overload.

@@ -67,6 +67,28 @@ func TestLateWritesAreStored(t *testing.T) {
 	})
 }
 
+// TestHintsOfADowntimeAreNotLookedUp: repair overtakes those hints, so their lookups would hold up new writes.
+func TestHintsOfADowntimeAreNotLookedUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hint := group(entry("p", 1))
+		hint.Born = hlc.FromTime(time.Now())
+		time.Sleep(time.Minute)
+		f := withClock(t)
+		time.Sleep(time.Hour)
+		f.mustApply(t, hint)
+		f.mustApply(t, hint)
+		if repeated := testutil.ToFloat64(f.metrics.repeatedRows); repeated != 0 {
+			t.Errorf("%v rows were found by a lookup", repeated)
+		}
+		if rows := f.count(t, kit.Rows.ID, "p"); rows != 1 {
+			t.Errorf("%d rows are stored", rows)
+		}
+		if !f.reading(t).Behind {
+			t.Error("the replica does not say that it is behind")
+		}
+	})
+}
+
 // TestHintsForDamagedRangesAreStored: the copy that the replica can still read may be dropped with a damaged block.
 func TestHintsForDamagedRangesAreStored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -102,6 +103,7 @@ type Replica struct {
 
 	queries *queryShare
 
+	started   time.Time
 	lastLate  atomic.Int64 // hlc.Timestamp: see isBehind
 	following atomic.Int32 // who asks for changes now
 
@@ -151,6 +153,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 	}
 	r := &Replica{
 		cfg: cfg, env: env, engine: env.Engine,
+		started:    time.Now(),
 		adopting:   make(chan struct{}, 1),
 		raising:    make(chan struct{}, 1),
 		closing:    make(chan struct{}, 1),

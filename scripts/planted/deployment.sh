@@ -21,6 +21,10 @@ plant 'repeats: any stored row under the key makes a hint a repeat' \
   --test ./replica TestLateWritesAreStored \
   --edit storage/batch_read.go 's/bytes.Equal(stored, value)/stored != nil/'
 
+plant 'repeats: the hints of a downtime are looked up' \
+  --test ./replica TestHintsOfADowntimeAreNotLookedUp \
+  --edit replica/repeats.go 's/age <= uptime/uptime >= 0/'
+
 plant 'repeats: a row that may be dropped with damage makes a hint a repeat' \
   --test ./replica TestHintsForDamagedRangesAreStored \
   --edit replica/repeats.go 's/if r.InQuarantine(/if false \&\& r.InQuarantine(/'
