@@ -16,13 +16,14 @@ func Conflicts(e *storage.Engine, l record.Leaf, rows []byte) (count int, exampl
 	if err != nil {
 		return 0, nil, err
 	}
+	keys := finder{cursor: cursor}
 	var own, theirs record.Row
 	for len(rows) > 0 && err == nil {
 		var key, fragment, stored []byte
 		if key, fragment, rows, err = record.NextEntry(rows); err != nil {
 			break
 		}
-		if !cursor.Seek(key) || !bytes.Equal(cursor.Key(), key) {
+		if !keys.find(key) {
 			err = cursor.Err()
 			continue
 		}

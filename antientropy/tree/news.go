@@ -32,13 +32,19 @@ func appendNews(dst []byte, e *storage.Engine, leaf record.Leaf, rows []byte) (n
 	if err != nil {
 		return nil, nil, 0, err
 	}
+	keys := finder{cursor: cursor}
 	for len(rows) > 0 && err == nil {
 		key, fragment, next, unreadable := record.NextEntry(rows)
 		if l, ok := record.LeafOf(key); unreadable != nil || !ok || l != leaf {
 			break
 		}
 		var known bool
-		if known, err = includes(cursor, leaf.Space, key, fragment); !known {
+		if keys.find(key) {
+			known, err = includes(cursor, leaf.Space, fragment)
+		} else {
+			err = cursor.Err()
+		}
+		if !known {
 			dst = append(dst, rows[:len(rows)-len(next)]...)
 		}
 		rows = next
@@ -47,11 +53,8 @@ func appendNews(dst []byte, e *storage.Engine, leaf record.Leaf, rows []byte) (n
 	return dst, rows, read, errors.Join(err, cursor.Close())
 }
 
-// includes reports whether merging a fragment into the stored row would leave that as it is.
-func includes(cursor *storage.Cursor, space record.Space, key, fragment []byte) (bool, error) {
-	if !cursor.Seek(key) || !bytes.Equal(cursor.Key(), key) {
-		return false, cursor.Err()
-	}
+// includes reports whether merging a fragment into the row at the cursor would leave that row as it is.
+func includes(cursor *storage.Cursor, space record.Space, fragment []byte) (bool, error) {
 	stored, err := cursor.Value()
 	if err != nil || bytes.Equal(stored, fragment) {
 		return err == nil, err
