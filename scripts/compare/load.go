@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -144,7 +145,7 @@ func (l load) run(ctx context.Context, o *options, systems []*system, all *repor
 					return report.Result{}, err
 				}
 			}
-			return measure(ctx, c.system, func() (report.Result, error) { return l.closedLoop(ctx, c, o.each) })
+			return l.topRate(ctx, o, c)
 		})
 	}
 	contenders = slices.DeleteFunc(contenders, func(c contender) bool { return !c.open })
@@ -174,6 +175,24 @@ func (c contender) alone(ctx context.Context, systems []*system, turn func(conte
 	return result, err
 }
 
+// topRate measures a closed loop. A rate of writes pays for the work that the writes have left.
+func (l load) topRate(ctx context.Context, o *options, c contender) (report.Result, error) {
+	length := o.each
+	if l.mode == bench.Write && l.statement == nil {
+		length = cmp.Or(o.eachWrite, o.each)
+	}
+	result, err := measure(ctx, c.system, func() (report.Result, error) { return l.closedLoop(ctx, c, length) })
+	if err != nil || l.mode != bench.Write || result.Count == 0 {
+		return result, err
+	}
+	events := float64(result.Count)
+	result.Burst = result.PerSecond
+	result.PerSecond = report.SustainedRate(events, seconds(events/result.Burst), seconds(result.Deferred), runtime.NumCPU())
+	return result, nil
+}
+
+func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
+
 // measure runs a load, and adds to its result what the servers spent on it, then and afterwards.
 func measure(ctx context.Context, s *system, load func() (report.Result, error)) (report.Result, error) {
 	sealedBefore, mergedBefore, err := s.sealing(ctx)
@@ -185,12 +204,14 @@ func measure(ctx context.Context, s *system, load func() (report.Result, error))
 	if err := cmp.Or(ctx.Err(), s.nodes.Check(), err); err != nil {
 		return report.Result{}, err
 	}
+	underLoad := s.nodes.Usage().Since(before)
 	sealed, merged, err := s.sealing(ctx)
 	if err := cmp.Or(err, s.finishWork(ctx)); err != nil {
 		return report.Result{}, err
 	}
 	used, n := s.nodes.Usage().Since(before), float64(max(result.Count, 1))
 	result.System = s.name
+	result.Deferred = (used.CPU - underLoad.CPU).Seconds()
 	result.Sealed, result.Merged = sealed-sealedBefore, merged-mergedBefore
 	result.CPU, result.JIT = used.CPU.Seconds()*1e6/n, used.JIT.Seconds()*1e6/n
 	result.Written, result.Memory = float64(used.Written)/n, float64(used.Memory)/(1<<20)

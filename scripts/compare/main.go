@@ -32,7 +32,7 @@ type options struct {
 	dunlin, baseline, servers, jars, out string
 	only, loads                          *regexp.Regexp
 	rounds, nodes                        int
-	each, open, warmup                   time.Duration
+	each, eachWrite, open, warmup        time.Duration
 	stored, budget                       int64
 }
 
@@ -51,6 +51,7 @@ func main() {
 	flag.TextVar(o.loads, "loads", regexp.MustCompile(""), "run only the loads that match this `regexp`. An open loop also runs the load above it, which gives it its rate:\n"+loadHelp())
 	flag.IntVar(&o.rounds, "rounds", 3, "measurements of each system under each load")
 	flag.DurationVar(&o.each, "each", 20*time.Second, "duration of a measurement")
+	flag.DurationVar(&o.eachWrite, "each-write", 0, "duration of a measurement that writes events (default: that of -each)")
 	flag.DurationVar(&o.open, "open", time.Minute, "duration of a load at a fixed rate (an open loop), which each system gets once")
 	flag.DurationVar(&o.warmup, "warmup", 4*time.Minute, "longest warm-up of Cassandra under each load; it ends sooner once the JIT compiler is nearly idle")
 	flag.Int64Var(&o.stored, "stored", 600_000, "events that each system holds when it is read")
@@ -65,8 +66,8 @@ func main() {
 }
 
 func run(ctx context.Context, o *options) error {
-	if o.rounds < 1 || o.each <= 0 || o.open <= 0 || o.warmup <= 0 || o.stored < 1 {
-		return errors.New("-rounds, -each, -open, -warmup and -stored must be above 0")
+	if o.rounds < 1 || o.each <= 0 || o.eachWrite < 0 || o.open <= 0 || o.warmup <= 0 || o.stored < 1 {
+		return errors.New("-rounds, -each, -each-write, -open, -warmup and -stored must be above 0")
 	}
 	if o.nodes != 1 && o.nodes != 3 {
 		return fmt.Errorf("-nodes is %d: give 1 or 3", o.nodes)
@@ -100,6 +101,9 @@ func run(ctx context.Context, o *options) error {
 		return fmt.Errorf("no system that matches -only %s takes these loads", o.only)
 	}
 	all := &report.Compared{Machine: report.Machine(), Versions: versions(o, running), Nodes: o.nodes, Each: o.each.String(), Open: o.open.String()}
+	if o.eachWrite > 0 {
+		all.EachWrite = o.eachWrite.String()
+	}
 	if all.DefaultBudget, err = servers.DefaultBudget(o.dunlin); err != nil {
 		return err
 	}

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/measure/eventgen"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/loop"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 
@@ -29,14 +31,15 @@ type lifeCost struct {
 	servers.Usage
 	events, stored float64
 	writing, p99   time.Duration
+	writingCPU     time.Duration // the part of the CPU time until the last response
 }
 
 // measureLife gives the cost of an event until it is sealed, merged, has its synopsis and is verified.
 // The clusters run one after the other, since a pause between two turns would have the rows sealed.
 func measureLife(ctx context.Context, o *options) error {
 	fmt.Printf("\nLog events in batches of %d, on %d nodes:\n\n", batchEvents, o.life.nodes)
-	fmt.Println("| streams | budget | binary | events | CPU for an event, µs | bytes that a replica writes | and keeps | events a second | p99 of a batch, ms | peak memory, MiB |")
-	fmt.Println("|---|---|---|---|---|---|---|---|---|---|")
+	fmt.Println("| streams | budget | binary | events | CPU for an event, µs | bytes that a replica writes | and keeps | events a second | with the work that follows | p99 of a batch, ms | peak memory, MiB |")
+	fmt.Println("|---|---|---|---|---|---|---|---|---|---|---|")
 	for streams := range strings.SplitSeq(o.life.streams, ",") {
 		for budget := range strings.SplitSeq(o.budgets, ",") {
 			if err := compareLives(ctx, o, streams, budget); err != nil {
@@ -53,7 +56,7 @@ func compareLives(ctx context.Context, o *options, streams, budget string) error
 		return errors.New("-life-streams: give 100000 or 2000")
 	}
 	flags := []string{"--memory-budget=" + budget, fmt.Sprint("--replication-factor=", o.life.nodes)}
-	var figures [][7]float64
+	var figures [][8]float64
 	for _, v := range []variant{{"baseline", o.baseline, o.life.nodes, flags}, {"this", o.dunlin, o.life.nodes, flags}} {
 		if v.binary == "" {
 			continue
@@ -63,12 +66,13 @@ func compareLives(ctx context.Context, o *options, streams, budget string) error
 			return fmt.Errorf("%s: %w", v.title, err)
 		}
 		rows := c.events * float64(v.nodes)
-		f := [7]float64{
+		sustained := report.SustainedRate(c.events, c.writing, c.CPU-c.writingCPU, runtime.NumCPU())
+		f := [8]float64{
 			c.events, float64(c.CPU.Microseconds()) / c.events, float64(c.Written) / rows, c.stored / rows,
-			c.events / c.writing.Seconds(), milliseconds(c.p99), float64(c.Memory >> 20),
+			c.events / c.writing.Seconds(), sustained, milliseconds(c.p99), float64(c.Memory >> 20),
 		}
 		figures = append(figures, f)
-		fmt.Printf("| %s | %s | %s | %.0f | %.1f | %.0f | %.1f | %.0f | %.0f | %.0f |\n", streams, budget, v.title, f[0], f[1], f[2], f[3], f[4], f[5], f[6])
+		fmt.Printf("| %s | %s | %s | %.0f | %.1f | %.0f | %.1f | %.0f | %.0f | %.0f | %.0f |\n", streams, budget, v.title, f[0], f[1], f[2], f[3], f[4], f[5], f[6], f[7])
 	}
 	if len(figures) == 1 {
 		return nil
@@ -100,6 +104,7 @@ func live(ctx context.Context, o *options, v variant, logs eventgen.Logs, title 
 			return err
 		}
 		c.writing, c.events, c.p99 = time.Since(began), float64(len(latencies)*batchEvents), latencies[len(latencies)*99/100]
+		c.writingCPU = nodes.Usage().Since(before).CPU
 		if err := nodes.AwaitSettled(ctx, time.Now()); err != nil {
 			return err
 		}

@@ -13,7 +13,8 @@ type Compared struct {
 	Nodes         int      `json:"nodes"`                 // of each system
 	DefaultBudget string   `json:"default_memory_budget"` // of Dunlin on this machine
 	Each          string   `json:"each"`
-	Open          string   `json:"open,omitempty"` // the duration of an open loop
+	EachWrite     string   `json:"each_write,omitempty"` // replaces Each for writes of events
+	Open          string   `json:"open,omitempty"`       // the duration of an open loop
 	Warmups       []Warmup `json:"jvm_warmups,omitempty"`
 	Results       []Result `json:"results"`
 }
@@ -56,6 +57,11 @@ type Result struct {
 	Memory    float64 `json:"memory_mib"`             // the highest peak of a node in the turn
 	Resume    float64 `json:"resume_cpu_s,omitempty"` // of all nodes, between the end of their pause and the turn
 
+	// Deferred is the part of the CPU time that the nodes took after the last response.
+	Deferred float64 `json:"deferred_cpu_s,omitempty"`
+	// Burst is the rate that the clients saw. Only closed loops of writes have it: their PerSecond is a SustainedRate.
+	Burst float64 `json:"burst_per_second,omitempty"`
+
 	// Rows that a node of Dunlin sealed and merged while the load ran.
 	Sealed float64 `json:"sealed_rows,omitempty"`
 	Merged float64 `json:"merged_rows,omitempty"`
@@ -97,6 +103,7 @@ var figures = []figure{
 	{"CPU of all nodes for an event or request, µs", "lower", "cpu.svg", func(r Result) float64 { return r.CPU }},
 	{"p99 of a request, ms", "lower", "p99.svg", func(r Result) float64 { return r.P99 }},
 	{"Peak resident memory of a node, MiB", "lower", "memory.svg", func(r Result) float64 { return r.Memory }},
+	{"Writes a second, without the work that followed them", "higher", "", func(r Result) float64 { return r.Burst }},
 	{"The JIT compiler's share of the CPU while it was measured, %", "lower", "", Result.JITPercent},
 	{"p50 of a request, ms", "lower", "", func(r Result) float64 { return r.P50 }},
 	{"Bytes written for an event or request", "lower", "", func(r Result) float64 { return r.Written }},
@@ -155,6 +162,9 @@ func (c *Compared) Table() string {
 	}
 	fmt.Fprintf(&b, "%s. %s of each, and their clients, on one machine: %s. Each measurement lasted %s.\n",
 		strings.Join(c.Versions, ", "), nodes, c.Machine, c.Each)
+	if c.EachWrite != "" {
+		fmt.Fprintf(&b, "Writes of events lasted %s.\n", c.EachWrite)
+	}
 	fmt.Fprintf(&b, "Unless its name has a memory budget, Dunlin has the default: %s.\n", c.DefaultBudget)
 	for _, w := range c.Warmups {
 		fmt.Fprintln(&b, w)
