@@ -26,6 +26,7 @@ type system struct {
 	logs  bool // it sets scattered, and takes the loads of log events
 	open  bool // it takes the open loops
 
+	dir    string // of the nodes' data
 	nodes  servers.Group
 	dunlin *servers.Dunlin // nil for the other systems
 	// healthy returns an error unless all nodes serve, and see each other.
@@ -80,6 +81,7 @@ func (s *system) launch(ctx context.Context, o *options, parent string) error {
 	if dir, err = filepath.Abs(dir); err != nil {
 		return err
 	}
+	s.dir = dir
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
 	if err := s.start(ctx, s, o, dir); err != nil {
@@ -108,6 +110,9 @@ func (s *system) stop() {
 // relaunch replaces the cluster by an empty one.
 func (s *system) relaunch(ctx context.Context, o *options, parent string) error {
 	s.stop()
+	if err := os.RemoveAll(s.dir); err != nil {
+		return err
+	}
 	*s = system{name: s.name, start: s.start, jvm: s.jvm, cql: s.cql, logs: s.logs, open: s.open}
 	return s.launch(ctx, o, parent)
 }
