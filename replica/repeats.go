@@ -14,7 +14,8 @@ import (
 // between the replicas. It would then read all recent rows, just when the node is short of CPU.
 //
 // So a write that comes late is first looked up, and left out if the store has the very same bytes.
-// Other writes do not read. Leaving a row out of the sums verifies nothing false: see ADR 61.
+// Other writes do not read, and neither do the hints of a node's downtime: see lateness. Leaving a row
+// out of the sums verifies nothing false: see ADR 61.
 
 // repeatAge is from when a write may be a repeat. Too high a value would cost repairs, and too low a
 // value a read for each batch. No row depends on it, so a wrong clock does no harm.
