@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -12,13 +13,18 @@ import (
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 
-// The overload: two nodes take batches at a fixed rate, and the third replica may run for only a
+// The overload: two nodes take batches at a fixed rate, and the third replica may run for at most a
 // twentieth of the time, as under a container's CPU limit.
 const (
 	overloadRate   = 8000 // events a second
-	throttleRun    = 10 * time.Millisecond
+	throttleRunMax = 10 * time.Millisecond
+	throttleRunMin = time.Millisecond
 	throttlePeriod = 200 * time.Millisecond
+	// A write becomes a hint only after the replica is three seconds behind.
+	overloadLengthMin = 20 * time.Second
 )
+
+var errKeptUp = errors.New("no hint was replayed: the throttled replica has kept up")
 
 // measureOverload gives the cost of anti-entropy while a replica falls behind and catches up. The
 // clusters run one after the other, since the work lasts for minutes.
@@ -27,19 +33,26 @@ func measureOverload(ctx context.Context, o *options) error {
 	if o.baseline != "" {
 		variants = append(variants, variant{"baseline", o.baseline, 3, variants[0].flags})
 	}
-	length := time.Duration(o.rounds) * 4 * time.Second
+	length := max(time.Duration(o.rounds)*4*time.Second, overloadLengthMin)
 	fmt.Printf("\nOne throttled replica, and %d events a second for %s:\n\n", overloadRate, length)
-	fmt.Println("| | rows in hints | of them repeats | dropped | anti-entropy's CPU, s | all CPU, s | rows read | rows pulled | last hint to verified, s |")
-	fmt.Println("|---|---|---|---|---|---|---|---|---|")
+	fmt.Println("| | share of the time, % | rows in hints | of them repeats | dropped | anti-entropy's CPU, s | all CPU, s | rows read | rows pulled | last hint to verified, s |")
+	fmt.Println("|---|---|---|---|---|---|---|---|---|---|")
+	run := throttleRunMax
 	for _, v := range variants {
-		if err := overload(ctx, o, v, length); err != nil {
+		err := overload(ctx, o, v, length, run)
+		// The share at which a replica falls behind depends on the machine.
+		for errors.Is(err, errKeptUp) && run/2 >= throttleRunMin {
+			run /= 2
+			err = overload(ctx, o, v, length, run)
+		}
+		if err != nil {
 			return fmt.Errorf("%s: %w", v.title, err)
 		}
 	}
 	return nil
 }
 
-func overload(ctx context.Context, o *options, v variant, length time.Duration) error {
+func overload(ctx context.Context, o *options, v variant, length, run time.Duration) error {
 	nodes, err := v.start(ctx, o, 0)
 	if err != nil {
 		return err
@@ -59,7 +72,7 @@ func overload(ctx context.Context, o *options, v variant, length time.Duration) 
 	usage := nodes.Usage()
 	var verifying time.Duration
 	profile, err := profileDuring(ctx, nodes, func() (err error) {
-		verifying, err = fallBehindAndCatchUp(ctx, nodes, length)
+		verifying, err = fallBehindAndCatchUp(ctx, nodes, length, run)
 		return err
 	})
 	if err != nil {
@@ -72,20 +85,21 @@ func overload(ctx context.Context, o *options, v variant, length time.Duration) 
 	rise := func(metric string) float64 { return after["dunlin_"+metric] - before["dunlin_"+metric] }
 	hinted := rise("hinted_replayed_rows_total")
 	if hinted == 0 {
-		return fmt.Errorf("no hint was replayed: the throttled replica has kept up with %d events a second", overloadRate)
+		return errKeptUp
 	}
 	repeats := rise("replica_applied_rows_total") + rise("replica_repeated_rows_total") - 3*overloadRate*length.Seconds()
-	fmt.Printf("| %s | %.0f | %.0f | %.0f | %.1f | %.1f | %.0f | %.0f | %.0f |\n", v.title, hinted, repeats, rise("hinted_dropped_rows_total"),
+	share := 100 * run.Seconds() / throttlePeriod.Seconds()
+	fmt.Printf("| %s | %.1f | %.0f | %.0f | %.0f | %.1f | %.1f | %.0f | %.0f | %.0f |\n", v.title, share, hinted, repeats, rise("hinted_dropped_rows_total"),
 		cpuIn(profile, "github.com/dunlindb/dunlin/antientropy").Seconds(), nodes.Usage().Since(usage).CPU.Seconds(),
 		rise("antientropy_read_rows_total"), rise("antientropy_pulled_rows_total"), verifying.Seconds())
 	return o.keepProfile(profile, "overload "+v.title)
 }
 
 // fallBehindAndCatchUp returns the time from the last hint until all ranges are verified.
-func fallBehindAndCatchUp(ctx context.Context, nodes *servers.Dunlin, length time.Duration) (time.Duration, error) {
+func fallBehindAndCatchUp(ctx context.Context, nodes *servers.Dunlin, length, run time.Duration) (time.Duration, error) {
 	throttling, release := context.WithCancel(ctx)
 	var throttle errgroup.Group
-	throttle.Go(func() error { return nodes.Group[2:].Throttle(throttling, throttleRun, throttlePeriod) })
+	throttle.Go(func() error { return nodes.Group[2:].Throttle(throttling, run, throttlePeriod) })
 	err := sendBatches(ctx, nodes, 1<<30, length)
 	release()
 	_ = throttle.Wait() // it ends only with its context
