@@ -335,7 +335,8 @@ func TestTheLastCallerCancelsTheRequest(t *testing.T) {
 
 func TestANodeThatOutlastsABatchsDeadlinesIsAvoided(t *testing.T) {
 	withBusyClient(t, func(t *testing.T, c *busyClient) {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		// After a longer wait, the node would be avoided whatever has ended the request.
+		ctx, cancel := context.WithTimeout(t.Context(), silentAfter/2)
 		defer cancel()
 		c.start(ctx, "s", Event{}, "")
 		hanging := "http://" + c.next().URL.Host

@@ -2,9 +2,12 @@ package storage
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -77,8 +80,11 @@ func TestRescueAppliesTheLogOfATornFlush(t *testing.T) {
 	for _, name := range append(tables, manifest) {
 		succeed(t, os.Remove(name))
 	}
-	succeed(t, os.WriteFile(filepath.Join(dir, "000100.sst"), output[:10], 0o600))
-	succeed(t, os.WriteFile(filepath.Join(dir, "000101.sst"), output, 0o600))
+	// Both files must be newer than the logs, whose numbers are random.
+	newest, err := strconv.Atoi(strings.TrimSuffix(filepath.Base(newestLogIn(t, dir)), ".log"))
+	succeed(t, err)
+	succeed(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("%06d.sst", newest+100)), output[:10], 0o600))
+	succeed(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("%06d.sst", newest+101)), output, 0o600))
 
 	if _, found, err := get(rescuedStore(t, cfg.Dir, hintsDir), []byte("logged")); err != nil || !found {
 		t.Errorf("the logged key is lost (%v)", err)

@@ -21,7 +21,8 @@ plant_detail_codec 'nanoseconds never pass a second' TestRowsBeyondAGuaranteeCos
 
 plant_detail_scan 'a second at the end of the span lies outside' TestColumnScanEqualsWalk columns_details.go 's/case s.span.times.meets(at):/case false:/'
 plant_detail_scan 'no other run has a second' TestColumnScanEqualsWalk columns_details.go 's/s.contests(at) || //'
-plant_detail_scan 'a pack has the details of the previous pack' TestColumnScanEqualsWalk columns_batch.go 's/^\tb.details = details{}//'
+plant_detail_scan 'a pack has the details of the previous pack' TestColumnScanEqualsWalk columns_batch.go \
+  's/^\tb.details = details{}/if !c.described || len(b.details.seconds) != c.reader.Rows() { & }/'
 plant_detail_scan 'a synopsis has as many rows as its pack' TestWrongSynopsesCostOnlyTime columns_batch.go 's/b.pack.Header.Rows != c.reader.Rows()/false/'
 plant_detail_scan 'a build copies old synopses' TestBackfillRenewsOldSynopses describe.go 's/ && j.copied.reader.Version() == .*/:/'
 plant_detail_scan 'version 2 does not wait for its format' TestBackfillRenewsOldSynopses synopses.go 's/case s.LogsRows():/case true:/'
