@@ -87,6 +87,8 @@ func (j *lineJournal) pushSpread(from time.Time, lines int) {
 			at = at.Add(pick[time.Duration](j.Rand, -1, 23, 23, 100))
 		}
 		j.push(pick(j.Rand, j.streams...), at)
+		// A seal may divide a larger write by key. The runs then overlap in time, and a scan must open their packs.
+		j.flush()
 	}
 }
 
@@ -252,6 +254,10 @@ func (j *lineJournal) checkList(from, to time.Time) {
 
 // checkShortcuts requires that the answers have not merely been right the slow way.
 func (j *lineJournal) checkShortcuts(start time.Time) {
+	// The chart ends after the last line. A pack that the end cuts may be opened, and the number of such
+	// packs depends on how each replica's seals and merges have interleaved.
+	grid := secondsChart(start, 10*time.Second)
+	grid.End = start.Add(11 * time.Minute).UnixNano()
 	for _, c := range []struct{ function, asked, way string }{
 		{"count_over_time", lineQuestions[0].text, "synopsis"},
 		{"bytes_over_time", lineQuestions[0].text, "synopsis"},
@@ -260,7 +266,7 @@ func (j *lineJournal) checkShortcuts(start time.Time) {
 	} {
 		rows := func() float64 { return kit.Metric(j.t, j.metrics, "dunlin_storage_searched_rows_total", c.way) }
 		before := rows()
-		j.chart(quorum.One, c.function, c.asked, secondsChart(start, 10*time.Second))
+		j.chart(quorum.One, c.function, c.asked, grid)
 		if spared := rows() - before; spared < 400 {
 			j.t.Errorf("%s of %s has searched only %.0f rows by the way %q", c.function, c.asked, spared, c.way)
 		}
