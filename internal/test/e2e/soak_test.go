@@ -121,7 +121,7 @@ func TestSoakCommand(t *testing.T) {
 	if code, out := cli(t, "table", "set", "dunlin.events", "--max-disk", "99%", "--min-retention", "3d", "--data-dir", n.dir); code != 0 {
 		t.Fatal(out)
 	}
-	s.refused(s.start(nodes), 2, "--ignore-size-limit")
+	s.refused(s.start(nodes, "--duration", "1s"), 2, "--ignore-size-limit")
 	s.refused(s.start(nodes, "--check"), 2, "does not exist")
 
 	load := []string{"--duration", "16s", "--rate", "100", "--clients", "2", "--ignore-size-limit"}
