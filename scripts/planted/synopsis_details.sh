@@ -31,8 +31,10 @@ plant_detail_scan 'an expired row is a witness' TestWitnessProvesOnlyLiveRows wi
 plant_detail_scan 'a row of another stream is a witness' TestWitnessProvesOnlyLiveRows witness.go 's/int(streams.Codes\[row\]) == code/row >= 0/'
 plant_detail_scan 'a witness overlooks other sources' TestWitnessProvesOnlyLiveRows witness.go 's/other.extent.overlaps(times)/false/'
 plant_detail_scan 'a witness overlooks ordinary keys' TestWitnessProvesOnlyLiveRows witness.go 's/return it.lacksOrdinaryKeys()/return true/'
-plant_detail 'a name outlives its erasure' storage TestWipeOfDetails storage/internal/runs/inspect.go \
-  's/append(append(spans, part.PhysicalSpan), .*/append(spans, part.PhysicalSpan)/'
+plant_detail 'a name outlives its erasure' storage TestWipeOfDetails storage/internal/runs/synopses.go \
+  's/src.synopsisKey(key), encoded, nil/src.synopsisKey(key), old.encoded, nil/'
+plant_detail 'a deleted stream has a witness' storage TestDeletedStreamIsNotProvenLive storage/slice_witness.go 's/if len(out.Head) > 0 || /if /'
+plant_detail 'a trimmed stream has a witness' storage TestDeletedStreamIsNotProvenLive storage/slice_witness.go 's/ || r.state.runs != nil//'
 
 plant_detail_tally 'seconds serve any offset' TestDetailsSpareTimesAndData logql/grid.go 's/ && whole(shift)//'
 plant_detail_tally 'the first line of a kind has no length' TestDetailsSpareTimesAndData logql/tally.go 's/if p.lengths != nil && /if false \&\& /'
@@ -46,7 +48,6 @@ plant_detail_model 'no listed stream has a sought label' internal/query/absent.g
 plant_detail_model 'no stream under a prefix has a sought label' internal/query/namefilter/namefilter.go 's/return p.bears(name)/return false/'
 plant_detail_model 'a candidate has no metadata' internal/query/logql/plan_words.go 's/u.setPushedLabels(data, false)//'
 plant_detail_model 'a line has the second of its id' storage/internal/runs/describe.go 's/restOf(key.Suffix)/0/'
-plant_detail_model 'a deleted stream has a witness' storage/slice_witness.go 's/if len(out.Head) > 0 || /if /'
 
 # plant_absent NAME EDIT
 plant_absent() { plant_detail "$1" internal/query TestLabelOfOneStreamIsNotAbsent internal/query/absent.go "$2"; }
