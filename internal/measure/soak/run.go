@@ -173,10 +173,11 @@ func (r *run) meetCluster(ctx context.Context, m mode) error {
 // connect makes the client, and tries one read. A node that lacks replicas passes, since its address is right.
 func (r *run) connect(ctx context.Context, transport http.RoundTripper) (err error) {
 	r.client, err = client.New(client.Config{
-		Nodes:    r.cfg.Nodes,
-		Login:    r.cfg.Login,
-		HTTP:     &http.Client{Transport: transport},
-		Attempts: len(r.cfg.Nodes),
+		Nodes: r.cfg.Nodes,
+		Login: r.cfg.Login,
+		HTTP:  &http.Client{Transport: transport},
+		// Dead nodes are tried last. One more attempt returns to a live node, whose error has the cause.
+		Attempts: len(r.cfg.Nodes) + 1,
 		PauseMax: pauseMax,
 	})
 	if err != nil {

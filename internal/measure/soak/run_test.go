@@ -63,6 +63,19 @@ func TestFaultsAreOutagesAndNoLoss(t *testing.T) {
 	})
 }
 
+// TestALostQuorumIsNamed: a dead node's refused connection would have the operator look for a wrong address.
+func TestALostQuorumIsNamed(t *testing.T) {
+	simulate(t, 3, func(w *world) {
+		w.cfg.Patience = 20 * time.Second
+		w.Kill(1, true, 0)
+		w.Kill(2, true, 0)
+		_, err := Run(w.t.Context(), w.cfg)
+		if p, ok := errors.AsType[*client.Problem](err); !ok || p.Status != http.StatusServiceUnavailable {
+			w.t.Errorf("the error is %v, want the response of the live node", err)
+		}
+	})
+}
+
 // TestWeakLevelsExcuseOnlyOldReads: a node that is cut off from its peers serves both sides at level one.
 func TestWeakLevelsExcuseOnlyOldReads(t *testing.T) {
 	simulate(t, 2, func(w *world) {
