@@ -42,7 +42,7 @@ plant 'soak: weak levels excuse a stored loss' \
   --edit internal/measure/soak/promises.go 's/return !ofStoredData &&/return ofStoredData ||/'
 
 plant 'soak: writers wait for a silent node' \
-  --test ./internal/measure/soak TestFaultsAreOutagesAndNoLoss \
+  --test ./internal/measure/soak TestRequestsLeaveASilentNode \
   --edit internal/measure/soak/health.go 's/if !watched {/if !watched || true {/'
 
 plant 'soak: a size limit needs no flag' \

@@ -63,6 +63,28 @@ func TestFaultsAreOutagesAndNoLoss(t *testing.T) {
 	})
 }
 
+// TestRequestsLeaveASilentNode: without the probes, a request would wait for the client's timeout.
+func TestRequestsLeaveASilentNode(t *testing.T) {
+	simulate(t, 3, func(w *world) {
+		w.cfg.Duration = 30 * time.Second
+		w.intercept("", func(req *http.Request) (*http.Response, error) {
+			began := time.Now()
+			resp, err := w.direct.RoundTrip(req)
+			if waited := time.Since(began); err != nil && waited > probePause+2*probeTimeout {
+				w.t.Errorf("%s %s has waited %s", req.Method, req.URL, waited)
+			}
+			return resp, err
+		})
+		report := w.runWhile(func(func()) {
+			time.Sleep(2 * time.Second)
+			plugIn := w.pullCable(1)
+			time.Sleep(20 * time.Second)
+			plugIn()
+		})
+		w.expect(report, Pass, nil)
+	})
+}
+
 // TestALostQuorumIsNamed: a dead node's refused connection would have the operator look for a wrong address.
 func TestALostQuorumIsNamed(t *testing.T) {
 	simulate(t, 3, func(w *world) {
