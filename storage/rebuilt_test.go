@@ -6,12 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
 )
 
 func newestLogIn(t *testing.T, dir string) string {
@@ -81,8 +81,7 @@ func TestRescueAppliesTheLogOfATornFlush(t *testing.T) {
 		succeed(t, os.Remove(name))
 	}
 	// Both files must be newer than the logs, whose numbers are random.
-	newest, err := strconv.Atoi(strings.TrimSuffix(filepath.Base(newestLogIn(t, dir)), ".log"))
-	succeed(t, err)
+	newest := logfile.Number(filepath.Base(newestLogIn(t, dir)))
 	succeed(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("%06d.sst", newest+100)), output[:10], 0o600))
 	succeed(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("%06d.sst", newest+101)), output, 0o600))
 
