@@ -267,7 +267,7 @@ func (j *lineJournal) checkShortcuts(start time.Time) {
 		rows := func() float64 { return kit.Metric(j.t, j.metrics, "dunlin_storage_searched_rows_total", c.way) }
 		before := rows()
 		j.chart(quorum.One, c.function, c.asked, grid)
-		if spared := rows() - before; spared < 400 {
+		if spared := rows() - before; spared < 500 {
 			j.t.Errorf("%s of %s has searched only %.0f rows by the way %q", c.function, c.asked, spared, c.way)
 		}
 	}
