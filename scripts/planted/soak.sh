@@ -56,3 +56,7 @@ plant 'soak: writes in doubt hide a count that is too high' \
 plant 'soak: an outdated copy of the ledger is checked' \
   --test ./internal/measure/soak TestACopyOfTheLedgerIsRefused \
   --edit internal/measure/soak/outdated.go 's/if r.ledger.Finished {/if true {/'
+
+plant 'soak: a dead node hides the error of a live node' \
+  --test ./internal/measure/soak TestALostQuorumIsNamed \
+  --edit internal/measure/soak/run.go 's/len(r.cfg.Nodes) + 1,/len(r.cfg.Nodes),/'

@@ -65,12 +65,13 @@ func TestFaultsAreOutagesAndNoLoss(t *testing.T) {
 
 // TestRequestsLeaveASilentNode: without the probes, a request would wait for the client's timeout.
 func TestRequestsLeaveASilentNode(t *testing.T) {
+	const promised = 2500 * time.Millisecond // by docs/prove.md
 	simulate(t, 3, func(w *world) {
 		w.cfg.Duration = 30 * time.Second
 		w.intercept("", func(req *http.Request) (*http.Response, error) {
 			began := time.Now()
 			resp, err := w.direct.RoundTrip(req)
-			if waited := time.Since(began); err != nil && waited > probePause+2*probeTimeout {
+			if waited := time.Since(began); err != nil && waited > promised {
 				w.t.Errorf("%s %s has waited %s", req.Method, req.URL, waited)
 			}
 			return resp, err
