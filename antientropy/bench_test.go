@@ -24,6 +24,7 @@ func BenchmarkCleanRound(b *testing.B) {
 			n.apply(b, e, day)
 		}
 	}
+	content := record.LeafContent{Keys: 1, Bytes: 1, Oldest: record.Never, Expires: record.Never}
 	leaves := 0
 	for _, n := range c.nodes {
 		for id := range token.RangeID(token.Ranges) {
@@ -37,7 +38,7 @@ func BenchmarkCleanRound(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
-				cuts = append(cuts, record.LeafCut{Leaf: l.Leaf, Ticket: ticket, LeafContent: record.LeafContent{Keys: 1, Bytes: 1}})
+				cuts = append(cuts, record.LeafCut{Leaf: l.Leaf, Ticket: ticket, LeafContent: content})
 			}
 			if _, err := n.KeepLeaves(b.Context(), cuts); err != nil {
 				b.Fatal(err)
