@@ -18,7 +18,7 @@ plant 'runs: a piece is installed after rows were removed from it' \
   --edit storage/internal/runs/job.go 's/if j.edited != nil \&\& /if false \&\& /'
 
 plant 'runs: a piece is installed before the log is synced' \
-  --test ./storage/internal/runs TestModel \
+  --test ./storage/internal/runs TestCrashInASealKeepsABatchWhole \
   --edit storage/internal/runs/job.go 's/s.db.LogData(nil, pebble.Sync)/s.db.LogData(nil, pebble.NoSync)/'
 
 plant 'runs: received packs are installed before the log is synced' \
