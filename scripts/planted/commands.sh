@@ -29,9 +29,11 @@ plant 'worker command: the output of parallel commands mixes' \
   --test ./cmd/dunlin/internal/batchsink TestParallelOutputIsNotTorn \
   --edit cmd/dunlin/internal/batchsink/command.go 's/hold = heldOutputMax/hold = 0/'
 
+# The worker and the node each keep the letter's first time, so the bug needs both edits.
 plant 'real workers: a crash doubles a dead letter' \
   --test ./internal/test/e2e TestWorkerEnds \
-  --edit client/consume_deadletter.go 's/if !begun {/if true {/'
+  --edit client/consume_deadletter.go 's/if !begun {/if true {/' \
+  --edit internal/consumers/group/budget.go 's/case recent >= 0:/case false:/'
 
 plant 'real workers: a cursor stays before a large append' \
   --test ./internal/test/e2e TestWorkerEnds \
