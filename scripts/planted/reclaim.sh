@@ -36,3 +36,7 @@ plant 'reclaim: files cost the cache nothing' \
 plant 'reclaim: a removed name is remembered' \
   --test ./replica/names TestWriterNeverSkipsAnEntry \
   --edit replica/names/writer.go 's/s.remove(w.hash(run))/s.remove(w.hash(nil))/'
+
+plant 'reclaim: rows that leave a run keep their space' \
+  --test ./internal/test/sim TestDepartureFreesSpace \
+  --edit storage/hotkeys.go 's/e.reclaimLater(garbage)/e.reclaimLater(garbage[:0])/'

@@ -304,15 +304,18 @@ func TestErasureAfterDeparture(t *testing.T) {
 	}
 }
 
-// TestDepartureFreesSpace: without an erasure, most bytes of a large stream leave the table files.
+// TestDepartureFreesSpace: without an erasure, all large events of a stream leave the table files.
 func TestDepartureFreesSpace(t *testing.T) {
+	// The manual lets each file keep less than 64 KiB of garbage. Smaller events could therefore stay in
+	// the last file of each run, and the number of runs depends on the scheduling of seals and merges.
+	const eventSize = 72 << 10
 	for _, d := range departures {
 		if d.frees == 0 {
 			continue
 		}
 		t.Run(d.name, func(t *testing.T) {
 			runRemainsStory(t, 3, everyday, func(s remainsStory) {
-				c := s.write("user/ada", 100, 50, 12<<10, "all")
+				c := s.write("user/ada", 100, 20, eventSize, "all")
 				time.Sleep(time.Minute)
 				for machine := range 3 {
 					if n := s.inTables(machine, c.notes...); n < len(c.notes) {
@@ -325,7 +328,8 @@ func TestDepartureFreesSpace(t *testing.T) {
 				for machine := range 3 {
 					left = append(left, s.inTables(machine, c.notes...))
 				}
-				if slices.Sort(left); left[d.frees-1] > len(c.notes)/5 {
+				slices.Sort(left)
+				if left[d.frees-1] > 0 {
 					t.Errorf("the machines still have %v of %d events, and %d should have freed them", left, len(c.notes), d.frees)
 				}
 			})
