@@ -1,0 +1,72 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+)
+
+func newRetentionList() *cobra.Command {
+	var port adminFlag
+	var output outputFlag
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "List the retention rules, and how far they are applied",
+		Example: "  dunlin stream retention list",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return port.with(cmd, func(c *client.Admin) error {
+				list, err := c.StreamRetention(cmd.Context())
+				if err != nil {
+					return explainMissingRules(err)
+				}
+				if output.json() {
+					return printJSON(cmd.OutOrStdout(), list)
+				}
+				return printRules(cmd.OutOrStdout(), list)
+			})
+		},
+	}
+	output.add(cmd, "table", "json")
+	port.add(cmd)
+	return cmd
+}
+
+func printRules(out io.Writer, list client.StreamRetention) error {
+	var rows [][]string
+	for _, r := range list.Rules {
+		period, cutoff, state := fmt.Sprintf("%dd", r.Days), r.Cutoff.Format(time.DateOnly), "applied"
+		switch {
+		case r.Days == 0:
+			period, cutoff, state = "none", "-", "exception"
+		case r.Overridden:
+			cutoff, state = "-", "overridden by the table's shorter period"
+		case r.Suspended:
+			cutoff, state = "-", "suspended until it is set again"
+		case r.Cutoff.IsZero():
+			cutoff, state = "-", "waiting for a cutoff"
+		case r.MembersPending > 0:
+			state = "pending on " + text.Count(r.MembersPending, "member", "members")
+		}
+		rows = append(rows, []string{r.Streams, period, cutoff, state})
+	}
+	if len(rows) == 0 {
+		fmt.Fprintln(out, "There are no retention rules.")
+	} else if err := text.Table(out, []string{"STREAMS", "PERIOD", "CUTOFF", "STATE"}, rows); err != nil {
+		return err
+	}
+	period := "unlimited"
+	if list.TableRetentionSeconds > 0 {
+		period = daysText(list.TableRetentionSeconds)
+	}
+	if list.TableRetentionSuspended {
+		period += ", and is suspended until it is set again"
+	}
+	_, err := fmt.Fprintf(out, "\nThe retention of dunlin.events, which applies to all streams, is %s.\n", period)
+	return err
+}
