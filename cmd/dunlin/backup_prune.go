@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/archivecmd"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/backup"
 )
@@ -23,6 +25,7 @@ func newBackupPruneCommand() *cobra.Command {
 	var form outputFlag
 	var options backup.PruneOptions
 	var keepEvents time.Duration
+	var approval consent.Flags
 	cmd := &cobra.Command{
 		Use:   "prune LOCATION --keep DURATION",
 		Short: "Delete old backups",
@@ -30,12 +33,13 @@ func newBackupPruneCommand() *cobra.Command {
 no other backup needs. The newest backup always stays. An unfinished one stays for a week,
 with what it builds on. It is safe to prune while a backup runs; on NFS, only on the machine
 that makes the backup. Pause it during a restore or an export, whose backup it may delete.
-In a versioned bucket it frees nothing by itself. No cluster is needed.
+In a versioned bucket it frees nothing by itself. No cluster is needed. On a terminal the
+command shows what it deletes and asks first, unless --yes is given.
 
 --keep-events makes the location an archive for "dunlin query --archive". Before prune deletes
 a backup, it copies the events of that period which no newer backup has. The location
-remembers the period, and releases up to 0.5 refuse it from then on. A shorter period shows
-what it deletes, and asks on a terminal; elsewhere it needs --yes.
+remembers the period, and releases up to 0.5 refuse it from then on. A script needs --yes
+to shorten the period.
 
 ` + locationHelp,
 		Example: `  dunlin backup prune s3://backups/prod --keep 30d --dry-run
@@ -48,8 +52,7 @@ what it deletes, and asks on a terminal; elsewhere it needs --yes.
 	cmd.Flags().DurationVar(&options.Keep, "keep", 0, "how far back to keep backups, such as 30d; 0 keeps only the newest")
 	cmd.Flags().DurationVar(&keepEvents, "keep-events", 0,
 		"how far back to keep events, such as 365d; 0 ends the archive (default: $"+keepEventsVariable+", or the location's period)")
-	cmd.Flags().BoolVar(&options.Shorten, "yes", false, "shorten the archive's period without asking")
-	cmd.Flags().BoolVar(&options.DryRun, "dry-run", false, "show what would be deleted")
+	approval.Add(cmd, "what would be deleted")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !cmd.Flags().Changed("keep") || options.Keep < 0 {
 			return &usageError{errors.New("say how far back to keep backups, such as --keep 30d")}
@@ -65,10 +68,8 @@ what it deletes, and asks on a terminal; elsewhere it needs --yes.
 		if err != nil {
 			return err
 		}
-		result, err := prune(cmd, repo, options)
-		if shortening, ok := errors.AsType[*backup.ShorteningError](err); ok {
-			result, err = pruneIfConfirmed(cmd, repo, options, shortening)
-		}
+		job := pruning{cmd: cmd, repo: repo, location: args[0], options: options, form: &form, consent: &approval}
+		result, err := job.run()
 		if err != nil {
 			return err
 		}
@@ -91,31 +92,80 @@ func resolveKeepEvents(cmd *cobra.Command, period *time.Duration) (given bool, e
 	return cmd.Flags().Changed(name), nil
 }
 
-func prune(cmd *cobra.Command, repo *backup.Repository, o backup.PruneOptions) (backup.Pruned, error) {
-	progress := showProgress(cmd)
-	defer progress.stop()
-	o.Report = progress.report
-	o.Now = time.Now()
-	return repo.Prune(cmd.Context(), o)
+// pruning is one run of "backup prune".
+type pruning struct {
+	cmd      *cobra.Command
+	repo     *backup.Repository
+	location string
+	options  backup.PruneOptions
+	form     *outputFlag
+	consent  *consent.Flags
 }
 
-// pruneIfConfirmed shows what a shorter period deletes, and asks.
-func pruneIfConfirmed(cmd *cobra.Command, repo *backup.Repository, o backup.PruneOptions, shortening error) (backup.Pruned, error) {
-	dry := o
-	dry.DryRun = true
-	preview, err := prune(cmd, repo, dry)
+// run previews only if somebody waits for that, because a preview reads the location once more.
+func (p *pruning) run() (backup.Pruned, error) {
+	p.options.Shorten = p.consent.Yes
+	if !p.consent.Previews(p.cmd) {
+		result, err := p.prune(false)
+		if !errors.As(err, new(*backup.ShorteningError)) {
+			return result, err
+		}
+	}
+	if err := p.approve(); err != nil {
+		return backup.Pruned{}, err
+	}
+	return p.prune(false)
+}
+
+func (p *pruning) prune(dryRun bool) (backup.Pruned, error) {
+	progress := showProgress(p.cmd)
+	defer progress.stop()
+	o := p.options
+	o.DryRun = dryRun
+	o.Report = progress.report
+	o.Now = time.Now()
+	return p.repo.Prune(p.cmd.Context(), o)
+}
+
+// approve shows what a prune deletes, and returns nil if the command may go on.
+func (p *pruning) approve() error {
+	preview, err := p.prune(true)
 	if err != nil {
-		return backup.Pruned{}, err
+		return err
 	}
-	printPruned(cmd.ErrOrStderr(), preview)
-	if !onTerminal(cmd) { // a usage error, so that a timer does not repeat the job
-		return backup.Pruned{}, &usageError{fmt.Errorf("nothing was changed, because %w: add --yes to accept that", shortening)}
+	d := consent.Deletion{
+		Target: fmt.Sprintf("Location: %s, with backups of the cluster with the id %s", text.Plain(p.location), preview.Cluster),
+		Loss: func(out io.Writer) error {
+			printPruned(out, preview)
+			return nil
+		},
+		Report:  func() error { return reportPruned(p.cmd, p.form, preview) },
+		Recheck: func() error { return p.checkShown(preview) },
 	}
-	if err := confirm(cmd, fmt.Sprintf("Warning: %v. Continue?", shortening)); err != nil {
-		return backup.Pruned{}, err
+	switch {
+	case preview.Shortening != nil:
+		d.Question = fmt.Sprintf("Warning: %v. Continue?", preview.Shortening)
+		// A usage error, so that a timer does not repeat the job.
+		d.NeedsYes = &usageError{fmt.Errorf("nothing was changed, because %w: add --yes to accept that", preview.Shortening)}
+		p.options.Shorten = true
+	case len(preview.Removed) > 0:
+		d.Question = fmt.Sprintf("Delete %s? This cannot be undone.", text.Count(len(preview.Removed), "backup", "backups"))
 	}
-	o.Shorten = true
-	return prune(cmd, repo, o)
+	return p.consent.Approve(p.cmd, d)
+}
+
+// checkShown fails if a backup that has finished since the preview would cost one that the preview has kept.
+func (p *pruning) checkShown(shown backup.Pruned) error {
+	current, err := p.prune(true)
+	if err != nil {
+		return err
+	}
+	for _, id := range current.Removed {
+		if !slices.Contains(shown.Removed, id) {
+			return fmt.Errorf("nothing was changed: the backup %s has expired after the list was shown; run the command again", id)
+		}
+	}
+	return nil
 }
 
 func reportPruned(cmd *cobra.Command, form *outputFlag, result backup.Pruned) error {

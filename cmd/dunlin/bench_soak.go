@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/measure/soak"
 	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
@@ -43,6 +45,7 @@ type soakCommand struct {
 	ports          string
 	output         outputFlag
 	check, cleanup bool
+	consent        consent.Flags
 }
 
 func newSoakCommand() *cobra.Command {
@@ -61,7 +64,7 @@ func newSoakCommand() *cobra.Command {
 			}
 			err := wrap(commandName(cmd), s.run(cmd))
 			switch {
-			case err == nil, errors.Is(err, reportedError{soak.ErrLoss}):
+			case err == nil, errors.Is(err, consent.ErrDryRun), errors.Is(err, reportedError{soak.ErrLoss}):
 				return err
 			case errors.As(err, new(soak.FlagError)):
 				return &usageError{err}
@@ -81,7 +84,8 @@ func newSoakCommand() *cobra.Command {
 	f.Int64Var(&s.cfg.Clients, "clients", 16, "concurrent writers of events, each with 16 streams")
 	f.Int64Var(&s.cfg.Batch, "batch", 0, "events per request (default: a twentieth of --rate, at most 100)")
 	f.BoolVar(&s.check, "check", false, "generate no load, and check the ledger's writes")
-	f.BoolVar(&s.cleanup, "cleanup", false, "delete the run's streams, keys and group, and then the ledger")
+	f.BoolVar(&s.cleanup, "cleanup", false, "delete the run's streams, keys and group, and then the ledger; on a terminal it asks")
+	s.consent.Add(cmd, "what --cleanup would delete")
 	f.BoolVar(&s.cfg.IgnoreSizeLimit, "ignore-size-limit", false, "write although dunlin.events has a size limit, which may then delete real events")
 	f.DurationVar(&s.cfg.Patience, "patience", 5*time.Minute, "how long a check or a cleanup waits for a cluster without service")
 	f.DurationVar(&s.cfg.Progress, "progress", 10*time.Second, "time between progress lines; 0 prints none")
@@ -91,6 +95,9 @@ func newSoakCommand() *cobra.Command {
 func (s *soakCommand) configure(cmd *cobra.Command) (err error) {
 	if s.check && s.cleanup {
 		return errors.New("give either --check or --cleanup")
+	}
+	if s.consent.DryRun && !s.cleanup {
+		return errors.New("--dry-run needs --cleanup: a load has no preview")
 	}
 	cfg := &s.cfg
 	cfg.Given = cmd.Flags().Changed
@@ -135,7 +142,29 @@ func (s *soakCommand) adminURLs() ([]string, error) {
 	return urls, err
 }
 
+func (s *soakCommand) approveCleanup(cmd *cobra.Command) error {
+	plan, err := soak.PlanCleanup(cmd.Context(), s.cfg)
+	if err != nil {
+		return err
+	}
+	c, err := s.nodes.client()
+	if err != nil {
+		return err
+	}
+	return s.consent.Approve(cmd, consent.Deletion{
+		Target:   s.nodes.target(cmd.Context(), c),
+		Loss:     consent.Linef("Run %s has %d streams, %d keys, a group and the ledger %s.", plan.Run, plan.Streams, plan.Keys, text.Plain(s.cfg.Ledger)),
+		Question: "Delete them? The run cannot be checked afterwards.",
+		Report:   s.output.reportAsJSON(cmd, plan),
+	})
+}
+
 func (s *soakCommand) run(cmd *cobra.Command) error {
+	if s.cleanup && s.consent.Previews(cmd) {
+		if err := s.approveCleanup(cmd); err != nil {
+			return err
+		}
+	}
 	if s.cleanup {
 		removed, err := soak.Cleanup(cmd.Context(), s.cfg)
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
 	"github.com/dunlindb/dunlin/cmd/dunlin/moves"
 	"github.com/dunlindb/dunlin/internal/input/literal"
 	"github.com/dunlindb/dunlin/internal/nodehttp"
@@ -21,17 +22,26 @@ import (
 
 // changeFlags are the flags of the commands that change the layout.
 type changeFlags struct {
-	port   adminFlag
-	output outputFlag
-	dryRun bool
-	wait   bool
+	port    adminFlag
+	output  outputFlag
+	consent consent.Flags
+	wait    bool
 
 	acceptLoss bool // of ranges that have no other replica
-	yes        bool
 }
 
 func (f *changeFlags) add(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "show what would move, and change nothing")
+	cmd.Flags().BoolVar(&f.consent.DryRun, "dry-run", false, "show what would move, and change nothing")
+	f.addPort(cmd)
+}
+
+// addForLoss is add for a change that can delete data.
+func (f *changeFlags) addForLoss(cmd *cobra.Command) {
+	f.consent.Add(cmd, "what would move or be lost")
+	f.addPort(cmd)
+}
+
+func (f *changeFlags) addPort(cmd *cobra.Command) {
 	f.port.add(cmd)
 	f.output.add(cmd, "table", "json")
 }
@@ -49,8 +59,10 @@ type operation struct {
 	// request makes the request, of what the cluster is like and how its port can be
 	// asked for more.
 	request func(context.Context, *client.Admin, admin.Status) (client.ChangeRequest, error)
-	// unconfirmed says why the change is not begun, after its plan was shown; nil: it is begun.
-	unconfirmed func(client.LayoutPlan) error
+	// question is asked on a terminal, after the plan. It is nil, or returns nothing, if no data is deleted.
+	question func(client.ChangeRequest, client.LayoutPlan) string
+	// needsYes is the error of a script without --yes; nil: a script needs none.
+	needsYes func(client.LayoutPlan) error
 	// begun says what comes next; nil: the usual.
 	begun func(io.Writer, admin.Status, client.ChangeRequest)
 }
@@ -71,7 +83,7 @@ func (f *changeFlags) run(cmd *cobra.Command, op operation) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	if f.wait && !f.dryRun && request.Kind == client.KindDecommission && request.Node == status.Node && cluster.Lacking != nil {
+	if f.wait && !f.consent.DryRun && request.Kind == client.KindDecommission && request.Node == status.Node && cluster.Lacking != nil {
 		return &usageError{fmt.Errorf("%s: this node exits when it has left, and %w: leave out --wait, or run this on another node", name, cluster.Lacking)}
 	}
 	request.AcceptDataLoss = f.acceptLoss
@@ -84,15 +96,15 @@ func (f *changeFlags) run(cmd *cobra.Command, op operation) error {
 		switch {
 		case plan.Done:
 			fmt.Fprintln(out, "Nothing to do: this change has already been made.")
-		case f.dryRun:
-			fmt.Fprintln(out, "Nothing was changed (--dry-run).")
+		case f.consent.DryRun:
+			fmt.Fprintln(out, consent.DryRunLine)
 		case op.begun != nil && plan.Change == 0:
 			op.begun(out, status, request)
 		default:
 			printBegun(out, plan)
 		}
 	}
-	if !f.wait || f.dryRun || plan.Done {
+	if !f.wait || f.consent.DryRun || plan.Done {
 		return nil
 	}
 	if plan.GivesUp { // the node is still a member when the change on its way has gone on without it
@@ -110,55 +122,62 @@ func (f *changeFlags) run(cmd *cobra.Command, op operation) error {
 	return nil
 }
 
-// begin prints the plan of a change, and begins it unless it is a dry run or unconfirmed.
+// begin prints the plan of a change, and begins it unless it is a dry run or is not approved.
 func (f *changeFlags) begin(cmd *cobra.Command, c *client.Admin, r client.ChangeRequest, op operation) (client.LayoutPlan, error) {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
-	switch {
-	case f.dryRun:
+	if f.consent.DryRun {
+		if op.question != nil {
+			fmt.Fprintln(cmd.ErrOrStderr(), f.port.target(ctx, c))
+		}
 		return f.show(ctx, out, c.Plan, r)
-	case r.AcceptDataLoss:
-		return f.beginWithLoss(cmd, c, r, op)
-	case op.unconfirmed == nil:
+	}
+	needsYes := op.needsYes != nil && !f.consent.Yes
+	previews := op.question != nil && (f.consent.Asks(cmd) || needsYes || r.AcceptDataLoss)
+	if !previews {
 		return f.show(ctx, out, c.Change, r)
-	}
-	plan, err := f.show(ctx, out, c.Plan, r)
-	if err == nil && !plan.Done {
-		err = &usageError{op.unconfirmed(plan)}
-	}
-	return plan, err
-}
-
-// beginWithLoss shows what is lost before it begins the change, and asks if it is on a terminal.
-func (f *changeFlags) beginWithLoss(cmd *cobra.Command, c *client.Admin, r client.ChangeRequest, op operation) (client.LayoutPlan, error) {
-	ctx, out := cmd.Context(), cmd.OutOrStdout()
-	preview, result := out, io.Discard
-	if f.output.json() { // standard output is for one document
-		preview, result = cmd.ErrOrStderr(), out
 	}
 	shown, err := nodehttp.Decode[client.LayoutPlan](c.Plan(ctx, r))
 	if err != nil {
 		return shown, err
 	}
-	if err := moves.PrintPlan(preview, shown); err != nil {
+	if shown.Done || op.question(r, shown) == "" {
+		return f.show(ctx, out, c.Change, r)
+	}
+	if err := f.approve(cmd, c, r, op, shown); err != nil {
 		return shown, err
 	}
-	switch {
-	case f.yes || shown.Done:
-	case len(shown.Losses) > 0 && onTerminal(cmd):
-		if confirm(cmd, "Lose this data permanently?") != nil {
-			return shown, errors.New("nothing was changed")
-		}
-		current, err := nodehttp.Decode[client.LayoutPlan](c.Plan(ctx, r)) // the answer may have taken long
-		if err != nil {
-			return shown, err
-		}
-		if !reflect.DeepEqual(current.Losses, shown.Losses) {
-			return shown, errors.New("nothing was changed: the data that would be lost has changed since it was shown; run the command again")
-		}
-	case op.unconfirmed != nil:
-		return shown, &usageError{op.unconfirmed(shown)}
+	if !f.output.json() { // the preview had the plan
+		out = io.Discard
 	}
-	return f.show(ctx, result, c.Change, r)
+	return f.show(ctx, out, c.Change, r)
+}
+
+// approve shows the plan of a change that deletes data, and returns nil if the command may begin it.
+func (f *changeFlags) approve(cmd *cobra.Command, c *client.Admin, r client.ChangeRequest, op operation, shown client.LayoutPlan) error {
+	d := consent.Deletion{
+		Target:   f.port.target(cmd.Context(), c),
+		Loss:     func(out io.Writer) error { return moves.PrintPlan(out, shown) },
+		Question: op.question(r, shown),
+		Recheck: func() error {
+			current, err := nodehttp.Decode[client.LayoutPlan](c.Plan(cmd.Context(), r))
+			if err == nil && !reflect.DeepEqual(current.Losses, shown.Losses) {
+				return errors.New("nothing was changed: the data that would be lost has changed since it was shown; run the command again")
+			}
+			return err
+		},
+	}
+	if op.needsYes != nil {
+		d.NeedsYes = op.needsYes(shown)
+	}
+	// Scripts find the plan on standard output. With -o json, that is for one document.
+	refused := d.NeedsYes != nil && !f.consent.Yes && !r.AcceptDataLoss
+	if !f.consent.Asks(cmd) && (!f.output.json() || refused) {
+		d.Loss = nil
+		if err := f.output.print(cmd, shown, func(out io.Writer) error { return moves.PrintPlan(out, shown) }); err != nil {
+			return err
+		}
+	}
+	return f.consent.Approve(cmd, d)
 }
 
 // planRequest is client.Admin's Plan or Change.
@@ -220,16 +239,29 @@ may be lost too, also conditional ones. The plan counts those ranges.
 
 If a range has no other replica, as in a keyspace with replication factor 1, the
 command is refused and lists the keyspaces, tables and share of ranges that would be
-lost. --accept-data-loss continues anyway; on a terminal it asks first, unless --yes
-is given. Those ranges start empty, and all others keep their rows. It is still
-refused if any member can reach the node.`
+lost. --accept-data-loss continues anyway. Those ranges start empty, and all others
+keep their rows. It is still refused if any member can reach the node.
+
+On a terminal the command shows the plan and asks first, unless --yes is given.`
+
+// askAboutLostNodes is the question before a removal or a replacement.
+func askAboutLostNodes(_ client.ChangeRequest, plan client.LayoutPlan) string {
+	if len(plan.Losses) > 0 {
+		return "Lose this data permanently?"
+	}
+	return fmt.Sprintf("Give the node up for good, with the data that only it had (%s)?", describeLostWrites(plan))
+}
 
 // errUnconfirmed keeps a node from being removed by mistake.
 func errUnconfirmed(plan client.LayoutPlan) error {
+	return &usageError{fmt.Errorf("nothing was changed: removing a node loses the data that only it had "+
+		"(%s), and it can never rejoin with its data directory: confirm with --yes", describeLostWrites(plan))}
+}
+
+func describeLostWrites(plan client.LayoutPlan) string {
 	writes := "writes at w=one"
 	if len(plan.QuorumLosses)+len(plan.Losses) > 0 {
 		writes = "even writes that a quorum acknowledged, in the ranges above"
 	}
-	return fmt.Errorf("nothing was changed: removing a node loses the data that only it had "+
-		"(%s; hints for acknowledged writes), and it can never rejoin with its data directory: confirm with --yes", writes)
+	return writes + "; hints for acknowledged writes"
 }

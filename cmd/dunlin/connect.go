@@ -25,8 +25,9 @@ import (
 
 // httpFlag is --node and --http: which nodes a command talks to.
 type httpFlag struct {
-	nodes string
-	node  nodeFlag
+	nodes  string
+	node   nodeFlag
+	chosen []string // the URLs of the last client
 }
 
 func (h *httpFlag) add(cmd *cobra.Command) {
@@ -76,6 +77,7 @@ func (h *httpFlag) client() (c *client.Client, err error) {
 	if cfg.Nodes, ports.Moves, err = h.unprobed(cfg.Login); err != nil {
 		return nil, err
 	}
+	h.chosen = cfg.Nodes
 	if len(ports.Moves) > 0 {
 		if ports.Next, err = nodehttp.Login(cfg.Login).Transport(); err != nil {
 			return nil, err
@@ -110,6 +112,7 @@ func newRandom() *rand.Rand { return rand.New(rand.NewPCG(rand.Uint64(), rand.Ui
 type adminFlag struct {
 	url, dir string
 	node     nodeFlag
+	chosen   string // the URL of the last client
 }
 
 var defaultAdmin = fmt.Sprintf("http://127.0.0.1:%d", defaultAdminPort)
@@ -140,6 +143,7 @@ func (a *adminFlag) client() (*client.Admin, error) {
 	if err != nil {
 		return nil, err
 	}
+	a.chosen = url
 	return client.NewAdmin(url, login, key)
 }
 
@@ -249,17 +253,26 @@ func samePort(a, b string) bool {
 // asking makes a command of one question to an admin port. With -o json it prints the answer as
 // JSON, and else by show. form is what -o calls the output of show: "text" or "table".
 func asking[T any](cmd *cobra.Command, form string, ask func(c *client.Admin, args []string) (T, error), show func(io.Writer, T) error) *cobra.Command {
-	var port adminFlag
-	var output outputFlag
-	port.add(cmd)
-	output.add(cmd, form, "json")
+	return askingWith(cmd, &adminCommand{}, form, ask, show)
+}
+
+// adminCommand has the flags of a command that askingWith has made.
+type adminCommand struct {
+	port   adminFlag
+	output outputFlag
+}
+
+// askingWith is asking for a command that needs its flags.
+func askingWith[T any](cmd *cobra.Command, flags *adminCommand, form string, ask func(*client.Admin, []string) (T, error), show func(io.Writer, T) error) *cobra.Command {
+	flags.port.add(cmd)
+	flags.output.add(cmd, form, "json")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return port.with(cmd, func(c *client.Admin) error {
+		return flags.port.with(cmd, func(c *client.Admin) error {
 			answer, err := ask(c, args)
 			if err != nil {
 				return err
 			}
-			return output.print(cmd, answer, func(out io.Writer) error { return show(out, answer) })
+			return flags.output.print(cmd, answer, func(out io.Writer) error { return show(out, answer) })
 		})
 	}
 	return cmd

@@ -3,11 +3,15 @@ package main
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/cmd/dunlin/dev"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/node"
 )
 
@@ -17,6 +21,7 @@ func newDevCommand() *cobra.Command {
 	}
 	var sample, add bool
 	var remove string
+	var approval consent.Flags
 	cmd := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a local cluster for development",
@@ -49,11 +54,14 @@ decommissions a node and renames its directory. "dunlin layout abort" cancels ei
 			switch {
 			case err != nil:
 				return &usageError{err}
+			case approval.DryRun && !opts.Wipe:
+				return &usageError{errors.New("--dry-run needs --wipe: nothing else here deletes data")}
 			case add:
 				return dev.Add(ctx, out, opts, progressShow())
 			case remove != "":
 				return dev.Remove(ctx, out, opts, remove, progressShow())
 			}
+			opts.ApproveWipe = func(paths []string) error { return approveWipe(cmd, &approval, opts.Dir, paths) }
 			return dev.Run(ctx, out, opts)
 		},
 	}
@@ -61,12 +69,31 @@ decommissions a node and renames its directory. "dunlin layout abort" cancels ei
 	f.IntVar(&opts.Nodes, "nodes", 3, "number of nodes; without this flag, nodes that were added later start too")
 	f.StringVar(&opts.Dir, "dir", dev.DefaultDir, "directory for the nodes' data and logs (n1, n2, …)")
 	f.StringVar(&opts.Base, "base", dev.DefaultBase, "address of the first node; the others follow it")
-	f.BoolVar(&opts.Wipe, "wipe", false, "delete existing data of the development cluster first")
+	f.BoolVar(&opts.Wipe, "wipe", false, "delete existing data of the development cluster first; on a terminal it asks")
+	approval.Add(cmd, "what --wipe would delete")
 	f.DurationVar(&opts.EventsWindow, "events-window", 0, "width of the events' time windows in a new cluster: whole hours from 1h to 7d (default 7d)")
 	f.BoolVar(&sample, "sample", false, "write a few sample events once the cluster is ready, and read them back")
 	f.BoolVar(&add, "add", false, "add a node to the running cluster")
 	f.StringVar(&remove, "remove", "", "decommission a `NODE` of the running cluster, by number or id")
 	return cmd
+}
+
+func approveWipe(cmd *cobra.Command, approval *consent.Flags, dir string, paths []string) error {
+	if !approval.Previews(cmd) {
+		return nil
+	}
+	if whole, err := filepath.Abs(dir); err == nil {
+		dir = whole
+	}
+	d := consent.Deletion{
+		Target: "Cluster: the development cluster in " + text.Plain(dir),
+		Loss:   consent.Linef("There is no data to delete."),
+	}
+	if len(paths) > 0 {
+		d.Loss = consent.Linef("--wipe deletes the nodes' data and logs: %s.", text.Plain(strings.Join(paths, ", ")))
+		d.Question = "Delete them? This cannot be undone."
+	}
+	return approval.Approve(cmd, d)
 }
 
 // checkEventsWindow refuses a width that the first node would refuse, before --wipe has deleted anything.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/eventerase"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
 )
@@ -45,7 +46,7 @@ type eventEraseFlags struct {
 	output       outputFlag
 	times        timeFlags
 	since, until string
-	yes          bool
+	consent      consent.Flags
 }
 
 func newEventErase() *cobra.Command {
@@ -71,9 +72,8 @@ func newEventErase() *cobra.Command {
 	addAlias(cmd, &f.until, "until", "to", "end `TIME`")
 	flags.StringVar(&f.Tenant, "tenant", "", "the `TENANT` whose pushed lines the query sees: their X-Scope-OrgID")
 	flags.IntVar(&f.MaxMatches, "max-matches", eventerase.DefaultMaxMatches, fmt.Sprintf("refuse a query that matches more events; at most %d", eventerase.HighestMaxMatches))
-	flags.BoolVar(&f.DryRun, "dry-run", false, "show the count and the examples, and delete nothing")
+	f.consent.Add(cmd, "the count and the examples")
 	flags.BoolVar(&f.ShowText, "show-text", false, "print the examples' streams and lines, and the reason for a syntax error, also to a pipe or a file")
-	flags.BoolVar(&f.yes, "yes", false, "do not ask")
 	flags.BoolVar(&f.Wait, "wait", false, "wait until the events are gone from all disks")
 	return cmd
 }
@@ -82,12 +82,13 @@ func (f *eventEraseFlags) run(cmd *cobra.Command, args []string) (err error) {
 	if err := cmp.Or(f.check(cmd), f.readTimes(cmd)); err != nil {
 		return &usageError{err}
 	}
+	f.DryRun = f.consent.DryRun
 	if !cmd.Flags().Changed("show-text") {
 		f.ShowText = outIsTerminal() && term.IsTerminal(int(os.Stderr.Fd()))
 	}
 	if len(args) == 1 && args[0] != "-" {
 		f.Query = args[0]
-	} else if f.Query, err = eventerase.ReadQuery(cmd.Context(), cmd.InOrStdin(), onTerminal(cmd), cmd.ErrOrStderr()); err != nil {
+	} else if f.Query, err = eventerase.ReadQuery(cmd.Context(), cmd.InOrStdin(), consent.OnTerminal(cmd), cmd.ErrOrStderr()); err != nil {
 		return err
 	}
 	if err := f.CheckQuery(); err != nil {
@@ -96,7 +97,7 @@ func (f *eventEraseFlags) run(cmd *cobra.Command, args []string) (err error) {
 	return f.nodes.with(cmd, func(c *client.Client) error {
 		erasure := eventerase.Erasure{
 			Options: f.Options, Cluster: c, Messages: cmd.ErrOrStderr(),
-			Confirm: func(question string) error { return f.confirm(cmd, question) },
+			Confirm: func(question string) error { return f.confirm(cmd, c, question) },
 			Await: func(ctx context.Context, ask func() ([]client.Waiting, error)) error {
 				return awaitErasure(ctx, cmd, ask)
 			},
@@ -134,7 +135,7 @@ func (f *eventEraseFlags) readTimes(cmd *cobra.Command) (err error) {
 	if f.From, err = f.times.at(since, f.since, time.Time{}); err != nil {
 		return err
 	}
-	if f.To, err = f.times.at(until, f.until, time.Time{}); err != nil {
+	if f.To, err = f.times.deleteUntil(until, f.until); err != nil {
 		return err
 	}
 	if !f.To.IsZero() && !f.From.Before(f.To) {
@@ -143,12 +144,10 @@ func (f *eventEraseFlags) readTimes(cmd *cobra.Command) (err error) {
 	return nil
 }
 
-func (f *eventEraseFlags) confirm(cmd *cobra.Command, question string) error {
-	switch {
-	case f.yes:
-		return nil
-	case !onTerminal(cmd):
-		return &usageError{errors.New("nothing was deleted: standard input is no terminal, so the command needs --yes")}
-	}
-	return confirm(cmd, question)
+func (f *eventEraseFlags) confirm(cmd *cobra.Command, c *client.Client, question string) error {
+	return f.consent.Approve(cmd, consent.Deletion{
+		Target:   f.nodes.target(cmd.Context(), c),
+		Question: question,
+		NeedsYes: &usageError{errors.New("nothing was deleted: standard input is no terminal, so the command needs --yes")},
+	})
 }

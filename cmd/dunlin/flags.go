@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/flagvalue"
 	"github.com/dunlindb/dunlin/config"
 	"github.com/dunlindb/dunlin/internal/input/literal"
 )
@@ -74,9 +75,9 @@ func checkGivenFlags(flags, settings *pflag.FlagSet) (first error) {
 		switch {
 		case !recorded:
 		case !takesSettings || settings.Lookup(f.Name) == nil:
-			first = cmp.Or(first, checkRepeats(f, r.given), checkPaths(f.Name, r.given))
+			first = cmp.Or(first, checkRepeats(f, r.given), flagvalue.CheckPlace(f.Name, r.given), checkPaths(f.Name, r.given))
 		case namesPath(f.Name): // package config checks the values of settings, and adds up lists
-			first = cmp.Or(first, checkRepeats(f, r.given))
+			first = cmp.Or(first, checkRepeats(f, r.given), flagvalue.CheckPlace(f.Name, r.given))
 		}
 	})
 	return first

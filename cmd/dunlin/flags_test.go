@@ -108,6 +108,14 @@ func TestMisreadInputExitsWithTwo(t *testing.T) {
 		"event append s ~/events":                   "full path",
 		"config check ~/dunlin.yaml":                "full path",
 		"config check --data-dir ${X}":              "placeholder ${X}",
+		"table set k.t --retention 7d --admin=":     "--admin is empty",
+		"status --data-dir=":                        "--data-dir is empty",
+		"backup prune d --keep 0 --endpoint=":       "--endpoint is empty",
+		"dev --wipe --dir=":                         "--dir is empty",
+		"config check --data-dir=":                  "--data-dir is empty",
+		"event erase q --yes --tenant --dry-run":    "write --tenant=--dry-run",
+		"event erase q --until 6m":                  "write 6min for minutes, or 180d for months",
+		"event erase q --to now-6m":                 "write 6min for minutes, or 180d for months",
 		"event export --to 2027":                    "--to is ambiguous",
 	} {
 		var loud bytes.Buffer

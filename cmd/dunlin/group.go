@@ -227,17 +227,3 @@ are at fault. After an outage it is not needed: a part goes on when its event su
 		return resumed, explainMissingResume(err)
 	}, groupprint.Resumed)
 }
-
-func newGroupDrop() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:     "drop NAME",
-		Short:   "Delete a consumer group, which ends its workers",
-		Long:    "Delete a group and its cursors, and print the position at which a new group can continue.\nNo event is deleted.",
-		Example: "  dunlin group drop billing",
-		Args:    cobra.ExactArgs(1),
-	}
-	drop := func(c *client.Client, args []string) (client.Group, error) {
-		return c.DropGroup(cmd.Context(), args[0])
-	}
-	return groupCommand(cmd, drop, groupprint.Dropped)
-}

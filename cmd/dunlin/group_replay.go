@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/groupprint"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 )
@@ -35,15 +36,16 @@ An event that was deleted, erased or overwritten since its failure returns.`
 // replayFlags is the command line of "dunlin group replay".
 type replayFlags struct {
 	handlerFlags
-	options              client.ReplayOptions
-	times                rangeFlags
-	output               outputFlag
-	timeout              time.Duration
-	appends, dryRun, yes bool
+	options client.ReplayOptions
+	times   rangeFlags
+	output  outputFlag
+	timeout time.Duration
+	appends bool
+	nodes   httpFlag
+	consent consent.Flags
 }
 
 func newGroupReplay() *cobra.Command {
-	var nodes httpFlag
 	var flags replayFlags
 	cmd := &cobra.Command{
 		Use:                   "replay NAME --dead-letter STREAM [flags] [-- PROGRAM ARGS...]",
@@ -56,10 +58,10 @@ func newGroupReplay() *cobra.Command {
 			if err := flags.check(cmd.Flags().Changed); err != nil {
 				return &usageError{err}
 			}
-			return nodes.with(cmd, func(c *client.Client) error { return flags.replay(cmd, c) })
+			return flags.nodes.with(cmd, func(c *client.Client) error { return flags.replay(cmd, c) })
 		},
 	}
-	nodes.add(cmd)
+	flags.nodes.add(cmd)
 	flags.addCommand(cmd)
 	flags.times.add(cmd)
 	flags.output.add(cmd, "text", "json")
@@ -69,8 +71,7 @@ func newGroupReplay() *cobra.Command {
 	f.StringVar(&o.Error, "error", "", "only letters whose error contains this `TEXT`")
 	f.BoolVar(&o.Again, "again", false, "include the letters that have been replayed")
 	f.BoolVar(&flags.appends, "append", false, "append the events to their streams again, in place of a command")
-	f.BoolVar(&flags.dryRun, "dry-run", false, "list the letters, and change nothing")
-	f.BoolVar(&flags.yes, "yes", false, "append without asking")
+	flags.consent.Add(cmd, "the letters")
 	return cmd
 }
 
@@ -83,11 +84,11 @@ func (f *replayFlags) check(given func(flag string) bool) error {
 		return errors.New("give --dead-letter STREAM, as for the group's workers")
 	case f.appends && f.hasCommand():
 		return errors.New("give either --append or a command")
-	case !f.appends && !f.hasCommand() && !f.dryRun:
+	case !f.appends && !f.hasCommand() && !f.consent.DryRun:
 		return errors.New(`say where the events go: give "-- PROGRAM", --exec or --append, or list them with --dry-run`)
 	case f.timeout <= 0:
 		return errors.New("--exec-timeout must be above 0")
-	case f.output.json() && !f.dryRun:
+	case f.output.json() && !f.consent.DryRun:
 		return errors.New("-o json is for the list of --dry-run")
 	}
 	// A variable that is not set must not widen a replay to all letters.
@@ -106,13 +107,13 @@ func (f *replayFlags) replay(cmd *cobra.Command, c *client.Client) error {
 	}
 	groupprint.ReplayPlan(cmd.ErrOrStderr(), plan, f.sink.Group, f.options.DeadLetter)
 	switch {
-	case f.dryRun:
+	case f.consent.DryRun:
 		letters := append([]client.DeadLetter{}, plan.Letters...) // in JSON, none is []
 		return f.output.print(cmd, letters, func(out io.Writer) error { return groupprint.Letters(out, letters) })
 	case len(plan.Letters) == 0:
 		return nil
 	case f.appends:
-		return f.appendEvents(cmd, plan)
+		return f.appendEvents(cmd, c, plan)
 	}
 	f.sink.DeadLetters = true
 	return f.runSink(cmd, func(ctx context.Context, handle batchHandler) error {
@@ -142,16 +143,15 @@ func (f *replayFlags) plan(ctx context.Context, c *client.Client) (*client.Repla
 	return plan, err
 }
 
-func (f *replayFlags) appendEvents(cmd *cobra.Command, plan *client.Replay) error {
-	fmt.Fprintln(cmd.ErrOrStderr(), appendWarning)
-	switch {
-	case f.yes:
-	case !onTerminal(cmd):
-		return errors.New("nothing was changed: add --yes to append the events without being asked")
-	default:
-		if err := confirm(cmd, "Append "+text.Count(len(plan.Letters), "event", "events")+" again?"); err != nil {
-			return err
-		}
+func (f *replayFlags) appendEvents(cmd *cobra.Command, c *client.Client, plan *client.Replay) error {
+	err := f.consent.Approve(cmd, consent.Deletion{
+		Target:   f.nodes.target(cmd.Context(), c),
+		Loss:     consent.Linef("%s", appendWarning),
+		Question: "Append " + text.Count(len(plan.Letters), "event", "events") + " again?",
+		NeedsYes: errors.New("nothing was changed: add --yes to append the events without being asked"),
+	})
+	if err != nil {
+		return err
 	}
 	result, err := plan.Append(cmd.Context())
 	return reportReplay(cmd, plan, result, err)

@@ -125,11 +125,26 @@ func (t *timeFlags) resolve(flag string, value *string) error {
 
 // at reads the time that a flag has.
 func (t *timeFlags) at(flag, value string, ifEmpty time.Time) (time.Time, error) {
+	return t.parse(flag, value, ifEmpty, parseAge)
+}
+
+// deleteUntil reads the time up to which a command deletes; zero if the value is empty. It refuses an age
+// such as 6m: taken for minutes, that would delete the six months which its user meant to keep.
+func (t *timeFlags) deleteUntil(flag, value string) (time.Time, error) {
+	return t.parse(flag, value, time.Time{}, func(text string) (time.Duration, error) {
+		if err := units.CheckPeriod(text, 0); err != nil {
+			return 0, err
+		}
+		return units.ParseDuration(text)
+	})
+}
+
+func (t *timeFlags) parse(flag, value string, ifEmpty time.Time, age func(string) (time.Duration, error)) (time.Time, error) {
 	p, err := t.parser()
 	if err != nil || value == "" {
 		return ifEmpty, err
 	}
-	at, err := p.ParseArgument(value, parseAge)
+	at, err := p.ParseArgument(value, age)
 	if err != nil {
 		return at, &usageError{fmt.Errorf("%s %w", flag, err)}
 	}

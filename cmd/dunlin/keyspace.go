@@ -65,32 +65,22 @@ replicas then fail until more nodes join.`,
 				if err != nil {
 					return client.ChangeRequest{}, err
 				}
-				r, err := replicationRequest(s, keyspace, strategy, args[1])
-				mayAsk := !flags.yes && !flags.dryRun && onTerminal(cmd) && interactive()
-				if err != nil || !mayAsk {
-					return r, err
-				}
-				return r, confirmDroppedDatacenters(cmd, c, r)
+				return replicationRequest(s, keyspace, strategy, args[1])
 			}
-			return flags.run(cmd, operation{request: request, begun: printQueued})
+			return flags.run(cmd, operation{request: request, question: askAboutDatacenters, begun: printQueued})
 		},
 	}
-	flags.add(cmd)
+	flags.addForLoss(cmd)
 	flags.addWait(cmd)
-	cmd.Flags().BoolVar(&flags.yes, "yes", false, "do not ask before a datacenter's replicas are deleted")
 	return cmd
 }
 
-// confirmDroppedDatacenters asks before a change of replication that leaves out a datacenter with replicas.
-func confirmDroppedDatacenters(cmd *cobra.Command, c *client.Admin, r client.ChangeRequest) error {
-	plan, err := nodehttp.Decode[client.LayoutPlan](c.Plan(cmd.Context(), r))
-	if err != nil || plan.Started || len(plan.DroppedDatacenters) == 0 {
-		return err
+// askAboutDatacenters asks only if a datacenter with replicas is left out. A lower factor loses no row.
+func askAboutDatacenters(r client.ChangeRequest, plan client.LayoutPlan) string {
+	if plan.Started || len(plan.DroppedDatacenters) == 0 {
+		return ""
 	}
-	for _, warning := range plan.Warnings {
-		fmt.Fprintf(cmd.ErrOrStderr(), "WARNING: %s\n", text.Plain(warning))
-	}
-	return confirm(cmd, text.Plain(fmt.Sprintf("Delete the replicas of keyspace %s in %s?", r.Keyspace, strings.Join(plan.DroppedDatacenters, ", "))))
+	return text.Plain(fmt.Sprintf("Delete the replicas of keyspace %s in %s?", r.Keyspace, strings.Join(plan.DroppedDatacenters, ", ")))
 }
 
 // strategyOf is the strategy that a keyspace has, or is on its way to.

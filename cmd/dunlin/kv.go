@@ -1,13 +1,17 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 )
 
 func newKVCommand() *cobra.Command {
@@ -125,12 +129,15 @@ func newKVDelete() *cobra.Command {
 	var nodes httpFlag
 	var level string
 	var conditions conditionFlags
+	var approval consent.Flags
 	cmd := &cobra.Command{
 		Use:   "delete BUCKET KEY",
 		Short: "Delete a value",
 		Long: `Delete a value. A tombstone hides it at once, and the nodes free its space later.
 This is not an erasure: the bytes may remain in data files and logs. Only streams
 can be erased with a confirmation, by "dunlin stream erase --wait".
+
+On a terminal the command describes the value and asks first, unless --yes is given.
 
 ` + conditionHelp,
 		Example: "  dunlin kv delete settings colour",
@@ -141,6 +148,16 @@ can be erased with a confirmation, by "dunlin stream erase --wait".
 				return err
 			}
 			return nodes.with(cmd, func(c *client.Client) error {
+				if approval.Previews(cmd) {
+					err := approval.Approve(cmd, consent.Deletion{
+						Target:   nodes.target(cmd.Context(), c),
+						Loss:     consent.Linef("The key %q of the bucket %q %s.", args[1], args[0], describeValue(cmd.Context(), c, args[0], args[1], level)),
+						Question: "Delete it? This cannot be undone.",
+					})
+					if err != nil {
+						return err
+					}
+				}
 				if condition == nil {
 					return c.Delete(cmd.Context(), args[0], args[1], level)
 				}
@@ -148,10 +165,25 @@ can be erased with a confirmation, by "dunlin stream erase --wait".
 			})
 		},
 	}
+	approval.Add(cmd, "what would be deleted")
 	conditions.addMatch(cmd, "delete only if the current value has this `VERSION`; * is any")
 	nodes.add(cmd)
 	levelFlag(cmd, "w", &level)
 	return cmd
+}
+
+// describeValue never fails, since a user may be allowed to delete a value but not to read it.
+func describeValue(ctx context.Context, c *client.Client, bucket, key, writeLevel string) string {
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	v, err := c.Get(ctx, bucket, key, readLevel(writeLevel))
+	switch {
+	case hasStatus(err, http.StatusNotFound):
+		return "has no value"
+	case err != nil:
+		return "could not be read: " + text.Plain(err.Error())
+	}
+	return fmt.Sprintf("has a value of %s, written at %s", text.Bytes(uint64(len(v.Data))), text.Time(new(time.UnixMicro(v.Timestamp))))
 }
 
 // wrap names the command in its error.

@@ -64,7 +64,7 @@ may differ slightly if the cluster changes in the meantime.`,
 			if len(add)+len(remove) == 0 {
 				return &usageError{errors.New("give --add ZONE for each node that would join, or --remove ID")}
 			}
-			flags.dryRun = true
+			flags.consent.DryRun = true
 			return flags.run(cmd, operation{request: func(_ context.Context, _ *client.Admin, s admin.Status) (client.ChangeRequest, error) {
 				ids, err := moves.ResolveAll(s, remove)
 				return client.ChangeRequest{Kind: client.KindJoin, Add: add, Remove: ids}, err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -346,11 +347,12 @@ func TestRecover(t *testing.T) {
   0f125b0b  10.0.0.1:7480  survives
   0f12ffff  10.0.0.2:7480  LOST permanently (BUT IT IS ALIVE as this node sees it: stop it first)
   461eee54  10.0.0.3:7480  survives (BUT IS NOT ALIVE as this node sees it)
-` + recoveryOnOlderRelease + `RECOVERED. Do not start the lost nodes again, but keep their directories: they may hold the only copy of some data.
+` + recoveryOnOlderRelease + `Cluster: "flock" (id c1) at URL
+RECOVERED. Do not start the lost nodes again, but keep their directories: they may hold the only copy of some data.
 The survivors are rebuilding the missing replicas. Watch it:  dunlin layout status --watch
 Retention is NOT suspended, and deletes within minutes: check "dunlin status" and "dunlin stream retention list" now.
 `
-	if err != nil || loud != want {
+	if err != nil || regexp.MustCompile(`http://\S+`).ReplaceAllString(loud, "URL") != want {
 		t.Errorf("%v\n%s", err, loud)
 	}
 	if len(f.recovered) != 1 || f.recovered[0].ClusterName != "flock" || f.recovered[0].Reason != "fire" || len(f.recovered[0].Survivors) != 2 ||

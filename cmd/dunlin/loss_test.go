@@ -2,11 +2,8 @@ package main
 
 import (
 	"encoding/json"
-	"io"
 	"strings"
 	"testing"
-
-	"github.com/spf13/cobra"
 )
 
 // TestLossIsShownFirst: without a terminal nothing is asked, and remove still needs --yes.
@@ -27,17 +24,5 @@ func TestLossIsShownFirst(t *testing.T) {
 	out, loud, err := newFakeCluster().command(t, "node replace 461 --accept-data-loss -o json")
 	if err != nil || !json.Valid([]byte(out)) || !strings.Contains(loud, loss) {
 		t.Errorf("as JSON: %v\n%s\n%s", err, out, loud)
-	}
-}
-
-func TestOnlyYesConfirms(t *testing.T) {
-	for typed, want := range map[string]bool{"y\n": true, " YES \r\n": true, "\n": false, "": false, "no\n": false, "yes, but\n": false} {
-		cmd := &cobra.Command{}
-		cmd.SetContext(t.Context())
-		cmd.SetIn(strings.NewReader(typed))
-		cmd.SetErr(io.Discard)
-		if got := confirm(cmd, "Sure?") == nil; got != want {
-			t.Errorf("%q confirms: %v", typed, got)
-		}
 	}
 }

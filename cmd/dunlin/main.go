@@ -26,6 +26,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/flagvalue"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 )
 
@@ -66,8 +68,14 @@ func run(ctx context.Context, args []string, out, loud io.Writer) int {
 	root.SetArgs(args)
 	root.SetOut(out)
 	root.SetErr(loud)
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		if err := flagvalue.CheckSwallowed(cmd.Flags(), args); err != nil {
+			return &usageError{err}
+		}
+		return nil
+	}
 	cmd, err := root.ExecuteContextC(ctx)
-	if err == nil {
+	if err == nil || errors.Is(err, consent.ErrDryRun) {
 		return 0
 	}
 	code := 1
@@ -131,6 +139,10 @@ quotes ('"Shop"."Orders"'). But one that has exactly the name that you type come
 
 A flag that names input or a selection is given once, unless its help says that it
 may be repeated. Of a repeated option such as --output or --limit, the last counts.
+A value that spells another flag needs an equals sign: --grep=--help.
+
+A command that deletes for good shows the loss and the cluster, and asks whenever
+standard input is a terminal. --dry-run only shows them, and --yes skips the question.
 
 The exit code is 0 on success, 1 on failure, 2 for a wrong command line, and 3 if
 --if-match or --if-none-match does not hold.`,

@@ -62,6 +62,7 @@ the remaining ones. Name all dead nodes in one command: otherwise the change wai
 for the others.
 
 ` + lost + `
+A script needs --yes.
 
 Until reads switch to the new replicas (the cutover), "dunlin layout abort" cancels
 the change, and the node may be started again. After that, its machine can only join
@@ -75,16 +76,12 @@ has not cut over gives way, and begins again afterwards.`,
 		Example: "  dunlin node remove 461eee54 --dry-run\n  dunlin node remove 461eee54 --yes --wait\n  dunlin node remove 461eee54 --accept-data-loss",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			op := operation{request: ofNode(client.KindRemove, args[0], "", args[1:]...)}
-			if !flags.yes {
-				op.unconfirmed = errUnconfirmed
-			}
-			return flags.run(cmd, op)
+			request := ofNode(client.KindRemove, args[0], "", args[1:]...)
+			return flags.run(cmd, operation{request: request, question: askAboutLostNodes, needsYes: errUnconfirmed})
 		},
 	}
-	cmd.Flags().BoolVar(&flags.yes, "yes", false, "confirm that the node is lost, with the data that only it had")
 	flags.addAcceptLoss(cmd)
-	flags.add(cmd)
+	flags.addForLoss(cmd)
 	flags.addWait(cmd)
 	return cmd
 }
@@ -107,12 +104,11 @@ A change of replication that has not cut over gives way, and begins again afterw
 			"  DUNLIN_JOIN_TOKEN=dj-… dunlin serve --join 10.0.0.1 --listen-host 10.0.0.9 --data-dir /var/lib/dunlin",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return flags.run(cmd, operation{request: ofNode(client.KindReplace, args[0], ""), begun: printReplace})
+			return flags.run(cmd, operation{request: ofNode(client.KindReplace, args[0], ""), question: askAboutLostNodes, begun: printReplace})
 		},
 	}
-	cmd.Flags().BoolVar(&flags.yes, "yes", false, "with --accept-data-loss: do not ask")
 	flags.addAcceptLoss(cmd)
-	flags.add(cmd)
+	flags.addForLoss(cmd)
 	return cmd
 }
 

@@ -48,6 +48,14 @@ func (o *outputFlag) print(cmd *cobra.Command, result any, asText func(io.Writer
 	return asText(cmd.OutOrStdout())
 }
 
+// reportAsJSON is the consent.Deletion.Report of a dry run with -o json, and else nil.
+func (o *outputFlag) reportAsJSON(cmd *cobra.Command, plan any) func() error {
+	if !o.json() {
+		return nil
+	}
+	return func() error { return printJSON(cmd.OutOrStdout(), plan) }
+}
+
 func printJSON(out io.Writer, v any) error {
 	enc := json.NewEncoder(out)
 	enc.SetIndent("", "  ")

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
 	"github.com/dunlindb/dunlin/cmd/dunlin/moves"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 )
@@ -23,6 +23,7 @@ type recoverOptions struct {
 	survivors []string
 	reason    string
 	clearLoss bool
+	consent   consent.Flags
 }
 
 func newRecoverCommand() *cobra.Command {
@@ -50,7 +51,8 @@ then rebuild the missing replicas from the data that they have.
 Run it on a survivor's machine. It is refused if a majority survives (use "dunlin
 node remove" or "dunlin node replace"), if a survivor does not respond, or if a lost
 node does. You do not need it for reads and writes: they need only their consistency
-level, not a majority. Without --force, it shows the plan and changes nothing.`,
+level, not a majority. Without --force, it shows the plan and changes nothing.
+With it, the command asks first on a terminal, unless --yes is given.`,
 		Example: `  dunlin recover --cluster dunlin --survivor 0f125b0b --reason "rack 2 burnt down"
   dunlin recover --force --cluster dunlin --survivor 0f125b0b --reason "rack 2 burnt down"`,
 		Args: cobra.NoArgs,
@@ -65,9 +67,11 @@ level, not a majority. Without --force, it shows the plan and changes nothing.`,
 			if opts.cluster == "" || len(opts.survivors) == 0 || strings.TrimSpace(opts.reason) == "" {
 				return &usageError{errors.New("give --cluster NAME, --survivor ID for each member that survives, and --reason TEXT")}
 			}
-			result, err := recoverCluster(cmd.Context(), cmd.ErrOrStderr(), c, opts)
+			result, err := recoverCluster(cmd, &port, c, opts)
 			if output.json() && result != nil {
-				err = errors.Join(printJSON(cmd.OutOrStdout(), result), err)
+				if err := printJSON(cmd.OutOrStdout(), result); err != nil {
+					return err
+				}
 			}
 			return err
 		},
@@ -78,6 +82,7 @@ level, not a majority. Without --force, it shows the plan and changes nothing.`,
 	f.StringArrayVar(&opts.survivors, "survivor", nil, "id, or id prefix, of a surviving member; repeat it for each")
 	f.StringVar(&opts.reason, "reason", "", "reason for the recovery, recorded in the catalog and the log")
 	f.BoolVar(&opts.clearLoss, "clear-loss", false, "only clear the doctor's finding of the token ranges that an earlier recovery lost")
+	opts.consent.Add(cmd, "the plan")
 	port.add(cmd)
 	output.add(cmd, "table", "json")
 	return cmd
@@ -96,7 +101,8 @@ type recovery struct {
 
 // recoverCluster says loudly what is given up for lost, and does it if forced to. The
 // result is nil if that could not be found out.
-func recoverCluster(ctx context.Context, loud io.Writer, c *client.Admin, opts recoverOptions) (*recovery, error) {
+func recoverCluster(cmd *cobra.Command, port *adminFlag, c *client.Admin, opts recoverOptions) (*recovery, error) {
+	ctx, loud := cmd.Context(), cmd.ErrOrStderr()
 	_, status, err := moves.Connect(ctx, c)
 	if err != nil {
 		return nil, fmt.Errorf("recover: %w", err)
@@ -119,16 +125,35 @@ func recoverCluster(ctx context.Context, loud io.Writer, c *client.Admin, opts r
 		fmt.Fprintf(loud, "Nothing to do: the cluster was already recovered at %s (generation %d, %s).\n", text.Time(&last.At), last.Generation, text.Plain(last.Reason))
 		return result, nil
 	}
-	printRecovery(loud, status, survivors)
-	request := client.RecoverRequest{Survivors: survivors, ClusterName: opts.cluster, Reason: opts.reason, DryRun: !opts.force}
-	if result.RecoveryPlan, err = showRecoveryPlan(ctx, loud, c, request); err != nil {
+	var preview strings.Builder
+	printRecovery(&preview, status, survivors)
+	request := client.RecoverRequest{Survivors: survivors, ClusterName: opts.cluster, Reason: opts.reason, DryRun: true}
+	result.RecoveryPlan, err = showRecoveryPlan(ctx, &preview, c, request)
+	if err == nil && (!opts.force || opts.consent.Previews(cmd)) {
+		err = c.Recover(ctx, request)
+	}
+	if err == nil && !opts.force && !opts.consent.DryRun {
+		err = &usageError{errors.New("nothing was changed: repeat it with --force if the nodes above are permanently lost")}
+	}
+	if err != nil {
+		fmt.Fprint(loud, preview.String())
 		return result, fmt.Errorf("recover: %w", err)
 	}
+	err = opts.consent.Approve(cmd, consent.Deletion{
+		Target:   port.target(ctx, c),
+		Loss:     consent.Linef("%s", strings.TrimSuffix(preview.String(), "\n")),
+		Question: "Give up the lost nodes and their data? This cannot be undone.",
+		Report: func() error { // standard output is only for -o json
+			_, err := fmt.Fprintln(loud, preview.String()+consent.DryRunLine)
+			return err
+		},
+	})
+	if err != nil {
+		return result, err
+	}
+	request.DryRun = false
 	if err := c.Recover(ctx, request); err != nil {
 		return result, fmt.Errorf("recover: %w", err)
-	}
-	if !opts.force {
-		return result, &usageError{errors.New("recover: nothing was changed: repeat it with --force if the nodes above are permanently lost")}
 	}
 	result.Recovered = true
 	fmt.Fprint(loud, "RECOVERED. Do not start the lost nodes again, but keep their directories: they may hold the only copy of some data.\n"+
@@ -139,8 +164,8 @@ func recoverCluster(ctx context.Context, loud io.Writer, c *client.Admin, opts r
 
 // clearRecoveryLoss is `dunlin recover --clear-loss`.
 func clearRecoveryLoss(cmd *cobra.Command, c *client.Admin, opts recoverOptions, asJSON bool) error {
-	if opts.force || opts.cluster != "" || len(opts.survivors) > 0 || opts.reason != "" {
-		return &usageError{errors.New("--clear-loss recovers nothing: give it without --force, --cluster, --survivor and --reason")}
+	if opts.force || opts.consent.DryRun || opts.cluster != "" || len(opts.survivors) > 0 || opts.reason != "" {
+		return &usageError{errors.New("--clear-loss recovers nothing: give it without --force, --dry-run, --cluster, --survivor and --reason")}
 	}
 	cleared, err := c.ClearRecoveryLoss(cmd.Context())
 	out := cmd.OutOrStdout()

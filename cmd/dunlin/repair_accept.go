@@ -1,8 +1,6 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,6 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
@@ -19,7 +18,8 @@ const lossWarning = `The rows in the damaged blocks are dropped for good. Rows t
 or overwritten may reappear, with their older values.`
 
 func newAcceptLossCommand() *cobra.Command {
-	var yes bool
+	var flags adminCommand
+	var approval consent.Flags
 	cmd := &cobra.Command{
 		Use:   "accept-loss",
 		Short: "Give up one node's damaged rows that no replica can read",
@@ -32,48 +32,44 @@ waiting, because the node is still locating the damage or asking other replicas.
 
 On a terminal it asks first. Otherwise it needs --yes.`,
 		Example: "  dunlin repair accept-loss\n  dunlin repair accept-loss --node 127.0.0.2 --yes",
+		Args:    cobra.NoArgs,
 	}
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask first")
-	return showAnswer(cmd, func(c *client.Admin, ctx context.Context) (json.RawMessage, error) {
-		status, err := c.Repair(ctx)
-		r, err := nodehttp.Decode[admin.Repair](status, err)
+	approval.Add(cmd, "how many ranges have lost rows")
+	return askingWith(cmd, &flags, "table", func(c *client.Admin, _ []string) (admin.Repair, error) {
+		ctx := cmd.Context()
+		status, err := nodehttp.Decode[admin.Repair](c.Repair(ctx))
 		if err != nil {
-			return nil, err
+			return status, err
 		}
-		lost := lostRanges(r)
+		lost := lostRanges(status)
 		self, err := nodeStatus(ctx, c)
 		if err != nil {
-			return nil, err
+			return status, err
 		}
 		name := text.Short(self.Node)
 		if len(lost) == 0 {
-			if slices.ContainsFunc(r.Quarantined, func(q admin.Quarantined) bool { return q.Phase == "waiting" }) {
-				return nil, fmt.Errorf("nothing was changed: node %s is still locating the damage, or waits for another replica to read the rows. "+
+			if slices.ContainsFunc(status.Quarantined, func(q admin.Quarantined) bool { return q.Phase == "waiting" }) {
+				return status, fmt.Errorf("nothing was changed: node %s is still locating the damage, or waits for another replica to read the rows. "+
 					`Try again when "dunlin repair status" shows ranges as lost; on a sole replica that can take a minute`, name)
 			}
 			fmt.Fprintf(cmd.ErrOrStderr(), "Node %s has no lost rows: nothing was changed.\n", name)
 			return status, nil
 		}
-		fmt.Fprintf(cmd.ErrOrStderr(), "Node %s has rows that no replica can read, in %s.\n%s\n", name, text.Count(len(lost), "range", "ranges"), lossWarning)
-		if err := askToAcceptLoss(cmd, yes); err != nil {
-			return nil, err
+		err = approval.Approve(cmd, consent.Deletion{
+			Target:   flags.port.target(ctx, c),
+			Loss:     consent.Linef("Node %s has rows that no replica can read, in %s.\n%s", name, text.Count(len(lost), "range", "ranges"), lossWarning),
+			Question: "Accept the loss?",
+			NeedsYes: errors.New("nothing was changed: add --yes to accept the loss without being asked"),
+			Report:   flags.output.reportAsJSON(cmd, status),
+		})
+		if err != nil {
+			return status, err
 		}
-		if status, err = c.AcceptLoss(ctx); err == nil {
+		if status, err = nodehttp.Decode[admin.Repair](c.AcceptLoss(ctx)); err == nil {
 			fmt.Fprintf(cmd.ErrOrStderr(), "The loss is accepted: node %s has given up those rows. Restore them from a backup.\n", name)
 		}
 		return status, err
 	}, printRepair)
-}
-
-// askToAcceptLoss returns nil if the operator agrees.
-func askToAcceptLoss(cmd *cobra.Command, yes bool) error {
-	switch {
-	case yes:
-		return nil
-	case !onTerminal(cmd):
-		return errors.New("nothing was changed: add --yes to accept the loss without being asked")
-	}
-	return confirm(cmd, "Accept the loss?")
 }
 
 func lostRanges(r admin.Repair) (ranges []int) {

@@ -8,8 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/spf13/cobra"
 
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/remote"
@@ -26,7 +28,7 @@ type restoreCommand struct {
 	options     restore.Options
 	backup      string
 	replication string
-	dryRun, yes bool
+	consent     consent.Flags
 }
 
 func newRestoreCommand() *cobra.Command {
@@ -41,6 +43,7 @@ what has expired is left out.
 
 A table that has rows, or another definition, is replaced only with --replace. On a
 terminal the command asks first. "dunlin table undrop" brings the replaced table back.
+A script needs --yes only if that undo is not possible.
 
 Run an interrupted restore again to resume it. A table that was restored from the same
 backup before is left as it is, unless it has changed and --replace is given.
@@ -71,8 +74,7 @@ or suspended. A period that would delete restored rows at once is turned off.
 	f.BoolVar(&c.options.Replace, "replace", false, "replace tables that have rows, or another definition")
 	f.BoolVar(&c.options.Users, "users", false, "also add the users that the cluster lacks, with their passwords and permissions")
 	f.StringVar(&c.replication, "replication", "", "replication of the keyspaces that are created: a `FACTOR`, or DC=FACTOR,… (default: as in the backup)")
-	f.BoolVar(&c.dryRun, "dry-run", false, "show what would be restored, and change nothing")
-	f.BoolVarP(&c.yes, "yes", "y", false, "replace tables without asking, even if they cannot be undropped")
+	c.consent.Add(cmd, "what would be restored")
 	return cmd
 }
 
@@ -170,11 +172,7 @@ func (c *restoreCommand) run(cmd *cobra.Command, location string) error {
 		return err
 	}
 	report := prepared.Report()
-	if c.dryRun {
-		report.DryRun = true
-		return c.print(cmd.OutOrStdout(), report)
-	}
-	if err := c.confirm(cmd, report); err != nil {
+	if err := c.approve(cmd, report, manifest.Cluster, cluster.ID()); err != nil {
 		return err
 	}
 
@@ -184,7 +182,7 @@ func (c *restoreCommand) run(cmd *cobra.Command, location string) error {
 	if err != nil {
 		return err
 	}
-	return c.print(cmd.OutOrStdout(), report)
+	return c.output.print(cmd, report, func(out io.Writer) error { return printRestored(out, report) })
 }
 
 // resolveAs reads --as, which names a table of the cluster, and not of the backup.
@@ -205,35 +203,33 @@ func (c *restoreCommand) resolveAs(cmd *cobra.Command) error {
 	return nil
 }
 
-// confirm asks before tables are replaced. A script needs --yes only if that cannot be undone.
-func (c *restoreCommand) confirm(cmd *cobra.Command, plan *restore.Report) error {
+// approve asks before tables are replaced. A script needs --yes only if that cannot be undone.
+func (c *restoreCommand) approve(cmd *cobra.Command, plan *restore.Report, source, cluster uuid.UUID) error {
 	replaces := slices.ContainsFunc(plan.Tables, func(t restore.TableReport) bool { return t.Replaces })
-	switch {
-	case c.yes || !replaces:
+	forGood := replaces && plan.UndoSeconds == 0
+	if !c.consent.Previews(cmd) && !forGood {
 		return nil
-	case onTerminal(cmd) && interactive():
-		if err := printRestorePlan(cmd.ErrOrStderr(), plan); err != nil {
-			return err
-		}
-		return confirm(cmd, "Replace these tables?")
-	case plan.UndoSeconds == 0:
-		return errors.New("the replaced tables would be deleted at once, because tables.undo_window is 0 or a disk is full: add --yes to confirm")
 	}
-	return nil
-}
-
-func (c *restoreCommand) print(out io.Writer, r *restore.Report) error {
-	switch {
-	case c.output.json():
-		return printJSON(out, r)
-	case !r.DryRun:
-		return printRestored(out, r)
-	}
-	if err := printRestorePlan(out, r); err != nil {
+	port, err := c.port.client()
+	if err != nil {
 		return err
 	}
-	_, err := fmt.Fprintln(out, "Nothing was changed (--dry-run).")
-	return err
+	plan.DryRun = c.consent.DryRun
+	d := consent.Deletion{
+		Target: c.port.target(cmd.Context(), port),
+		Loss:   func(out io.Writer) error { return printRestorePlan(out, plan) },
+		Report: c.output.reportAsJSON(cmd, plan),
+	}
+	if source != cluster {
+		d.Target += fmt.Sprintf("\nThe backup is of another cluster, with the id %s.", source)
+	}
+	if replaces {
+		d.Question = "Replace these tables?"
+	}
+	if forGood {
+		d.NeedsYes = errors.New("the replaced tables would be deleted at once, because tables.undo_window is 0 or a disk is full: add --yes to confirm")
+	}
+	return c.consent.Approve(cmd, d)
 }
 
 func printRestorePlan(out io.Writer, r *restore.Report) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/conc"
 )
@@ -34,6 +35,8 @@ indefinitely. With --wait, the nodes rewrite those files, and the command return
 member's files hold any of the events. That includes events that retention, an earlier
 delete or a topology change has removed.
 
+On a terminal the command shows what it deletes and asks first, unless --yes is given.
+
 --wait first waits for tombstone GC, which takes 15 to 30 minutes with the default
 settings. A cluster of one node waits only for antientropy.purge_lag (5 minutes), and
 keeps the tombstone, with the stream's name, for at least a day. The command prints what
@@ -52,17 +55,18 @@ and cursors, or blocks that the file system has freed but not overwritten.`
 
 // eraser is one run of "stream erase".
 type eraser struct {
-	cmd    *cobra.Command
-	client *client.Client
-	output outputFlag
+	cmd     *cobra.Command
+	client  *client.Client
+	output  outputFlag
+	nodes   httpFlag
+	consent consent.Flags
 
-	prefix, level     string
-	wait, yes, dryRun bool
-	at                int64 // not 0: the deletion has happened before
+	prefix, level string
+	wait          bool
+	at            int64 // not 0: the deletion has happened before
 }
 
 func newStreamErase() *cobra.Command {
-	var nodes httpFlag
 	e := &eraser{}
 	e.cmd = &cobra.Command{
 		Use:   "erase STREAM",
@@ -73,7 +77,7 @@ func newStreamErase() *cobra.Command {
   dunlin stream erase harbour/tugs --wait --at 1773468031250114`,
 		Args: e.checkArguments,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return nodes.with(cmd, func(c *client.Client) error {
+			return e.nodes.with(cmd, func(c *client.Client) error {
 				e.client = c
 				if len(args) == 0 {
 					return e.erasePrefix(cmd.Context())
@@ -82,13 +86,12 @@ func newStreamErase() *cobra.Command {
 			})
 		},
 	}
-	nodes.add(e.cmd)
+	e.nodes.add(e.cmd)
 	e.output.add(e.cmd, "text", "json")
 	levelFlag(e.cmd, "w", &e.level)
 	f := e.cmd.Flags()
 	f.StringVar(&e.prefix, "prefix", "", "erase all streams whose names start with `PREFIX`")
-	f.BoolVar(&e.yes, "yes", false, "with --prefix: do not ask")
-	f.BoolVar(&e.dryRun, "dry-run", false, "with --prefix: list the streams, and delete nothing")
+	e.consent.Add(e.cmd, "what would be deleted")
 	f.BoolVar(&e.wait, "wait", false, "wait until the events are gone from all disks")
 	f.Int64Var(&e.at, "at", 0, "delete nothing, and wait for the earlier deletion with this `TIMESTAMP`")
 	return e.cmd
@@ -101,8 +104,8 @@ func (e *eraser) checkArguments(cmd *cobra.Command, args []string) error {
 		return errors.New("--at needs the timestamp that the erasure has printed, which is in microseconds")
 	case e.at != 0 && !e.wait:
 		return errors.New("--at needs --wait: it resumes waiting for an earlier deletion")
-	case e.dryRun && (!byPrefix || e.at != 0):
-		return errors.New("--dry-run needs --prefix, and does not go with --at")
+	case e.consent.DryRun && e.at != 0:
+		return errors.New("--dry-run does not go with --at, which deletes nothing")
 	case !byPrefix:
 		return cobra.ExactArgs(1)(cmd, args)
 	case len(args) > 0:
@@ -130,6 +133,11 @@ func (e *eraser) eraseStream(ctx context.Context, name string) (err error) {
 	seen := result.Visible != nil && *result.Visible
 	if !seen {
 		if err := e.refuseStar(ctx, name); err != nil {
+			return err
+		}
+	}
+	if e.at == 0 && e.consent.Previews(e.cmd) {
+		if err := e.approveStream(ctx, result); err != nil {
 			return err
 		}
 	}
@@ -186,11 +194,7 @@ func (r erasedStream) gone() string {
 func (e *eraser) hasEvents(ctx context.Context, name string) *bool {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	level := e.level
-	if strings.EqualFold(level, "any") {
-		level = "one"
-	}
-	for _, err := range e.client.Events(ctx, name, client.ReadOptions{Limit: 1, Level: level}) {
+	for _, err := range e.client.Events(ctx, name, client.ReadOptions{Limit: 1, Level: readLevel(e.level)}) {
 		if err != nil {
 			fmt.Fprintf(e.cmd.ErrOrStderr(), "Cannot check whether %q has events: %v\n", name, err)
 			return nil
@@ -198,6 +202,14 @@ func (e *eraser) hasEvents(ctx context.Context, name string) *bool {
 		return new(true)
 	}
 	return new(false)
+}
+
+// readLevel is the level at which a command looks at what it would delete at a write level.
+func readLevel(write string) string {
+	if strings.EqualFold(write, "any") {
+		return "one"
+	}
+	return write
 }
 
 // refuseStar fails if a name under which nothing was found looks like a pattern for other streams,

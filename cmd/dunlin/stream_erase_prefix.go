@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/input/literal"
 )
@@ -31,10 +32,6 @@ func (e *eraser) erasePrefix(ctx context.Context) error {
 	plan, err := e.plan(ctx)
 	if err != nil {
 		return err
-	}
-	if e.dryRun {
-		fmt.Fprintf(e.cmd.ErrOrStderr(), "Found %s. Nothing was deleted.\n", describeStreams(plan))
-		return e.output.print(e.cmd, erasedPrefix{Prefix: e.prefix, Streams: plan.Streams}, func(out io.Writer) error { return printNames(out, plan.Streams) })
 	}
 	if plan, err = e.approve(ctx, plan); err != nil {
 		return err
@@ -86,33 +83,36 @@ func (e *eraser) plan(ctx context.Context) (client.PrefixErasure, error) {
 	return plan, e.refuseStar(ctx, e.prefix)
 }
 
-// approve shows the streams, and returns the plan to carry out if the user agrees.
+// approve shows the streams, and returns the plan to carry out if the command may go on.
 func (e *eraser) approve(ctx context.Context, shown client.PrefixErasure) (client.PrefixErasure, error) {
 	loud := e.cmd.ErrOrStderr()
-	if err := printNames(loud, shown.Streams); err != nil {
-		return shown, err
+	listNames := func(out io.Writer) error { return printNames(out, shown.Streams) }
+	plan := shown
+	d := consent.Deletion{
+		Target:   e.nodes.target(ctx, e.client),
+		Loss:     listNames,
+		Question: fmt.Sprintf("Erase %s, and any that are added meanwhile? This cannot be undone.", describeStreams(shown)),
+		NeedsYes: &usageError{fmt.Errorf("found %s, and deleted nothing: a script needs --yes", describeStreams(shown))},
+		Report: func() error {
+			fmt.Fprintf(loud, "Found %s. Nothing was deleted.\n", describeStreams(shown))
+			return e.output.print(e.cmd, erasedPrefix{Prefix: e.prefix, Streams: shown.Streams}, listNames)
+		},
+		// The user expects the erasure to cover all up to the answer.
+		Recheck: func() (err error) {
+			if plan, err = e.plan(ctx); err != nil {
+				return err
+			}
+			return printNames(loud, slices.DeleteFunc(slices.Clone(plan.Streams), func(name string) bool {
+				_, known := slices.BinarySearch(shown.Streams, name)
+				return known
+			}))
+		},
 	}
-	switch {
-	case e.yes:
-		return shown, nil
-	case !onTerminal(e.cmd):
-		return shown, &usageError{fmt.Errorf("found %s, and deleted nothing: a script needs --yes", describeStreams(shown))}
-	case len(shown.Streams) == 0:
-		return shown, nil
+	if len(shown.Streams) == 0 && e.consent.Asks(e.cmd) {
+		d.Question = ""
 	}
-	if err := confirm(e.cmd, fmt.Sprintf("Erase %s, and any that are added meanwhile? This cannot be undone.", describeStreams(shown))); err != nil {
-		return shown, err
-	}
-	// The user may have taken long, and expects the erasure to cover all up to the answer.
-	plan, err := e.plan(ctx)
-	if err != nil {
-		return plan, err
-	}
-	added := slices.DeleteFunc(slices.Clone(plan.Streams), func(name string) bool {
-		_, known := slices.BinarySearch(shown.Streams, name)
-		return known
-	})
-	return plan, printNames(loud, added)
+	err := e.consent.Approve(e.cmd, d)
+	return plan, err
 }
 
 func (e *eraser) awaitPrefix(ctx context.Context, result erasedPrefix, begun, gone string) error {

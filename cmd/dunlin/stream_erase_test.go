@@ -52,7 +52,7 @@ func (n *erasingNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case path == "/v1/prefix/streams":
 		list(slices.Concat(n.visible, n.hidden))
 	case slices.Contains(n.visible, r.FormValue("stream")):
-		fmt.Fprint(w, `{"events":[{"id":"2cdf7600-1f6b-11f1-be23-e8160039594a","data":1}]}`)
+		fmt.Fprint(w, `{"events":[{"id":"2cdf7600-1f6b-11f1-be23-e8160039594a","time":"2026-03-14T06:00:00Z","data":1}]}`)
 	default:
 		fmt.Fprint(w, `{"events":[]}`)
 	}
@@ -101,7 +101,9 @@ func TestStreamErase(t *testing.T) {
 		{line: "--prefix= --yes", code: 2, loud: "is empty"},
 		{line: "web/a --prefix web/ --yes", code: 2},
 		{line: "web/a web/b", code: 2},
-		{line: "web/a --dry-run", code: 2},
+		{line: "web/a --dry-run", out: `The stream "web/a" has 1 event, from 2026-03-14T06:00:00Z to`},
+		{line: "web/ --dry-run --yes", out: `The stream "web/" has no visible events`, loud: "--prefix 'web/'"},
+		{line: "web/a --dry-run --wait --at 1773468031000007", code: 2},
 		{line: "web/a --wait --at 0", code: 2},
 		{line: "web/a --wait --at 20260314063000", code: 2, loud: "microseconds"},
 		{line: "--prefix web/ --wait --at 1773468031", code: 2, loud: "microseconds"},

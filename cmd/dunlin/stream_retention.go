@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 )
 
@@ -18,13 +19,12 @@ func newStreamRetention() *cobra.Command {
 		Short:   "Give stream prefixes retention periods of their own",
 		Example: "  dunlin stream retention set 'debug/*' 3d\n  dunlin stream retention list",
 	}
-	canAsk := func() bool { return onTerminal(cmd) && interactive() }
-	cmd.AddCommand(newRetentionSet(canAsk), newRetentionList(), newRetentionDrop(canAsk))
+	cmd.AddCommand(newRetentionSet(), newRetentionList(), newRetentionDrop())
 	return cmd
 }
 
-func newRetentionSet(canAsk func() bool) *cobra.Command {
-	r := &ruleCommand{canAsk: canAsk}
+func newRetentionSet() *cobra.Command {
+	r := &ruleCommand{}
 	return r.addFlags(&cobra.Command{
 		Use:   "set 'PREFIX*' PERIOD",
 		Short: "Set how long the streams with a prefix keep their events",
@@ -47,8 +47,8 @@ The command shows what a shorter period deletes. On a terminal it asks first, un
 	})
 }
 
-func newRetentionDrop(canAsk func() bool) *cobra.Command {
-	r := &ruleCommand{canAsk: canAsk}
+func newRetentionDrop() *cobra.Command {
+	r := &ruleCommand{}
 	return r.addFlags(&cobra.Command{
 		Use:   "drop 'PREFIX*'",
 		Short: "Remove the retention rule of a prefix",
@@ -64,28 +64,24 @@ prefix, if there is one. If that deletes events, the command shows them and asks
 
 // ruleCommand is "stream retention set" or "drop".
 type ruleCommand struct {
-	port   adminFlag
-	output outputFlag
-	dryRun bool
-	yes    bool
-	canAsk func() bool
+	port    adminFlag
+	output  outputFlag
+	consent consent.Flags
 }
 
 func (r *ruleCommand) addFlags(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().BoolVar(&r.dryRun, "dry-run", false, "show what would be deleted, and change nothing")
-	cmd.Flags().BoolVar(&r.yes, "yes", false, "do not ask before a shorter period deletes events")
+	r.consent.Add(cmd, "what would be deleted")
 	r.output.add(cmd, "table", "json")
 	r.port.add(cmd)
 	return cmd
 }
 
 func (r *ruleCommand) run(cmd *cobra.Command, change client.RetentionChange) error {
-	change.DryRun = r.dryRun
 	// In a script, "$TEAM*" with an unset variable would be all streams.
-	ask := !r.dryRun && !r.yes && (r.canAsk() || change.Streams == "*")
+	previews := r.consent.Previews(cmd) || (change.Streams == "*" && !r.consent.Yes)
 	return r.port.with(cmd, func(c *client.Admin) error {
-		if ask {
-			if err := r.askFirst(cmd, c, change); err != nil {
+		if previews {
+			if err := r.approve(cmd, c, change); err != nil {
 				return err
 			}
 		}
@@ -93,19 +89,16 @@ func (r *ruleCommand) run(cmd *cobra.Command, change client.RetentionChange) err
 		if err != nil {
 			return explainRuleError(err)
 		}
-		if !change.Drop {
-			r.checkPrefix(cmd.Context(), c, change.Streams, done.Deletes != nil, cmd.ErrOrStderr())
+		if !previews {
+			r.warnOfRule(cmd, c, change, done)
 		}
 		out := cmd.OutOrStdout()
 		switch {
 		case r.output.json():
 			return printJSON(out, done)
-		case r.dryRun:
-			printStreamLoss(cmd, out, c, done)
-			_, err = fmt.Fprintln(out, "Nothing was changed (--dry-run).")
-			return err
-		case !ask && done.Deletes != nil:
+		case !previews && done.Deletes != nil:
 			printStreamLoss(cmd, cmd.ErrOrStderr(), c, done)
+			fmt.Fprintln(cmd.ErrOrStderr(), r.port.target(cmd.Context(), c))
 		}
 		outcome := "retention set to " + change.Retention
 		if change.Drop {
@@ -116,21 +109,39 @@ func (r *ruleCommand) run(cmd *cobra.Command, change client.RetentionChange) err
 	})
 }
 
-// askFirst returns nil if a change shortens no period, or if the person agrees to what it deletes.
-func (r *ruleCommand) askFirst(cmd *cobra.Command, c *client.Admin, change client.RetentionChange) error {
+func (r *ruleCommand) warnOfRule(cmd *cobra.Command, c *client.Admin, change client.RetentionChange, plan client.RetentionChanged) {
+	if !change.Drop {
+		r.checkPrefix(cmd.Context(), c, change.Streams, plan.Deletes != nil, cmd.ErrOrStderr())
+	}
+}
+
+// approve shows what a change deletes, and returns nil if the command may make it.
+func (r *ruleCommand) approve(cmd *cobra.Command, c *client.Admin, change client.RetentionChange) error {
 	change.DryRun = true
 	plan, err := c.ChangeStreamRetention(cmd.Context(), change)
-	if err != nil || plan.Deletes == nil {
+	if err != nil {
 		return explainRuleError(err)
 	}
-	printStreamLoss(cmd, cmd.ErrOrStderr(), c, plan)
-	switch {
-	case !r.canAsk():
-		return errors.New("'*' matches all streams, and nothing was changed: confirm with --yes")
-	case change.Drop:
-		return confirm(cmd, "Drop this rule?")
+	r.warnOfRule(cmd, c, change, plan)
+	d := consent.Deletion{
+		Target: r.port.target(cmd.Context(), c),
+		Loss: func(out io.Writer) error {
+			printStreamLoss(cmd, out, c, plan)
+			return nil
+		},
+		Report: r.output.reportAsJSON(cmd, plan),
 	}
-	return confirm(cmd, "Set this retention?")
+	if change.Streams == "*" {
+		d.NeedsYes = errors.New("'*' matches all streams, and nothing was changed: confirm with --yes")
+	}
+	switch {
+	case plan.Deletes == nil:
+	case change.Drop:
+		d.Question = "Drop this rule?"
+	default:
+		d.Question = "Set this retention?"
+	}
+	return r.consent.Approve(cmd, d)
 }
 
 // explainRuleError makes a usage error of a pattern or period that the node has refused.

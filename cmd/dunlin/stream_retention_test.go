@@ -90,11 +90,10 @@ func TestRetentionRuleCommands(t *testing.T) {
 		{"list", "", "waiting for a cutoff", false},
 	} {
 		rules.changed = false
-		canAsk := func() bool { return c.typed != "" }
 		cmd := &cobra.Command{SilenceErrors: true, SilenceUsage: true}
-		cmd.AddCommand(newRetentionSet(canAsk), newRetentionDrop(canAsk), newRetentionList())
+		cmd.AddCommand(newRetentionSet(), newRetentionDrop(), newRetentionList())
 		var out bytes.Buffer
-		cmd.SetIn(strings.NewReader(c.typed))
+		cmd.SetIn(keyboard{strings.NewReader(c.typed), c.typed != ""})
 		cmd.SetOut(&out)
 		cmd.SetErr(&out)
 		cmd.SetArgs(append(strings.Fields(c.line), "--admin", port.URL))

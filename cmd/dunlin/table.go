@@ -11,20 +11,18 @@ import (
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 // tableSet is the command "table set".
 type tableSet struct {
-	port   adminFlag
-	output outputFlag
-	change client.TableSettings
-	sloppy bool
-	dryRun bool
-	yes    bool
-	// canAsk reports whether a person would see a question, and could reply.
-	canAsk func() bool
+	port    adminFlag
+	output  outputFlag
+	change  client.TableSettings
+	sloppy  bool
+	consent consent.Flags
 }
 
 func newTableCommand() *cobra.Command {
@@ -33,8 +31,8 @@ func newTableCommand() *cobra.Command {
 		Short:   "Change tables, and undo a DROP or TRUNCATE",
 		Example: "  dunlin table set dunlin.events --retention 30d\n  dunlin table undrop shop.orders",
 	}
-	set := tableSet{canAsk: func() bool { return onTerminal(cmd) && interactive() }}
-	cmd.AddCommand(set.command(), newTableOffline(), newTableUndrop(), newTableForget(set.canAsk))
+	var set tableSet
+	cmd.AddCommand(set.command(), newTableOffline(), newTableUndrop(), newTableForget())
 	return cmd
 }
 
@@ -70,8 +68,7 @@ R + W > N. --read-repair sets what a read does when it finds a stale replica.`,
 	cmd.Flags().StringVar(&s.change.MinRetention, "min-retention", "", "the period that --max-disk never deletes: 3d, 12h")
 	cmd.Flags().BoolVar(&s.sloppy, "sloppy", false, "sloppy quorum: other nodes accept writes for replicas that are down")
 	cmd.Flags().StringVar(&s.change.ReadRepair, "read-repair", "", "blocking, async or off")
-	cmd.Flags().BoolVar(&s.dryRun, "dry-run", false, "show what would be deleted, and change nothing")
-	cmd.Flags().BoolVar(&s.yes, "yes", false, "do not ask before a shorter retention or a size limit deletes data")
+	s.consent.Add(cmd, "what would be deleted")
 	s.output.add(cmd, "table", "json")
 	s.port.add(cmd)
 	return cmd
@@ -118,12 +115,9 @@ func (s *tableSet) run(cmd *cobra.Command, table string) error {
 			return err
 		}
 	}
-	if s.dryRun {
-		return wrap("table set", s.preview(cmd, c, table))
-	}
-	ask := limited && !s.yes && s.canAsk()
-	if ask {
-		if err := s.askFirst(cmd, c, table); err != nil {
+	previews := s.consent.DryRun || (limited && s.consent.Asks(cmd))
+	if previews {
+		if err := s.approve(cmd, c, table); err != nil {
 			return wrap("table set", err)
 		}
 	}
@@ -132,9 +126,10 @@ func (s *tableSet) run(cmd *cobra.Command, table string) error {
 		return wrap("table set", explainUnknownLimit(err))
 	}
 	err = show(cmd.OutOrStdout(), s.output, raw, func(out io.Writer, done client.TablePlan) error {
-		if !ask && mayDelete(done) {
+		if !previews && mayDelete(done) {
 			printLoss(cmd.ErrOrStderr(), done)
 			printDelay(cmd.Context(), cmd.ErrOrStderr(), c)
+			fmt.Fprintln(cmd.ErrOrStderr(), s.port.target(cmd.Context(), c))
 		}
 		_, err := fmt.Fprintf(out, "%s: changed\n", table)
 		return err
@@ -164,44 +159,29 @@ func (s *tableSet) plan(cmd *cobra.Command, c *client.Admin, table string) (clie
 	return plan, explainUnknownLimit(err)
 }
 
-// preview is the dry run.
-func (s *tableSet) preview(cmd *cobra.Command, c *client.Admin, table string) error {
+// approve shows what the change deletes, and returns nil if the command may make it.
+func (s *tableSet) approve(cmd *cobra.Command, c *client.Admin, table string) error {
+	d := consent.Deletion{Target: s.port.target(cmd.Context(), c), Question: "Set this retention?"}
 	plan, err := s.plan(cmd, c, table)
-	if errors.Is(err, errCannotPlan) {
+	switch {
+	case errors.Is(err, errCannotPlan) && s.consent.DryRun:
 		return fmt.Errorf("nothing was changed: %w: give an upgraded node with --node", err)
-	}
-	if err != nil {
-		return err
-	}
-	out := cmd.OutOrStdout()
-	if s.output.json() {
-		return printJSON(out, plan)
-	}
-	if !mayDelete(plan) {
-		fmt.Fprintf(out, "%s: this change deletes nothing.\n", table)
-	} else {
-		printLoss(out, plan)
-		printDelay(cmd.Context(), out, c)
-	}
-	_, err = fmt.Fprintln(out, "Nothing was changed (--dry-run).")
-	return err
-}
-
-// askFirst shows what a shorter retention deletes, and returns nil if the person agrees.
-func (s *tableSet) askFirst(cmd *cobra.Command, c *client.Admin, table string) error {
-	loud := cmd.ErrOrStderr()
-	switch plan, err := s.plan(cmd, c, table); {
 	case errors.Is(err, errCannotPlan) && s.change.Retention != "":
-		fmt.Fprintf(loud, "%s: every window that ended more than %s ago is deleted permanently; %v.\n", table, s.change.Retention, err)
+		d.Loss = consent.Linef("%s: every window that ended more than %s ago is deleted permanently; %v.", table, s.change.Retention, err)
 	case err != nil:
 		return err
 	case !mayDelete(plan):
-		return nil
+		d.Loss = consent.Linef("%s: this change deletes nothing.", table)
+		d.Question = ""
 	default:
-		printLoss(loud, plan)
-		printDelay(cmd.Context(), loud, c)
+		d.Loss = func(out io.Writer) error {
+			printLoss(out, plan)
+			printDelay(cmd.Context(), out, c)
+			return nil
+		}
 	}
-	return confirm(cmd, "Set this retention?")
+	d.Report = s.output.reportAsJSON(cmd, plan)
+	return s.consent.Approve(cmd, d)
 }
 
 const singleNodeDelay = `This cluster has one node, whose clock no other confirms. So the node drops each window a day

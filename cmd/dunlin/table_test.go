@@ -3,6 +3,8 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -25,7 +28,7 @@ type retained struct {
 }
 
 func (r *retained) Status() (admin.Status, error) {
-	return admin.Status{Members: make([]admin.Member, r.members)}, nil
+	return admin.Status{Cluster: "prod", ClusterID: "7", Members: make([]admin.Member, r.members)}, nil
 }
 
 func (r *retained) SetTable(context.Context, string, schema.Settings) error {
@@ -74,10 +77,19 @@ WARNING: a node may refuse writes before it reaches this limit. Its disk reserve
 The limit deletes nothing now.
 `
 
+// keyboard is a command's standard input.
+type keyboard struct {
+	io.Reader
+	terminal bool
+}
+
+func (k keyboard) IsTerminal() bool { return k.terminal }
+
 func TestShorterRetention(t *testing.T) {
 	const (
 		changed  = "k.t: changed\n"
-		question = "\nSet this retention? [y/N] "
+		target   = "Cluster: \"prod\" (id 7) at URL\n"
+		question = target + "\nSet this retention? [y/N] "
 		dry      = "Nothing was changed (--dry-run).\n"
 		blind    = "k.t: every window that ended more than 30d ago is deleted permanently; this node runs an older release, which cannot show what would be deleted.\n"
 	)
@@ -92,18 +104,18 @@ func TestShorterRetention(t *testing.T) {
 		{flags: "--retention 30d", typed: "y\n", out: changed, loud: shownLoss + question, changes: 1},
 		{flags: "--retention 30d", typed: "\n", loud: shownLoss + question, fails: true},
 		{flags: "--retention 30d", typed: "", loud: shownLoss + question, fails: true},
-		{flags: "--retention 30d --yes", out: changed, loud: shownLoss, changes: 1},
-		{flags: "--retention 30d", script: true, out: changed, loud: shownLoss, changes: 1},
-		{flags: "--retention 30d --dry-run --yes", out: shownLoss + dry},
-		{flags: "--retention 30d --dry-run", single: true, out: shownLoss + singleNodeDelay + dry},
-		{flags: "--retention 30d --yes", single: true, out: changed, loud: shownLoss + singleNodeDelay, changes: 1},
+		{flags: "--retention 30d --yes", out: changed, loud: shownLoss + target, changes: 1},
+		{flags: "--retention 30d", script: true, out: changed, loud: shownLoss + target, changes: 1},
+		{flags: "--retention 30d --dry-run --yes", out: shownLoss + dry, loud: target},
+		{flags: "--retention 30d --dry-run", single: true, out: shownLoss + singleNodeDelay + dry, loud: target},
+		{flags: "--retention 30d --yes", single: true, out: changed, loud: shownLoss + singleNodeDelay + target, changes: 1},
 		{flags: "--retention 30d", single: true, typed: "\n", loud: shownLoss + singleNodeDelay + question, fails: true},
-		{flags: "--retention 100d --dry-run", out: "k.t: this change deletes nothing.\n" + dry},
+		{flags: "--retention 100d --dry-run", out: "k.t: this change deletes nothing.\n" + dry, loud: target},
 		{flags: "--retention 100d", out: changed, changes: 1},
 		{flags: "--retention unlimited", out: changed, changes: 1},
 		{flags: "--max-disk 80% --min-retention 3d", typed: "\n", loud: shownLimit + question, fails: true},
-		{flags: "--max-disk 80% --min-retention 3d --yes", out: changed, loud: shownLimit, changes: 1},
-		{flags: "--retention 30d --max-disk 80% --min-retention 3d --dry-run", out: shownLoss + shownLimit + dry},
+		{flags: "--max-disk 80% --min-retention 3d --yes", out: changed, loud: shownLimit + target, changes: 1},
+		{flags: "--retention 30d --max-disk 80% --min-retention 3d --dry-run", out: shownLoss + shownLimit + dry, loud: target},
 		{flags: "--max-disk off", out: changed, changes: 1},
 		{flags: "--max-disk OFF", out: changed, changes: 1},
 		{flags: "--max-disk 0.8% --min-retention 3d", fails: true},
@@ -132,15 +144,17 @@ func TestShorterRetention(t *testing.T) {
 		}))
 		t.Setenv("DUNLIN_DATA_DIR", runsIn(t, t.TempDir(), port.URL, "key"))
 		var out, loud bytes.Buffer
-		cmd := (&tableSet{canAsk: func() bool { return !c.script }}).command()
+		cmd := (&tableSet{}).command()
 		cmd.SilenceErrors, cmd.SilenceUsage = true, true
-		cmd.SetIn(strings.NewReader(c.typed))
+		cmd.SetIn(keyboard{strings.NewReader(c.typed), !c.script})
 		cmd.SetOut(&out)
 		cmd.SetErr(&loud)
 		cmd.SetArgs(append(strings.Fields(c.flags), "k.t", "--admin", port.URL))
-		err = cmd.ExecuteContext(t.Context())
+		if err = cmd.ExecuteContext(t.Context()); errors.Is(err, consent.ErrDryRun) {
+			err = nil
+		}
 		port.Close()
-		if (err != nil) != c.fails || out.String() != c.out || loud.String() != c.loud || cluster.changes != c.changes {
+		if (err != nil) != c.fails || out.String() != c.out || strings.ReplaceAll(loud.String(), port.URL, "URL") != c.loud || cluster.changes != c.changes {
 			t.Errorf("%s, typed %q: error %v, %d changes, output:\n%s\nand on standard error:\n%s", c.flags, c.typed, err, cluster.changes, &out, &loud)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,7 +16,7 @@ import (
 
 // undoing makes a command about offline tables, as asking does. It checks the name and --id first,
 // and gives ask the name as the catalog spells it.
-func undoing[T any](cmd *cobra.Command, ask func(c *client.Admin, args []string) (T, error), show func(io.Writer, T) error) *cobra.Command {
+func undoing[T any](cmd *cobra.Command, flags *adminCommand, ask func(c *client.Admin, args []string) (T, error), show func(io.Writer, T) error) *cobra.Command {
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 && strings.Trim(args[0], ".") == "" { // it would vanish from the request's path
 			return &usageError{fmt.Errorf("the name is %q: give KEYSPACE.TABLE, or a KEYSPACE", args[0])}
@@ -27,7 +26,7 @@ func undoing[T any](cmd *cobra.Command, ask func(c *client.Admin, args []string)
 		}
 		return nil
 	}
-	return asking(cmd, "table", func(c *client.Admin, args []string) (T, error) {
+	return askingWith(cmd, flags, "table", func(c *client.Admin, args []string) (T, error) {
 		answer, err := askByName(cmd, c, args, ask)
 		if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound && p.Field == "" {
 			err = errors.New("this node runs an older release, which keeps no dropped tables")
@@ -57,7 +56,7 @@ DROP, TRUNCATE, an undrop or a restore has taken offline for the undo window
 		Example: "  dunlin table offline\n  dunlin table offline -o json",
 		Args:    cobra.NoArgs,
 	}
-	return undoing(cmd, func(c *client.Admin, _ []string) (client.OfflineTables, error) {
+	return undoing(cmd, &adminCommand{}, func(c *client.Admin, _ []string) (client.OfflineTables, error) {
 		return c.OfflineTables(cmd.Context())
 	}, func(out io.Writer, list client.OfflineTables) error {
 		if len(list.Tables) == 0 {
@@ -90,6 +89,7 @@ func printOffline(out io.Writer, list client.OfflineTables) error {
 func newTableUndrop() *cobra.Command {
 	var options client.UndropOptions
 	var merge bool
+	var flags undoFlags
 	cmd := &cobra.Command{
 		Use:   "undrop KEYSPACE[.TABLE]",
 		Short: "Undo a DROP TABLE, DROP KEYSPACE or TRUNCATE",
@@ -100,6 +100,7 @@ newest that has rows comes back; --id chooses another.
 
 If the name belongs to a table that has rows, nothing is changed: use --merge, --as or
 --replace. A table that loses its name goes offline in turn, so its rows are not lost.
+On a terminal, --replace asks first, unless --yes is given.
 
 --merge copies a truncated table's rows beside those written since, with their timestamps
 and TTLs, while clients go on. Newer writes win, and what was deleted since stays deleted.
@@ -115,7 +116,11 @@ instead.`,
 	cmd.Flags().Uint32Var(&options.ID, "id", 0, "the table with this `ID`, from \"dunlin table offline\"")
 	cmd.Flags().BoolVar(&options.Replace, "replace", false, "take the name from a table that has rows, which goes offline")
 	cmd.Flags().BoolVar(&merge, "merge", false, "copy the rows of a truncated table into the table that has its name")
-	return undoing(cmd, func(c *client.Admin, args []string) (any, error) {
+	flags.consent.Add(cmd, "which tables --replace would exchange")
+	return undoing(cmd, &flags.adminCommand, func(c *client.Admin, args []string) (any, error) {
+		if flags.consent.DryRun && (merge || !options.Replace) {
+			return nil, &usageError{errors.New(`--dry-run needs --replace: no other undrop takes rows away. "dunlin table offline" lists what can be undropped`)}
+		}
 		if merge {
 			return mergeTable(cmd, c, args[0], options)
 		}
@@ -125,6 +130,11 @@ instead.`,
 		}
 		noteLowerCase(cmd, options.As, as)
 		options.As = as
+		if options.Replace && flags.consent.Previews(cmd) {
+			if err := flags.approveReplace(cmd, c, args[0], options); err != nil {
+				return nil, err
+			}
+		}
 		return c.Undrop(cmd.Context(), args[0], options)
 	}, func(out io.Writer, done any) (err error) {
 		switch done := done.(type) {
@@ -157,66 +167,4 @@ func undroppedText(done client.Undropped) string {
 		fmt.Fprintf(&b, "WARNING: %s\n", text.Plain(w))
 	}
 	return b.String()
-}
-
-func newTableForget(canAsk func() bool) *cobra.Command {
-	var options client.ForgetOptions
-	var yes bool
-	cmd := &cobra.Command{
-		Use:   "forget KEYSPACE[.TABLE]",
-		Short: "Free the disk space of dropped or truncated tables at once",
-		Long: `End the undo window of all dropped and truncated tables with this name, or in this
-keyspace, and delete their rows for good. Online tables are not touched. The table of an
-unfinished restore is forgotten only by its --id.
-
-On a terminal the command lists the tables and asks first, unless --yes is given.`,
-		Example: "  dunlin table forget shop.orders\n  dunlin table forget shop.orders --id 12\n  dunlin table forget shop --dry-run",
-		Args:    cobra.ExactArgs(1),
-	}
-	cmd.Flags().Uint32Var(&options.ID, "id", 0, "only the table with this `ID`, from \"dunlin table offline\"")
-	cmd.Flags().BoolVar(&options.DryRun, "dry-run", false, "list what would be deleted, and change nothing")
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask first")
-	return undoing(cmd, func(c *client.Admin, args []string) (client.OfflineTables, error) {
-		if !yes && !options.DryRun && canAsk() {
-			if err := askToForget(cmd, c, args[0], options.ID); err != nil {
-				return client.OfflineTables{}, err
-			}
-		}
-		return c.Forget(cmd.Context(), args[0], options)
-	}, func(out io.Writer, list client.OfflineTables) (err error) {
-		if options.DryRun {
-			defer fmt.Fprintln(out, "Nothing was changed (--dry-run).")
-			return printOffline(out, list)
-		}
-		for _, t := range list.Tables {
-			_, err = fmt.Fprintf(out, "%s (id %d) is forgotten: about %s are being freed.\n", t.Table, t.ID, text.Bytes(t.Bytes))
-		}
-		return err
-	})
-}
-
-// askToForget lists what would be forgotten, and returns nil if the person agrees.
-func askToForget(cmd *cobra.Command, c *client.Admin, name string, id uint32) error {
-	list, err := c.Forget(cmd.Context(), name, client.ForgetOptions{ID: id, DryRun: true})
-	if err != nil {
-		return err
-	}
-	if err := printOffline(cmd.ErrOrStderr(), list); err != nil {
-		return err
-	}
-	if err := confirm(cmd, "Delete their rows for good?"); err != nil {
-		return err
-	}
-	// The answer may have taken long, and does not cover a table that went offline meanwhile.
-	current, err := c.Forget(cmd.Context(), name, client.ForgetOptions{ID: id, DryRun: true})
-	if err != nil {
-		return err
-	}
-	for _, t := range current.Tables {
-		shown := func(s client.OfflineTable) bool { return s.ID == t.ID && s.Since.Equal(t.Since) }
-		if !slices.ContainsFunc(list.Tables, shown) {
-			return fmt.Errorf("nothing was changed: %s (id %d) went offline after the list was shown; run the command again", t.Table, t.ID)
-		}
-	}
-	return nil
 }

@@ -30,6 +30,9 @@ func warnOfStreamScopes(ctx context.Context, c *client.Admin, typed []string, lo
 
 // scopeWarning is empty if a scope can hardly be misread. stream: and prefix: say what is meant.
 func scopeWarning(what string, tables []admin.Table) string {
+	if what == "*" { // as from "$TEAM*" with an unset variable
+		return "Warning: '*' covers every stream, also future ones. If this is meant, table:dunlin.events avoids the warning."
+	}
 	on, err := access.ParseScope(what)
 	if err != nil || on.Stream == "" {
 		return ""

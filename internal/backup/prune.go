@@ -1,11 +1,14 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
 )
@@ -33,6 +36,10 @@ type Pruned struct {
 	VersionedBytes int64 `json:"versioned_bytes,omitempty"`
 	// Events is nil unless the location is an archive.
 	Events *PrunedEvents `json:"events,omitempty"`
+	// Shortening is set if the prune needs PruneOptions.Shorten.
+	Shortening *ShorteningError `json:"-"`
+	// Cluster is that of the newest backup that names one.
+	Cluster uuid.UUID `json:"-"`
 }
 
 // Kept is a backup that Prune has kept.
@@ -100,6 +107,7 @@ func (r *Repository) Prune(ctx context.Context, o PruneOptions) (Pruned, error) 
 		return Pruned{}, fmt.Errorf("nothing was deleted, because %w", r.disagreement(name))
 	}
 	result.DryRun = o.DryRun
+	result.Shortening = archive.shortening
 	result.Events = archive.report(all, kept)
 	if !o.DryRun {
 		if err := archive.deleteFiles(ctx, doomed, all, kept); err != nil {
@@ -263,6 +271,7 @@ func (r *Repository) neededPacks(ctx context.Context, all []Summary, kept map[st
 func planDeletion(all []Summary, kept map[string]Reason, files []objstore.Entry, needed map[string]bool) (Pruned, []objstore.Entry) {
 	result := Pruned{Kept: []Kept{}, Removed: []string{}}
 	for _, b := range all {
+		result.Cluster = cmp.Or(b.Cluster, result.Cluster)
 		switch {
 		case kept[b.ID] != "":
 			result.Kept = append(result.Kept, Kept{b.ID, kept[b.ID]})

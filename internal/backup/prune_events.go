@@ -57,11 +57,11 @@ type archiver struct {
 	repo    *Repository
 	options *PruneOptions
 
-	period    time.Duration
-	shortened bool
-	start     int64           // of the period
-	held      map[string]bool // the backups that stay whole after a failure
-	result    PrunedEvents
+	period     time.Duration
+	shortening *ShorteningError // nil unless the period becomes shorter
+	start      int64            // of the period
+	held       map[string]bool  // the backups that stay whole after a failure
+	result     PrunedEvents
 }
 
 // newArchiver settles the period, and stores it before anything else changes.
@@ -75,9 +75,11 @@ func (r *Repository) newArchiver(ctx context.Context, all []Summary, o *PruneOpt
 	if o.KeepEvents != nil {
 		a.period = o.KeepEvents.Truncate(time.Second)
 	}
-	a.shortened = unreadable || a.period < stored
-	if a.shortened && !o.Shorten && !o.DryRun {
-		return nil, &ShorteningError{From: stored, To: a.period}
+	if unreadable || a.period < stored {
+		a.shortening = &ShorteningError{From: stored, To: a.period}
+	}
+	if a.shortening != nil && !o.Shorten && !o.DryRun {
+		return nil, a.shortening
 	}
 	a.start = Coverage(all).PeriodStart(a.period, coverage.At(o.Now))
 	a.result = PrunedEvents{Period: schema.Seconds(a.period), Began: stored == 0 && !unreadable}
@@ -140,7 +142,7 @@ func (a *archiver) isDue(b *Summary, need coverage.Need) bool {
 	if b.Extract == nil || need.Shrink {
 		return true
 	}
-	return a.shortened && !slices.Equal(need.Times, b.Extract.Times) // the operator may want erased events gone
+	return a.shortening != nil && !slices.Equal(need.Times, b.Extract.Times) // the operator may want erased events gone
 }
 
 // extract returns the new extract, or none in a dry run.
@@ -244,7 +246,7 @@ func (a *archiver) deleteFiles(ctx context.Context, doomed []objstore.Entry, all
 
 // report returns nil for a location that neither is nor was an archive.
 func (a *archiver) report(all []Summary, kept map[string]Reason) *PrunedEvents {
-	if a.period == 0 && !a.shortened {
+	if a.period == 0 && a.shortening == nil {
 		return nil
 	}
 	before := Coverage(all)

@@ -7,7 +7,7 @@ plant 'guards: ALTER KEYSPACE leaves out a datacenter without a warning' \
 
 plant 'guards: a datacenter is dropped without a question' \
   --test ./internal/test/e2e TestLeavingOutADatacenter \
-  --edit cmd/dunlin/keyspace.go 's/mayAsk := !flags.yes/mayAsk := flags.yes/'
+  --edit cmd/dunlin/keyspace.go 's/if plan.Started || len/if !plan.Started || len/'
 
 plant 'guards: a zone with half of the members keeps the majority' \
   --test ./internal/diagnose/doctor TestFiles \

@@ -23,11 +23,11 @@ plant 'safeguards: a restore keeps a period that deletes its rows' \
 
 plant 'safeguards: forget deletes a table that it has not listed' \
   --test ./internal/test/e2e TestSafeguardsOfOneNode \
-  --edit cmd/dunlin/table_undo.go 's/if !slices.ContainsFunc(list.Tables, shown) {/if false \&\& !slices.ContainsFunc(list.Tables, shown) {/'
+  --edit cmd/dunlin/table_forget.go 's/if !slices.ContainsFunc(list.Tables, shown) {/if false \&\& !slices.ContainsFunc(list.Tables, shown) {/'
 
 plant 'safeguards: a removal needs no --yes with --accept-data-loss' \
   --test ./internal/test/e2e TestSafeguardsOfRemovals \
-  --edit cmd/dunlin/change.go 's/case op.unconfirmed != nil:/case false:/'
+  --edit cmd/dunlin/change.go 's/if op.needsYes != nil {/if op.needsYes != nil \&\& !r.AcceptDataLoss {/'
 
 plant 'safeguards: a backup merges a much older directory' \
   --test ./internal/test/e2e TestSafeguardsOfSnapshots \

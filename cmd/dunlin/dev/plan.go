@@ -27,12 +27,14 @@ type Ports struct{ HTTP, Internode, Gossip, Admin, CQL int }
 type Options struct {
 	Nodes int
 	// Again starts, besides, those nodes that were added, and leaves out those that left.
-	Again  bool
-	Dir    string
-	Base   string // address of n1
-	Wipe   bool
-	Ports  Ports
-	Sample func(ctx context.Context, out io.Writer, urls []string) error // once all are ready; nil: nothing
+	Again bool
+	Dir   string
+	Base  string // address of n1
+	Wipe  bool
+	// ApproveWipe returns nil if Wipe may delete these files and directories, which may be none. It may be nil.
+	ApproveWipe func(paths []string) error
+	Ports       Ports
+	Sample      func(ctx context.Context, out io.Writer, urls []string) error // once all are ready; nil: nothing
 	// EventsWindow is the setting events.window of a new cluster; 0: the default.
 	EventsWindow time.Duration
 }
@@ -225,29 +227,41 @@ func seed(plan []node, of int, wipe bool) string {
 // nodeEntry matches the names of a node's directory and log.
 var nodeEntry = regexp.MustCompile(`^n[0-9]{1,2}(\.log|\.left)?$`)
 
-// wipe removes the data of earlier runs: only directories and logs named
-// as this command names them.
-func wipe(plan []node) error {
-	if len(plan) == 0 {
-		return nil
-	}
-	dir := filepath.Dir(plan[0].dir)
-	entries, err := os.ReadDir(dir) // a glob would read a * or [ in dir as a pattern, and reach other directories
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+// wipe removes the data of earlier runs.
+func (o Options) wipe(plan []node) error {
+	paths, err := earlierData(plan)
 	if err != nil {
 		return fmt.Errorf("dev: wipe: %w", err)
 	}
-	for _, entry := range entries {
-		if !nodeEntry.MatchString(entry.Name()) {
-			continue
+	if o.ApproveWipe != nil {
+		if err := o.ApproveWipe(paths); err != nil {
+			return err
 		}
-		if err := os.RemoveAll(filepath.Join(dir, entry.Name())); err != nil {
+	}
+	for _, path := range paths {
+		if err := os.RemoveAll(path); err != nil {
 			return fmt.Errorf("dev: wipe: %w", err)
 		}
 	}
 	return nil
+}
+
+// earlierData finds only directories and logs that are named as this command names them.
+func earlierData(plan []node) (paths []string, err error) {
+	if len(plan) == 0 {
+		return nil, nil
+	}
+	dir := filepath.Dir(plan[0].dir)
+	entries, err := os.ReadDir(dir) // a glob would read a * or [ in dir as a pattern, and reach other directories
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, entry := range entries {
+		if nodeEntry.MatchString(entry.Name()) {
+			paths = append(paths, filepath.Join(dir, entry.Name()))
+		}
+	}
+	return paths, err
 }
 
 // checkPorts refuses addresses that something else listens on: its answers would

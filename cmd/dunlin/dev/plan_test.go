@@ -63,7 +63,7 @@ func TestWipeTouchesOnlyItsOwn(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := wipe([]node{{dir: filepath.Join(dir, "n1")}}); err != nil {
+	if err := (Options{}).wipe([]node{{dir: filepath.Join(dir, "n1")}}); err != nil {
 		t.Fatal(err)
 	}
 	left, err := os.ReadDir(dir)

@@ -26,7 +26,7 @@ func Run(ctx context.Context, out io.Writer, o Options) error {
 		return err
 	}
 	if o.Wipe {
-		if err := wipe(plan); err != nil {
+		if err := o.wipe(plan); err != nil {
 			return err
 		}
 	}

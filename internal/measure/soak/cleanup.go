@@ -21,6 +21,17 @@ func (r *Removed) Print(out io.Writer) error {
 	return err
 }
 
+// PlanCleanup returns what Cleanup would delete.
+func PlanCleanup(ctx context.Context, cfg Config) (*Removed, error) {
+	return withRun(ctx, cfg, cleaning, func(r *run) (*Removed, error) {
+		planned := &Removed{Run: r.plan.id(), Streams: r.plan.streams()}
+		for _, progress := range r.ledger.Keys {
+			planned.Keys += progress.keys()
+		}
+		return planned, nil
+	})
+}
+
 // Cleanup deletes a run's data, and then its ledger. Every name comes from the plan and none from a
 // listing, so that even a stranger's stream under the run's prefix stays.
 func Cleanup(ctx context.Context, cfg Config) (*Removed, error) {
