@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"net"
 	"net/http"
 	"path"
 	"regexp"
@@ -47,8 +48,18 @@ func (a *API) recordDroppedRequest(w *answer, r *http.Request) {
 		return
 	}
 	if isCloudEvent(r.Header) || pathEndsWith(r, "/push", "/otlp", logsPath, "/v1/ingest") {
-		a.reject(r, rejects.Rejection{Kind: rejects.Requests, Count: 1, Status: w.status, Reason: w.failure})
+		a.reject(r, rejects.Rejection{Kind: rejects.Requests, Count: 1, Status: w.status, Reason: w.failure, Anonymous: a.isAnonymous(w, r)})
 	}
+}
+
+// isAnonymous reports whether a request lacks the login that the cluster needs. A request with a wrong
+// path has not been asked for one, and may well come from a real shipper.
+func (a *API) isAnonymous(w *answer, r *http.Request) bool {
+	if !a.env.Logins.Protected() || w.caller.Name != "" {
+		return false
+	}
+	caller := a.env.Logins.Anonymous(r.RemoteAddr)
+	return r.Header.Get("Authorization") == "" || caller.Basic(r) != nil
 }
 
 // pathEndsWith also recognizes a shipper with a wrong URL, such as /api/prom/push or /v1/logs/v1/logs.
@@ -65,6 +76,11 @@ var quotation = regexp.MustCompile(` "([^"\\]|\\.)*"?`)
 func (a *API) reject(r *http.Request, x rejects.Rejection) {
 	x.Reason = quotation.ReplaceAllString(x.Reason, " …")
 	x.Path = r.URL.Path
+	if x.Anonymous { // its tenant and its sender's name could be anybody's
+		x.Sender, _, _ = net.SplitHostPort(r.RemoteAddr)
+		a.env.Rejects.Add(x)
+		return
+	}
 	x.Sender = cmp.Or(parameter(r.URL.RawQuery, "sender"), senderOf(r))
 	if pathEndsWith(r, "/push", "/otlp", lokiLogsPath) {
 		x.Tenant = cmp.Or(r.Header.Get(labelset.Header), defaultTenant)

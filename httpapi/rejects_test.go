@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
@@ -139,5 +140,31 @@ func TestShipperWithoutAPasswordIsToldWhenToSendIt(t *testing.T) {
 	f.users.Add("shipper", "append s")
 	for _, request := range []string{pushRoute, "POST /v1/ingest?stream=s", "POST /v1/logs"} {
 		f.wantText(f.do(request, "{}", jsonType), 503, "password must come with the first request")
+	}
+}
+
+func TestAnonymousRequestsDisplaceNoShipper(t *testing.T) {
+	f := newAPI(t, newFakeStore(t), nil)
+	recorder := f.recordRejections()
+	shipper := f.users.Add("shipper", "append loki/shop/*")
+	send := func(path, tenant, login string) {
+		r := httptest.NewRequest(http.MethodPost, "http://127.0.0.1"+path, strings.NewReader("{}"))
+		r.RemoteAddr = "127.0.0.9:40000"
+		r.Header.Set("X-Scope-OrgID", tenant)
+		r.Header.Set("Authorization", strings.TrimPrefix(login, "Authorization: "))
+		f.api.ServeHTTP(httptest.NewRecorder(), r)
+	}
+	send("/api/prom/push?sender=alloy", "shop", shipper)
+	for i := range 40 {
+		send("/api/prom/push?sender=somebody", fmt.Sprint("t", i), "")
+		send("/api/prom/push?sender=somebody", "shop", kit.Basic("shipper", "wrong"))
+		send("/v1/logs/v1/logs?sender=somebody", "", "")
+	}
+	got := ""
+	for _, x := range recorder.Tallies() {
+		got += fmt.Sprintf("%d of %q from %s, anonymous %t;", x.Count, x.Tenant, x.Sender, x.Anonymous)
+	}
+	if want := `1 of "shop" from alloy, anonymous false;120 of "" from 127.0.0.9, anonymous true;`; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -20,6 +20,11 @@ func (e *exam) checkShippers() {
 		all = append(all, m.Report.Rejections...)
 	}
 	all = rejects.Merge(all)
+	isAnonymous := func(t rejects.Tally) bool { return t.Anonymous }
+	if i := slices.IndexFunc(all, isAnonymous); i >= 0 { // it takes no tenant's place among the notes
+		e.add(e.shipperNote(all[i]))
+		all = slices.DeleteFunc(all, isAnonymous)
+	}
 	for i, t := range all[:min(len(all), shipperNotesMax)] {
 		f := e.shipperNote(t)
 		if more := len(all) - shipperNotesMax; i == shipperNotesMax-1 && more > 0 {
@@ -30,12 +35,15 @@ func (e *exam) checkShippers() {
 }
 
 func (e *exam) shipperNote(t rejects.Tally) client.Finding {
-	isSame := func(other rejects.Tally) bool { return other.Kind == t.Kind && other.Tenant == t.Tenant }
+	isSame := func(other rejects.Tally) bool { return other.SameTally(t.Rejection) }
 	nodes := e.where(func(m *Member) bool { return m.Report != nil && slices.ContainsFunc(m.Report.Rejections, isSame) })
 	f := client.Finding{Check: "shipper", Severity: client.SeverityNote, Nodes: ids(nodes)}
 	shippers := "Shippers"
 	if t.Tenant != "" {
 		shippers = fmt.Sprintf("Shippers of tenant %.64q", t.Tenant)
+	}
+	if t.Anonymous {
+		shippers = "Senders without a login"
 	}
 	last := fmt.Sprintf("The last came %s ago from %.64q to %.64q", about(t.Age), t.Sender, t.Path)
 	if t.Kind == rejects.Requests {

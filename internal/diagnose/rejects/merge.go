@@ -15,15 +15,17 @@ const warnFor = time.Hour
 // Merge adds up several nodes' tallies by kind and tenant, and returns the most recent first.
 func Merge(tallies []Tally) (merged []Tally) {
 	type key struct {
-		kind   Kind
-		tenant string
+		kind      Kind
+		tenant    string
+		anonymous bool
 	}
 	index := map[key]int{}
 	byAge := func(a, b Tally) int { return cmp.Compare(a.Age, b.Age) }
 	for _, t := range slices.SortedStableFunc(slices.Values(tallies), byAge) {
-		i, found := index[key{t.Kind, t.Tenant}]
+		k := key{t.Kind, t.Tenant, t.Anonymous}
+		i, found := index[k]
 		if !found {
-			index[key{t.Kind, t.Tenant}] = len(merged)
+			index[k] = len(merged)
 			merged = append(merged, t)
 			continue
 		}

@@ -49,6 +49,14 @@ type Rejection struct {
 	Path   string `json:"path"`
 	Sender string `json:"sender"`
 	Reason string `json:"reason"`
+	// Anonymous says that the cluster needs logins, and the request had none. All such requests share one
+	// tally, which has no Tenant, and an address as its Sender.
+	Anonymous bool `json:"anonymous,omitempty"`
+}
+
+// SameTally reports whether two rejections are counted together.
+func (x Rejection) SameTally(other Rejection) bool {
+	return x.Kind == other.Kind && x.Tenant == other.Tenant && x.Anonymous == other.Anonymous
 }
 
 // Tally is the last rejection of a kind and a tenant, with the Count of all. Nodes exchange tallies as
@@ -64,8 +72,9 @@ type Recorder struct {
 	log      *slog.Logger
 	counters map[Kind]prometheus.Counter
 
-	mu    sync.Mutex // guards slots
-	slots map[Kind][]*slot
+	mu        sync.Mutex // guards the fields below
+	slots     map[Kind][]*slot
+	anonymous slot // apart, so that it replaces no tenant
 }
 
 // slot holds one tally. Its time of logging passes to the next tenant, so that a flood of new names
@@ -103,7 +112,11 @@ func (r *Recorder) Add(x Rejection) {
 		log = log.With("status", x.Status)
 	}
 	// The node's log drops a line whose message and first attribute repeat, so those two identify the tally.
-	log.Warn(LogMessage+" "+string(x.Kind), "tenant", x.Tenant, "count", x.Count, "total", total, "path", x.Path, "sender", x.Sender, "reason", x.Reason)
+	origin := slog.String("tenant", x.Tenant)
+	if x.Anonymous {
+		origin = slog.Bool("anonymous", true)
+	}
+	log.Warn(LogMessage+" "+string(x.Kind), origin, "count", x.Count, "total", total, "path", x.Path, "sender", x.Sender, "reason", x.Reason)
 }
 
 // clip returns a copy, so that no tally keeps a large header in memory.
@@ -119,7 +132,7 @@ func (r *Recorder) tally(x Rejection, now time.Time) (total int64, logs bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.slotFor(x)
-	if s.Tenant == x.Tenant && now.Sub(s.last) < keepFor {
+	if s.SameTally(x) && now.Sub(s.last) < keepFor {
 		x.Count += s.Count
 	} else {
 		s.first = now
@@ -135,6 +148,9 @@ func (r *Recorder) tally(x Rejection, now time.Time) (total int64, logs bool) {
 
 // slotFor returns the tenant's slot, or else a new slot, or else the least recent slot.
 func (r *Recorder) slotFor(x Rejection) *slot {
+	if x.Anonymous {
+		return &r.anonymous
+	}
 	slots := r.slots[x.Kind]
 	if i := slices.IndexFunc(slots, func(s *slot) bool { return s.Tenant == x.Tenant }); i >= 0 {
 		return slots[i]
@@ -154,7 +170,7 @@ func (r *Recorder) Tallies() (all []Tally) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, s := range slices.Concat(r.slots[Records], r.slots[Requests]) {
+	for _, s := range slices.Concat(r.slots[Records], r.slots[Requests], []*slot{&r.anonymous}) {
 		if age := time.Since(s.last); age < keepFor {
 			all = append(all, Tally{Rejection: s.Rejection, Age: age, FirstAge: time.Since(s.first)})
 		}
