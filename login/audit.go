@@ -13,6 +13,24 @@ import (
 // Audit writes the line of a change that the caller has made, or has tried to.
 func (c *Caller) Audit(did, on string, err error) { c.audit(did, on, err) }
 
+// AuditDetail is Audit with what exactly has changed, such as old and new values. detail may be empty.
+func (c *Caller) AuditDetail(did, on, detail string, err error) {
+	if detail == "" {
+		c.audit(did, on, err)
+		return
+	}
+	c.audit(did, on, err, "detail", detail)
+}
+
+// AuditStreamDelete writes the line of a delete of some times of a stream, or with "" of all of it.
+func (c *Caller) AuditStreamDelete(stream, times string, err error) {
+	did := "delete stream"
+	if times != "" {
+		did = "delete range"
+	}
+	c.AuditDetail(did, stream, times, err)
+}
+
 func (c *Caller) audit(did, on string, err error, more ...any) {
 	line := []any{"who", c.Name, "from", c.From, "did", did, "on", on, "ok", err == nil}
 	if err != nil {

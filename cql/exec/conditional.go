@@ -149,6 +149,7 @@ func (w *conditionalWrite) update(request *coordinator.UpdateRequest, permit siz
 
 // decide is coordinator.UpdateRequest.Decide. Its answer is a verdict.
 func (w *conditionalWrite) decide(current *coordinator.ReadResult, write *coordinator.Write) (any, error) {
+	w.call.deletes = nil // of an earlier attempt
 	v, err := w.check(current, write)
 	if v.applies {
 		err = w.transaction.Mutate(&w.run, int64(write.Timestamp()), &current.Static, current.Rows, w.writer)

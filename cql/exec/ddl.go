@@ -4,12 +4,15 @@ import (
 	"sync/atomic"
 
 	"github.com/dunlindb/dunlin/cql/define"
+	"github.com/dunlindb/dunlin/cql/parse"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/diagnose/schemadiff"
 	"github.com/dunlindb/dunlin/schema"
 )
 
-// decide has the catalog make the change of a DDL statement, and sets the warnings for its client.
-func (c *call) decide(d *define.Definition) (changed bool, err error) {
+// decide has the catalog make the change of a DDL statement, and sets the warnings for its client. It returns
+// the differences also after a timeout, which may have made them.
+func (c *call) decide(stmt parse.Statement, d *define.Definition) (changed bool, differences schemadiff.Differences, err error) {
 	view := c.env.Catalog.View()
 	removed := removedTables(view, d.Removal)
 	if r := d.Removal; r != nil && c.env.Undo != nil {
@@ -21,15 +24,23 @@ func (c *call) decide(d *define.Definition) (changed bool, err error) {
 	}
 	// The catalog applies a change to each version that it tries to follow, on any goroutine.
 	var last atomic.Pointer[[2]schema.Schema]
+	user, administers := c.session.Caller.Name, c.session.Caller.Administers()
 	changed, err = c.env.Catalog.Define(c.ctx, func(before schema.Schema) (schema.Schema, error) {
 		after, err := d.Change(before)
+		if err == nil && !administers {
+			err = checkBuiltins(user, stmt, schemadiff.Between(&before, &after))
+		}
 		if err == nil {
 			last.Store(&[2]schema.Schema{before, after})
 		}
 		return after, err
 	})
 	c.warnings = d.Warnings
-	if step := last.Load(); changed && step != nil {
+	step := last.Load()
+	if step != nil {
+		differences = schemadiff.Between(&step[0], &step[1])
+	}
+	if changed && step != nil {
 		c.warnIfUntold(view, removed)
 		c.warnings = append(c.warnings, d.UndoWarnings(&step[0], &step[1])...)
 		c.warnIfStaged(d)
@@ -37,7 +48,7 @@ func (c *call) decide(d *define.Definition) (changed bool, err error) {
 	if err == nil {
 		c.warnings = append(c.warnings, d.QueueWarnings(c.env.Catalog.View())...)
 	}
-	return changed, err
+	return changed, differences, err
 }
 
 // removedTables lists the tables that a statement drops or truncates; r is nil for any other statement.

@@ -174,6 +174,7 @@ type call struct {
 	unrepeatable bool           // running it again may store something twice
 	noWait       bool           // it must not wait for a larger permit
 	warnings     []string
+	deletes      []streamDelete // for the audit log
 	size         size           // of the permit that it has
 	lease        *bounds.Holder // holds its permits; nil while it is small
 	usage        usage.Write
@@ -214,6 +215,7 @@ func (e *Executor) Do(ctx context.Context, s *Session, r *wire.Request) (a Answe
 func gone(err error) bool { return is[*quorum.UnknownTableError](err) }
 
 func (c *call) answer(result wire.Result, err error, took time.Duration) Answer {
+	c.auditDeletes(err)
 	if c.metrics.seconds[c.kind].Observe(took.Seconds()); err == nil {
 		return Answer{Result: result, Warnings: c.warnings}
 	}
@@ -278,9 +280,12 @@ func (c *call) define(s *statement) (wire.Result, error) {
 	if err := roles.Check(&c.session.Caller, &needs); err != nil {
 		return nil, err
 	}
-	changed, err := c.decide(d)
+	changed, differences, err := c.decide(s.ast, d)
+	if e, ok := errors.AsType[*wire.Error](err); ok && e.Code == wire.CodeUnauthorized {
+		return nil, c.session.Caller.Refuse(d.Did, d.Needs.String(), err)
+	}
 	if changed || err != nil {
-		c.session.Caller.Audit(d.Did, d.Needs.String(), err)
+		c.session.Caller.AuditDetail(d.Did, d.Needs.String(), differences.String(), err)
 	}
 	if !changed || err != nil {
 		return nil, err

@@ -52,6 +52,7 @@ func (c *call) batch() (wire.Result, error) {
 
 // mutate runs the statements of a request that writes. Only conditional ones have a result.
 func (c *call) mutate(all []bound, logged bool) (wire.Result, error) {
+	c.deletes = nil // of an attempt on a table that was truncated meanwhile
 	if err := c.admitWrite(); err != nil {
 		return nil, err
 	}
@@ -224,6 +225,9 @@ func (w *writer) Put(of *plan.Write, f *plan.Fragment) (err error) {
 	}
 	if err := w.admit(of, f); err != nil {
 		return err
+	}
+	if f.Head != nil && isEvents(t) {
+		w.call.noteDelete(t, f.Partition, f.Head)
 	}
 	if f.Head != nil {
 		w.key, w.fragment = t.Shape.AppendHeadKey(w.key[:0], tok, f.Partition), w.lasting(t, f.Head).Append(w.fragment[:0])

@@ -13,10 +13,11 @@ import (
 	"github.com/dunlindb/dunlin/types"
 )
 
-// The table's name must sort before "events". A backup copies tables by name, and cursors that were
+// TableName must sort before "events". A backup copies tables by name, and cursors that were
 // copied after the events would be past events that the backup lacks.
+const TableName = "consumer_groups"
+
 const (
-	tableName   = "consumer_groups"
 	nameColumn  = "name"
 	stateColumn = "state"
 )
@@ -36,7 +37,7 @@ func tableIn(v *schema.View) (*table, error) {
 	if v.Features < schema.FeatureConsumerGroups {
 		return nil, group.Errorf(group.Unsupported, "consumer groups are available once all members of the cluster have been upgraded")
 	}
-	t := v.TableNamed(schema.BuiltinKeyspace, tableName)
+	t := v.TableNamed(schema.BuiltinKeyspace, TableName)
 	if t == nil {
 		return nil, nil
 	}
@@ -68,7 +69,7 @@ func (s *Store) ensureTable(ctx context.Context) error {
 	if t, err := s.table(ctx); t != nil || err != nil {
 		return err
 	}
-	definition := schema.Table{Keyspace: schema.BuiltinKeyspace, Name: tableName, Columns: []schema.Column{
+	definition := schema.Table{Keyspace: schema.BuiltinKeyspace, Name: TableName, Columns: []schema.Column{
 		{Name: nameColumn, Type: types.Text, Role: schema.Partition},
 		{Name: stateColumn, Type: types.Text, Role: schema.Regular},
 	}}
