@@ -18,8 +18,8 @@ import (
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/certs"
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/console/loginstatus"
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/query/tenancy"
 	"github.com/dunlindb/dunlin/login"
@@ -41,11 +41,6 @@ var (
 	errNoKey    = errors.New("this request needs the node's " + client.KeyFile + ": " + keyHelps + `; or send the key as "Authorization: Bearer KEY"`)
 	errWrongKey = errors.New("the key does not match this node's " + client.KeyFile + ", which changes at each start: " + keyHelps)
 )
-
-// bodyLimits has the routes whose requests may be larger than bodyMax.
-var bodyLimits = map[string]int64{
-	"POST " + protocol.SegmentsPath: protocol.MaxRequestBytes,
-}
 
 const noDryRunParameter = `nothing was changed: no route takes dry_run as a parameter. For a dry run, POST the same body to ` +
 	`/v1/tables/{table}/plan or /v1/layout/plan, or add "dry_run": true to the body of a route that has that field`
@@ -75,6 +70,9 @@ func (s *Server) serve(rt route) http.HandlerFunc {
 			deny(w, r, err)
 			return
 		}
+		if !checkWhole(w, r, rt.pattern) {
+			return
+		}
 		if r.Method == http.MethodGet || r.Method == http.MethodHead {
 			rt.handle(w, r)
 			return
@@ -98,7 +96,7 @@ func (s *Server) serve(rt route) http.HandlerFunc {
 		// ServeHTTP would recover too, but the audit log would miss a change that may have been made.
 		panicked := s.env.Panics.Run(panics.Admin, func() { rt.handle(out, r) })
 		if !out.repeated {
-			caller.Audit(out.did, out.on, cmp.Or(panicked, out.err))
+			caller.AuditDetail(out.did, out.on, out.detail, cmp.Or(panicked, out.err))
 		}
 		if panicked != nil {
 			w.(*response).abort(panicked) // of ServeHTTP
@@ -108,10 +106,27 @@ func (s *Server) serve(rt route) http.HandlerFunc {
 
 // receive reads a request's body, or responds with why it cannot.
 func (s *Server) receive(w http.ResponseWriter, r *http.Request, rt route, memory *bounds.Holder) (body []byte, ok bool) {
-	if limit := restoreBodyLimit(rt.pattern); limit > 0 {
-		return s.receiveLarge(w, r, limit, memory)
+	limit, readsBody := bodyLimits[rt.pattern]
+	switch {
+	case !readsBody:
+		return nil, true
+	case limit.large:
+		body, ok = s.receiveLarge(w, r, limit.bytes, memory)
+	default:
+		body, ok = receiveSmall(w, r, limit.bytes)
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, cmp.Or(bodyLimits[rt.pattern], bodyMax)))
+	if !ok || limit.elements == 0 {
+		return body, ok
+	}
+	err := loosejson.CheckCounts(body, limit.elements)
+	if err != nil {
+		fail(w, http.StatusBadRequest, "the body "+err.Error(), "")
+	}
+	return body, err == nil
+}
+
+func receiveSmall(w http.ResponseWriter, r *http.Request, limit int64) (body []byte, ok bool) {
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
 	if err != nil {
 		fail(w, http.StatusBadRequest, "the body cannot be read: "+err.Error(), "")
 	}
@@ -182,6 +197,7 @@ func deny(w http.ResponseWriter, r *http.Request, err error) {
 type audited struct {
 	http.ResponseWriter
 	who, did, on string
+	detail       string // old and new values
 	err          error
 	repeated     bool // the log has just had the same line
 }

@@ -34,7 +34,9 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request) {
 	if !readBody(w, r, &change) || !allowed(w, &change, false) {
 		return
 	}
+	before := s.currentSchema()
 	plan, err := s.env.Node.Change(r.Context(), change)
+	s.auditReplication(w, change.Keyspace, before)
 	switch {
 	case audit(w, "layout change", asJSON(change), err) != nil:
 		refuse(w, err)

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -37,17 +36,6 @@ func (s *Server) restoreRoutes() []route {
 		step(protocol.FinishPath, tablesStep("restore finish", s.env.Restores.Finish)),
 		step(protocol.AbortPath, s.abortRestore),
 	}
-}
-
-// restoreBodyLimit is the limit of the body of a route of restores; 0 for other routes.
-func restoreBodyLimit(pattern string) int64 {
-	switch strings.TrimPrefix(pattern, "POST ") {
-	case protocol.RowsPath:
-		return protocol.MaxBatchBytes
-	case protocol.PlanPath, protocol.BeginPath, protocol.ProbePath, protocol.ChecksumPath, protocol.FinishPath:
-		return protocol.MaxRestoreBytes
-	}
-	return 0
 }
 
 // receivedBody is a body that is in memory.

@@ -71,6 +71,8 @@ type Env struct {
 	Local LocalReadiness
 	// Data answers /readyz?data=true. If it is nil, the node lacks no data.
 	Data DataReadiness
+	// Schema returns the node's schema, for the old values in the audit log. Nil: the log has only the new ones.
+	Schema func() *schema.Schema
 	// Tables plans changes of tables; nil: there are no dry runs of them.
 	Tables TablePlanner
 	// Retention manages the retention rules of streams. If it is nil, their routes are refused.
@@ -171,10 +173,10 @@ func (s *Server) routes() []route {
 		{"POST /v1/layout/plan", administrators, timed(s.plan)},
 		{"POST /v1/layout/changes", administrators, timed(s.change)},
 		{"GET /v1/layout/change", onlookers, timed(s.progress)},
-		{"DELETE /v1/layout/change", administrators, s.abort},
+		{"DELETE /v1/layout/change", administrators, withoutParameters(s.abort)},
 		{"POST /v1/init", keyHolders, s.init},
 		{"POST /v1/invitations", administrators, s.invite},
-		{"DELETE /v1/invitations", administrators, s.revokeInvitations},
+		{"DELETE /v1/invitations", administrators, withoutParameters(s.revokeInvitations)},
 		{"POST /v1/recover", keyHolders, timed(s.recoverCluster)},
 		{"POST /v1/recover/plan", keyHolders, timed(s.recovering(planRecovery))},
 		{"DELETE /v1/recover/loss", administrators, s.recovering(clearRecoveryLoss)},
@@ -190,7 +192,7 @@ func (s *Server) routes() []route {
 		{"POST /v1/hints", administrators, s.replayHints},
 		{"GET /v1/repair", onlookers, s.repair},
 		{"POST /v1/repair", administrators, s.repairNow},
-		{"POST /v1/repair/accept-loss", administrators, s.acceptLoss},
+		{"POST /v1/repair/accept-loss", administrators, withoutParameters(s.acceptLoss)},
 		{"GET /v1/synopses", onlookers, s.synopses},
 		{"POST /v1/synopses", administrators, s.buildSynopses},
 		{"POST /v1/backups", administrators, s.reportBackup},

@@ -59,6 +59,7 @@ func (s *Server) changeStreamRetention(w http.ResponseWriter, r *http.Request) {
 	loss, err := s.env.Retention.Preview(r.Context(), prefix, change)
 	if !request.DryRun {
 		if err == nil {
+			s.auditChange(w, change)
 			err = s.env.Retention.Change(r.Context(), change)
 		}
 		err = audit(w, "stream retention", asJSON(request), err)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/catalog/document"
@@ -102,6 +103,8 @@ func (s *Server) setTable(w http.ResponseWriter, r *http.Request) {
 	if s.env.Tables != nil {
 		plan, _ = s.env.Tables.PlanTable(ctx, table, settings) // it only adds to the response: SetTable decides
 	}
+	keyspace, name, _ := strings.Cut(table, ".")
+	s.auditChange(w, schema.SetTable(keyspace, name, settings))
 	if err := audit(w, "table set", table+" "+asJSON(change), s.env.Node.SetTable(ctx, table, settings)); err != nil {
 		refuseTableChange(w, err)
 		return

@@ -140,7 +140,18 @@ func (c *groupCall) set() (any, error) {
 
 func (c *groupCall) drop() (any, error) {
 	return c.store.Update(c.r.Context(), c.name, c.timeout, func(row *groupstore.Row, at group.Stamp) (*group.State, any, error) {
-		return nil, row.Describe(at.Now), c.admit(row)
+		if err := c.admit(row); err != nil {
+			return nil, nil, err
+		}
+		// Whoever drops a group can create it again, and so lock its creator out.
+		if err := c.admitChange(row.State); err != nil {
+			return nil, nil, err
+		}
+		last := row.Describe(at.Now)
+		if row.Unreadable == nil {
+			c.notePosition(last, 0)
+		}
+		return nil, last, nil
 	})
 }
 
@@ -155,6 +166,7 @@ func (c *groupCall) seek() (any, error) {
 		if err != nil {
 			return nil, err
 		}
+		c.notePosition(state.Describe(c.name, at.Now), seek.Part)
 		if err := state.Seek(seek.Part, after, at); err != nil {
 			return nil, err
 		}

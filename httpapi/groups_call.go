@@ -16,11 +16,17 @@ import (
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore"
+	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
 	"github.com/dunlindb/dunlin/login"
 )
 
 // groupBodyMax has room for 64 cursors that each contain the longest name of a stream.
 const groupBodyMax = 4 << 20
+
+// groupElementsMax limits all arrays of a body together, before they are decoded. It is above every
+// valid body, so that one with a few items too many gets the message of its own limit.
+const groupElementsMax = 2 * groupsync.ForgetMax
 
 // groupCall is one request about consumer groups.
 type groupCall struct {
@@ -31,6 +37,7 @@ type groupCall struct {
 	timeout time.Duration
 	user    *access.Role // nil: the cluster is open
 	subject string       // of the audit line
+	detail  string       // of that line
 }
 
 // serveGroup makes a route's handler. change names the request in the audit log; if it is empty,
@@ -112,7 +119,7 @@ func (c *groupCall) administers() bool {
 	return c.user == nil || c.user.May(&administer)
 }
 
-// admit returns why the caller may not see or drop a group.
+// admit returns why the caller may not see a group.
 func (c *groupCall) admit(row *groupstore.Row) error {
 	if err := c.w.confineGroup(row); err != nil {
 		return err
@@ -170,6 +177,18 @@ func (c *groupCall) noteSeek(seek client.GroupSeek) {
 	c.subject += " to " + problem.Printable(seek.To)
 }
 
+// notePosition records where a group, or a part other than 0, stood before a seek or a drop.
+func (c *groupCall) notePosition(before client.Group, part int) {
+	complete := before.Complete
+	if part >= 1 && part <= len(before.Positions) {
+		complete = before.Positions[part-1].Complete
+	}
+	c.detail = "was at the start"
+	if complete.Unix() > 0 {
+		c.detail = "was complete up to " + client.FormatTime(complete)
+	}
+}
+
 // noteUsers also leaves a trace of a caller who tries names to learn from the warnings which exist.
 func (c *groupCall) noteUsers(users []string) {
 	if users != nil {
@@ -194,7 +213,7 @@ func (c *groupCall) audit(change string, err error) {
 		_ = c.w.caller.Refuse(cmp.Or(change, "use group"), c.subject, err) // it returns err
 	case change == "":
 	case err == nil, failure.MayHaveApplied:
-		c.w.caller.Audit(change, c.subject, err)
+		c.w.caller.AuditDetail(change, c.subject, c.detail, err)
 	default:
 		c.w.caller.AuditFailure(change, c.subject, err)
 	}
@@ -211,6 +230,9 @@ func (c *groupCall) readJSON(into any) error {
 	}
 	if !json.Valid(body) || !utf8.Valid(body) || !bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) {
 		return problem.BadInput("body", "must be one JSON object, in UTF-8")
+	}
+	if many, ok := errors.AsType[*loosejson.TooManyError](loosejson.CheckCounts(body, groupElementsMax)); ok {
+		return problem.BadInput(cmp.Or(problem.Printable(many.Field), "body"), "has far too many items: /v1/openapi.yaml has the limits")
 	}
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.DisallowUnknownFields()

@@ -30,6 +30,8 @@ info:
     **Errors** are `application/problem+json` (RFC 9457). Unknown parameters and fields are refused. Over HTTP/2, a node at its
     request limit may send an error without a body.
 
+    **Bodies.** An operation without a `requestBody` refuses a body with 400, unless it is empty or `{}`. A write refuses `Content-Range`.
+
     **Responses** may gain fields in later releases. For NDJSON and server-sent events, `x-line-schema` describes each line.
     Any write may get the header `Dunlin-Warnings`, a JSON array of strings, such as that its `Idempotency-Key` has no effect.
 
@@ -271,6 +273,9 @@ paths:
         The delete covers everything written so far, regardless of event time. Events written afterwards are visible, so a stream can be
         deleted and loaded again. The deleted bytes may remain in data files and logs until `…/erased` reports that they are gone.
 
+        The request is refused if it has `tz` or `time_format` without `before`, an empty `before`, or a `before` without a year that
+        would lie in the future. Each delete leaves a line in the audit log.
+
         A delete with `before` replaces pending deletes with an earlier `before`. Those with a later one remain until tombstone GC, about
         15 minutes later. If 1,000 of them are pending, the request is refused with 409 `conflict`: delete up to a later time, or retry later.
       parameters: &deleteStream
@@ -448,7 +453,7 @@ paths:
               type: object
               required: [matches]
               properties:
-                matches: {type: array, items: *storedMatch}
+                matches: {type: array, maxItems: 1000, items: *storedMatch}
       responses:
         "200":
           description: The matches are deleted.
@@ -885,6 +890,7 @@ paths:
       operationId: dropGroup
       tags: [groups]
       summary: Drop a consumer group. No event is deleted.
+      description: Only the group's creator and administrators may drop it.
       parameters: [{$ref: "#/components/parameters/timeout"}]
       responses:
         "200":

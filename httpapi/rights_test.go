@@ -102,13 +102,20 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 		if rt.need.on == selected {
 			media = typeForm
 		}
+		if !readsBody(rt.pattern) {
+			body = ""
+		}
+		lines := 0 // in the audit log, of a request that is allowed
+		if rt.pattern == "DELETE /v1/streams/{stream}" || rt.pattern == "DELETE /v1/stream" {
+			lines = 1
+		}
 		for has, login := range logins {
 			if strings.HasPrefix(has, "write s*") && !strings.Contains(rt.pattern, "/prefix/") {
 				continue
 			}
 			r := f.do(fill(rt.pattern)+"?"+want.query, body, login, "Content-Type: "+media)
 			audited := f.users.Audited()
-			right := (r.StatusCode < 300 || r.StatusCode == 404 || r.StatusCode == http.StatusUpgradeRequired) && len(audited) == 0
+			right := (r.StatusCode < 300 || r.StatusCode == 404 || r.StatusCode == http.StatusUpgradeRequired) && len(audited) == lines
 			anyStream := rt.pattern == "OPTIONS /v1/events" && (has == "write other*" || strings.Contains(has, "loki/")) // the handshake names none
 			if want.least != "" && has != want.least && has != wider[want.least] && !anyStream {
 				right = slices.Contains(refusals, r.StatusCode) && strings.Contains(r.body, "dunlin user ") && len(audited) == 1

@@ -98,10 +98,14 @@ func (a *API) register(routes []route) {
 
 // serve makes a route's handler: it admits the request, and turns errors to problems.
 func (a *API) serve(rt route) http.Handler {
+	hasBody := readsBody(rt.pattern)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		out := w.(*answer) // of ServeHTTP
 		out.pattern = rt.pattern
 		err := a.admit(out, r, rt.need)
+		if err == nil && rt.pattern != "" { // a wrong path or method is the error to report
+			err = out.checkWhole(r, hasBody)
+		}
 		if err == nil {
 			out.warnOfUnusedKey(r)
 			err = rt.handle(out, r)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
@@ -131,7 +132,7 @@ func (a *API) deleteStream(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	before, given, err := q.time("before")
+	before, given, err := a.deleteBound(&q)
 	if err != nil {
 		return err
 	}
@@ -140,14 +141,50 @@ func (a *API) deleteStream(w *answer, r *http.Request) error {
 			return err
 		}
 	}
+	attempted := false
 	out, err := a.write(r.Context(), w, opts, func(wr *coordinator.Write, m *rows.Maker) error {
+		attempted = true
 		return m.DeleteStream(wr, q.stream, before, given)
 	})
-	a.searches.described.Clear() // also a delete that has failed may have been applied
+	if attempted { // also a delete that has failed may have been applied
+		a.searches.described.Clear()
+		times := ""
+		if given {
+			times = "before " + client.FormatTime(before)
+		}
+		w.caller.AuditStreamDelete(string(q.stream), times, err)
+	}
 	if err != nil {
 		return err
 	}
 	return w.written(http.StatusOK, out)
+}
+
+// deleteBound reads the time before which a delete ends. It refuses the requests that were meant to trim
+// a stream, and would empty it.
+func (a *API) deleteBound(q *request) (before time.Time, given bool, err error) {
+	text, given := q.query["before"]
+	if !given {
+		for _, modifier := range []string{"time_format", "tz"} {
+			if _, has := q.query[modifier]; has {
+				return before, false, problem.BadInput("before", fmt.Sprintf(
+					"is missing, although %s is given: add before=TIME, or leave out %[1]s to delete the whole stream", modifier))
+			}
+		}
+		return before, false, nil
+	}
+	if strings.TrimSpace(text) == "" {
+		return before, true, problem.BadInput("before", "is empty: give a time, or leave out the parameter to delete the whole stream")
+	}
+	q.times.Now = a.env.Physical
+	if before, _, err = q.time("before"); err != nil {
+		return before, true, err
+	}
+	if before.After(a.env.Physical()) && q.times.LacksYear(text) {
+		return before, true, problem.BadInput("before", fmt.Sprintf(
+			"is %s, which has no year, and would mean %s, in the future: give the year", problem.Quoted(text), client.FormatTime(before)))
+	}
+	return before, true, nil
 }
 
 // deletionsMax bounds the deletions by time that a stream has side by side. Every read

@@ -86,7 +86,11 @@ func TestTenantHeaderRefuses(t *testing.T) {
 		{"GET /v1/prefix/erased?at=1&prefix=dunlin/", "shop", 403},
 	} {
 		method, path, _ := strings.Cut(c.request, " ")
-		r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(`{"stream":"loki/bank/-/{a=\"b\"}","data":1}`))
+		body := ""
+		if method == http.MethodPost {
+			body = `{"stream":"loki/bank/-/{a=\"b\"}","data":1}`
+		}
+		r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(body))
 		r.Header.Set("Content-Type", "application/x-ndjson")
 		r.Header[http.CanonicalHeaderKey(labelset.Header)] = strings.Fields(c.tenants)
 		w := httptest.NewRecorder()

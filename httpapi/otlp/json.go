@@ -167,7 +167,7 @@ func (o *origin) readJSONScope(scope []byte) {
 func (r *record) readJSON(raw []byte, v *values) {
 	*r = record{body: r.body[:0], attributes: r.attributes[:0]}
 	raw = v.repair(raw)
-	var unknown [][2][]byte
+	var unknown record // collects their text: a list of them would take ten times the memory
 	var buf nameBuffer
 	for name, value := range given(raw) {
 		ok := true
@@ -195,15 +195,15 @@ func (r *record) readJSON(raw []byte, v *values) {
 		case "spanid":
 			r.span, ok = traceID(value, 8)
 		default:
-			unknown = append(unknown, [2][]byte{name, value})
+			unknown.keep(name, value)
 		}
 		if !ok {
 			r.keep(name, value)
 		}
 	}
-	if len(r.body) == 0 { // then the message is likely to be among them
-		for _, member := range unknown {
-			r.keep(member[0], member[1])
+	if len(r.body) == 0 && unknown.unreadable != nil { // then the message is likely to be among them
+		for name, value := range loosejson.Members(append(unknown.unreadable, '}')) {
+			r.keep(name, value)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/internal/console/loginstatus"
+	"github.com/dunlindb/dunlin/internal/input/httpbody"
 	"github.com/dunlindb/dunlin/internal/measure/usage"
 	"github.com/dunlindb/dunlin/internal/query/tenancy"
 	"github.com/dunlindb/dunlin/login"
@@ -59,12 +60,13 @@ var dataResources = []string{"erasure", "events", "groups", "ingest", "keys", "k
 type route struct {
 	method, path string
 	handle       http.HandlerFunc
+	readsBody    bool
 }
 
 func (c *Console) routes() []route {
 	return []route{
-		{http.MethodGet, "/v1/session", c.serveSession},
-		{http.MethodPost, "/v1/cql", withoutTenant(c.withData(c.serveCQL))},
+		{http.MethodGet, "/v1/session", c.serveSession, false},
+		{http.MethodPost, "/v1/cql", withoutTenant(c.withData(c.serveCQL)), true},
 	}
 }
 
@@ -76,9 +78,9 @@ func (c *Console) Handler(r *http.Request) http.Handler {
 	resource, _, _ := strings.Cut(rest, "/")
 	switch {
 	case reads && path == "/" && strings.Contains(r.Header.Get("Accept"), "text/html"):
-		return staticFile("index.html")
+		return whole(false, staticFile("index.html"))
 	case reads && strings.HasPrefix(path, staticPrefix):
-		return staticFile(strings.TrimPrefix(path, staticPrefix))
+		return whole(false, staticFile(strings.TrimPrefix(path, staticPrefix)))
 	case reads && path == "/v1/streams/top": // the data API has only DELETE for a stream named top
 		return nil
 	case versioned && slices.Contains(dataResources, resource), isQuery(path):
@@ -86,7 +88,7 @@ func (c *Console) Handler(r *http.Request) http.Handler {
 	}
 	for _, rt := range c.routes() {
 		if rt.path == path {
-			return only(rt.method, rt.handle)
+			return only(rt.method, whole(rt.readsBody, rt.handle))
 		}
 	}
 	return nil
@@ -109,6 +111,20 @@ func only(method string, next http.HandlerFunc) http.HandlerFunc {
 			return
 		}
 		next(w, r)
+	}
+}
+
+// whole refuses a request of which its route would ignore a part.
+func whole(readsBody bool, next http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		holder := bounds.NewHolder(r, nil)
+		refusal := httpbody.Check(w, r, holder.Body(r.Body), readsBody)
+		holder.Close()
+		if refusal != nil {
+			fail(w, http.StatusBadRequest, refusal.Error())
+			return
+		}
+		next.ServeHTTP(w, r)
 	}
 }
 

@@ -8,12 +8,12 @@ import (
 	"github.com/dunlindb/dunlin/client"
 )
 
-// AdmitChange returns why a user who may use the group, and is no administrator, may not change it.
+// AdmitChange returns why a user who may use the group, and is no administrator, may not change or drop it.
 func (s *State) AdmitChange(user *access.Role) error {
 	if user.Is(s.Creator) {
 		return nil
 	}
-	return Errorf(Denied, "%s may use this consumer group, but not change it: only its creator and administrators may", user.Name)
+	return Errorf(Denied, "%s may use this consumer group, but not change it or drop it: only its creator and administrators may", user.Name)
 }
 
 // Set changes the users and the lease. After an error, the state is unchanged.
