@@ -21,6 +21,7 @@ type Difference struct {
 	Old, New string
 }
 
+// String is like "dunlin.events retention: 90d -> 30d".
 func (d Difference) String() string {
 	name := strings.TrimSuffix(d.Keyspace+"."+d.Table, ".")
 	return fmt.Sprintf("%s %s: %s -> %s", name, d.Setting, d.Old, d.New)
@@ -32,6 +33,7 @@ type Differences []Difference
 // textMax limits a line of the audit log. One statement can drop a thousand columns or tables.
 const textMax = 4 << 10
 
+// String joins as many as fit into a line of the audit log.
 func (all Differences) String() string {
 	var parts []string
 	size := 0

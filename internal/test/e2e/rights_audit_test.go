@@ -3,6 +3,7 @@ package e2e
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -70,6 +71,28 @@ CREATE TABLE k.t (a int, b int, c text, PRIMARY KEY (a, b))`)
 	t.Run("groups", func(t *testing.T) { workersDropNoGroup(t, n) })
 	t.Run("audit", func(t *testing.T) { deletionsAreAudited(t, n) })
 	t.Run("prepared", func(t *testing.T) { preparedDeletesAreAudited(t, n) })
+	t.Run("anonymous", func(t *testing.T) { anonymousSendersGetOneNote(t, n) })
+}
+
+// anonymousSendersGetOneNote beside as many real tenants as the doctor shows.
+func anonymousSendersGetOneNote(t *testing.T, n *auditedNode) {
+	const tenants = 10
+	for i := range 5 * tenants {
+		request, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, n.url()+"/api/prom/push", nil)
+		request.Header.Set("X-Scope-OrgID", fmt.Sprint("t", i))
+		if i < tenants {
+			request.SetBasicAuth("owner", n.secrets["owner"])
+		}
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		response.Body.Close()
+	}
+	await(t, readyDeadline, "the doctor's notes", func() bool {
+		_, out := n.run(t, "admin", "doctor")
+		return strings.Count(out, "Shippers of tenant") == tenants && strings.Contains(out, "Senders without a login had 40 whole requests")
+	})
 }
 
 func builtinsNeedAnAdministrator(t *testing.T, n *auditedNode) {
