@@ -207,7 +207,7 @@ func logSettings() []setting {
 			field: func(c *Config) any { return &c.Log.Level }},
 		{key: "log.format", kind: kindText, help: "Format of log lines: text or json.",
 			field: func(c *Config) any { return &c.Log.Format }},
-		{key: "log.audit_file", kind: kindText, help: "File for the audit log: failed logins, denied requests, and changes to users, schema and topology.\nIf empty, these go to the main log, regardless of log.level.",
+		{key: "log.audit_file", kind: kindText, help: "File for the audit log: failed logins, denied requests, deletes of streams, and changes to users,\nschema and topology.\nIf empty, these go to the main log, regardless of log.level.",
 			field: func(c *Config) any { return &c.Log.AuditFile }},
 	}
 }

@@ -130,13 +130,22 @@ func (t *timeFlags) at(flag, value string, ifEmpty time.Time) (time.Time, error)
 
 // deleteUntil reads the time up to which a command deletes; zero if the value is empty. It refuses an age
 // such as 6m: taken for minutes, that would delete the six months which its user meant to keep.
+// It also refuses a date without a year that would lie in the future, and so delete everything.
 func (t *timeFlags) deleteUntil(flag, value string) (time.Time, error) {
-	return t.parse(flag, value, time.Time{}, func(text string) (time.Duration, error) {
+	at, err := t.parse(flag, value, time.Time{}, func(text string) (time.Duration, error) {
 		if err := units.CheckPeriod(text, 0); err != nil {
 			return 0, err
 		}
 		return units.ParseDuration(text)
 	})
+	if err != nil {
+		return at, err
+	}
+	p, err := t.parser()
+	if err == nil && at.After(time.Now()) && p.LacksYear(value) {
+		return at, &usageError{fmt.Errorf("%s is %q, which has no year, and would mean %s, in the future: give the year", flag, value, client.FormatTime(at))}
+	}
+	return at, err
 }
 
 func (t *timeFlags) parse(flag, value string, ifEmpty time.Time, age func(string) (time.Duration, error)) (time.Time, error) {

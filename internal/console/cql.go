@@ -69,6 +69,10 @@ func (c *Console) serveCQL(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
+	if r.URL.RawQuery != "" { // an ignored ?dry_run would run the statement
+		fail(w, http.StatusBadRequest, "nothing was run: this route takes no parameters, and has no dry_run: options go into the JSON body")
+		return
+	}
 	holder := bounds.NewHolder(r, nil)
 	defer holder.Close()
 	request, ok := receiveCQL(w, r, holder)

@@ -45,6 +45,7 @@ var layers = [][]string{
 		"internal/conc/watchdog: guards inline reads",
 		"internal/input/textfile",
 		"internal/input/loosejson",
+		"internal/input/httpbody: requests that a route would read in part",
 		"internal/input/timeparse",
 		"internal/input/units",
 		"internal/replication/bulk: large rows",
@@ -108,6 +109,7 @@ var layers = [][]string{
 		"internal/backup/rowchunk: rows in backups",
 		"internal/measure/tablemetrics",
 		"internal/console/loginstatus",
+		"internal/diagnose/schemadiff: old and new settings of tables",
 	},
 	5: {
 		"catalog",
