@@ -8,7 +8,9 @@ type Cluster struct {
 	ID   string `json:"id"`
 }
 
-// Cluster asks a node to which cluster it belongs. Nodes of release 0.6 and earlier respond with 404.
+// Cluster asks a node to which cluster it belongs. The result is zero if the node runs release 0.6 or
+// earlier, has not joined yet, or does not accept the client's login.
 func (c *Client) Cluster(ctx context.Context) (Cluster, error) {
-	return parsed[Cluster](c.get(ctx, "/v1/cluster", nil))
+	root, err := parsed[struct{ Cluster Cluster }](c.get(ctx, "/", nil))
+	return root.Cluster, err
 }

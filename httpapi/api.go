@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/bounds"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
@@ -54,6 +55,8 @@ type Env struct {
 	Unready func() []string
 	// View is the catalog's present view; nil before this node joined a cluster.
 	View func() *schema.View
+	// Cluster identifies the cluster; zero before this node has joined one. Nil: GET / does not name it.
+	Cluster func() client.Cluster
 	// Physical reads the wall clock, for events that name no time.
 	Physical func() time.Time
 	// IDs makes the ids of events that bring none; its incarnation is drawn at

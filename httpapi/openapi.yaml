@@ -82,6 +82,11 @@ paths:
                   service: {const: dunlin}
                   version: {type: string}
                   api: {type: string, description: the path of this document}
+                  cluster:
+                    type: object
+                    description: With authentication on, only for a request with valid credentials.
+                    required: [name, id]
+                    properties: {name: {type: string}, id: {type: string}}
   /v1/streams/{stream}/events:
     parameters: [{$ref: "#/components/parameters/stream"}]
     post:

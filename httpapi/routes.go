@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/httpapi/internal/describe"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 )
@@ -66,13 +67,27 @@ func (a *API) routes() []route {
 	return append(routes, a.lokiRoutes()...)
 }
 
-// getRoot is for whoever tries the port, and for health checks of balancers and shippers.
-func (a *API) getRoot(w *answer, _ *http.Request) error {
-	return w.json(http.StatusOK, struct {
-		Service string `json:"service"`
-		Version string `json:"version"`
-		API     string `json:"api"`
-	}{"dunlin", a.cfg.Version, "/v1/openapi.yaml"})
+// getRoot is for whoever tries the port, and for health checks of balancers and shippers. It names the
+// cluster for the preview of a deletion, but a protected cluster tells only its users.
+func (a *API) getRoot(w *answer, r *http.Request) error {
+	root := struct {
+		Service string         `json:"service"`
+		Version string         `json:"version"`
+		API     string         `json:"api"`
+		Cluster client.Cluster `json:"cluster,omitzero"`
+	}{Service: "dunlin", Version: a.cfg.Version, API: "/v1/openapi.yaml"}
+	if a.env.Cluster != nil && a.isUser(w, r) {
+		root.Cluster = a.env.Cluster()
+	}
+	return w.json(http.StatusOK, root)
+}
+
+// isUser logs in on a route that needs no login. A request without credentials is no failed login there.
+func (a *API) isUser(w *answer, r *http.Request) bool {
+	if !a.env.Logins.Protected() {
+		return true
+	}
+	return r.Header.Get("Authorization") != "" && w.caller.Basic(r) == nil
 }
 
 // takesEvents answers programs that try whether they can send events here.

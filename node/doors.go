@@ -13,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/certs"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi"
 	"github.com/dunlindb/dunlin/internal/console"
@@ -112,6 +113,13 @@ func (n *Node) openHTTP(cfg httpapi.Config) (*httpapi.API, error) {
 			Permits: n.replica.QueryPermits(), MemoryBudget: n.cfg.Storage.MemoryBudget,
 		},
 		Running: &n.reporter.Running, Unready: n.Unready, Rejects: n.rejects, Rejections: n.reporter,
+		Cluster: func() client.Cluster {
+			doc := n.catalog.Document()
+			if doc == nil {
+				return client.Cluster{}
+			}
+			return client.Cluster{Name: doc.Name, ID: doc.Cluster.String()}
+		},
 	})
 }
 
