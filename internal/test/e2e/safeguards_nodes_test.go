@@ -180,7 +180,7 @@ func TestSafeguardsOfASoleReplica(t *testing.T) {
 	}
 	t.Parallel()
 	n := startUpgraded(t, 31, 1)[0]
-	o, user := operator{n}, locationUser{t, n}
+	user := locationUser{t, n}
 	user.load(600)
 	events := user.events()
 	n.stopCleanly()
@@ -196,11 +196,7 @@ func TestSafeguardsOfASoleReplica(t *testing.T) {
 		r, _ := repairOf(n)
 		return slices.ContainsFunc(r.Quarantined, func(q admin.Quarantined) bool { return q.Phase == admin.PhaseLost })
 	})
-	o.does(1, "add --yes", "repair accept-loss")
-	o.isAsked("repair accept-loss").answer("n", 1, "not confirmed")
-	if got := o.send(http.MethodPost, n.admin()+"/v1/repair/accept-loss?dry_run=true", ""); got != http.StatusBadRequest {
-		t.Errorf("accept-loss with ?dry_run: status %d", got)
-	}
+	newShell(n).makeMistakes(t, rowsDamaged, (*shellUser).readLostRanges)
 
 	n.stopCleanly()
 	for path, content := range intact {
