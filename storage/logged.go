@@ -75,6 +75,13 @@ func (e *Engine) noteFlushedLog(number uint64) error {
 	return e.rows.Set([]byte(keyFlushedLog), binary.AppendUvarint(nil, number), pebble.NoSync)
 }
 
+// flushedLog returns the value of keyFlushedLog, or 0.
+func flushedLog(db *pebble.DB) (uint64, error) {
+	value, _, err := get(db, []byte(keyFlushedLog))
+	number, _ := binary.Uvarint(value)
+	return number, err
+}
+
 // replaceFlushedLog removes a damaged file that has only keyFlushedLog, and writes the key again. Without
 // the key, a rescue would replay the kept logs over newer keys.
 func (e *Engine) replaceFlushedLog(ctx context.Context, file runs.PhysicalSpan) error {

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"encoding/binary"
 	"errors"
 	"io/fs"
 	"math"
@@ -51,12 +50,20 @@ func readStoreFiles(dir string, files []os.DirEntry) (storeFiles, error) {
 // A crash too leaves table files that the manifest does not know. But it leaves the log that was being
 // flushed into them.
 func (s storeFiles) disagree() bool {
+	if s.lackTable() {
+		return true
+	}
+	return len(s.manifest.Unknown(s.tables)) > 0 && !slices.Contains(s.logs, s.manifest.FirstLog)
+}
+
+// lackTable reports whether the manifest needs a table file that is missing.
+func (s storeFiles) lackTable() bool {
 	for _, file := range s.manifest.Needs() {
 		if _, exists := slices.BinarySearch(s.tables, file); !exists {
 			return true
 		}
 	}
-	return len(s.manifest.Unknown(s.tables)) > 0 && !slices.Contains(s.logs, s.manifest.FirstLog)
+	return false
 }
 
 // records returns all records that can be read, also those after a damaged one.
@@ -118,11 +125,10 @@ func (w *Workspace) rebuildStore(links string, files storeFiles, options *pebble
 // replayLogs reports whether a log before the newest is damaged. Only the newest can be torn by a crash.
 func (s storeFiles) replayLogs(db *pebble.DB, dir string, options *pebble.Options) (lost bool, err error) {
 	// Logs that are kept for their rows have gaps between them, and too few keys for LogsToReplay to see those.
-	value, _, err := get(db, []byte(keyFlushedLog))
+	flushed, err := flushedLog(db)
 	if err != nil {
 		return false, err
 	}
-	flushed, _ := binary.Uvarint(value)
 	first, _ := slices.BinarySearch(s.logs, max(s.manifest.FirstLog, flushed+1))
 	isRowStore := options.Merger != nil // no other store has a merger
 	logs, err := rebuild.Files{Dir: dir, Tables: s.tables, Logs: s.logs[first:], Ingests: isRowStore}.LogsToReplay(options)

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -50,7 +52,25 @@ type Stopped struct {
 	// table files that are there, and may show keys that had been removed from them.
 	LostFiles bool
 
-	salvaged *[]string // behind a pointer, because a released type must stay comparable
+	// The slices are behind pointers, because a released type must stay comparable.
+	salvaged    *[]string
+	damagedLogs *[]string
+	// lostTable says that a table file of rows is missing or damaged, and that no manifest tells its bounds.
+	lostTable bool
+}
+
+// DamagedLogs names the logs that Rescue has read only up to their damage, or in which it has missed rows.
+// A start with these as Env.AcceptDamagedLogs also keeps the records after the damage. The list is empty if
+// other damage prevents such a start.
+func (s *Stopped) DamagedLogs() []string {
+	if s.LostFiles || s.LostMeta {
+		return nil
+	}
+	return slices.Compact(slices.Sorted(slices.Values(*s.damagedLogs)))
+}
+
+func (s *Stopped) noteDamagedLog(store, file string) {
+	*s.damagedLogs = append(*s.damagedLogs, path.Join(store, file))
 }
 
 // Salvaged names the damaged files of which Rescue shows only the readable blocks or rows.
@@ -87,7 +107,7 @@ func (w *Workspace) open(dir string, salvage bool) (*Stopped, error) {
 	w.closers = append(w.closers, unlock)
 
 	e := w.newEngine(dir)
-	s := &Stopped{RowReader: RowReader{e}, salvaged: new([]string)}
+	s := &Stopped{RowReader: RowReader{e}, salvaged: new([]string), damagedLogs: new([]string)}
 	if err := w.openMeta(s, salvage); err != nil {
 		return nil, err
 	}
@@ -131,11 +151,30 @@ func (s *Stopped) checkLoggedRows(salvage bool) error {
 		return nil
 	}
 	s.LostRows = s.LostRows || len(lost) > 0
+	for _, file := range lost {
+		s.noteDamagedLog(rowsDir, file)
+	}
+	if err := s.findLostBuffers(); err != nil {
+		return corrupted("storage: find unsealed rows in the logs", err)
+	}
 	damaged, err := store.SkipDamagedRows()
 	for _, name := range damaged {
 		*s.salvaged = append(*s.salvaged, filepath.Join(rowsDir, name))
 	}
 	return corrupted("storage: read unsealed rows", err)
+}
+
+// findLostBuffers saves the rows of a buffer whose commits were listed only in a table file that is lost.
+func (s *Stopped) findLostBuffers() error {
+	if !s.lostTable {
+		return nil
+	}
+	// Each eviction notes the last log of its buffer, so a later buffer has commits in that log or after it.
+	flushed, err := flushedLog(s.engine.rows)
+	if err != nil {
+		return err
+	}
+	return s.engine.runs.FindLostBuffers(flushed)
 }
 
 // openMeta opens the meta store, and reads the format.
@@ -181,10 +220,8 @@ func (w *Workspace) openStore(s *Stopped, name string, merger *pebble.Merger, sa
 	if err != nil && !rebuilding {
 		return nil, false, e.openError(name, err)
 	}
-	if !salvage { // a lost log may have had tombstones that other replicas have collected since
-		if err := checkLogs(vfs.Default, source); err != nil {
-			return nil, false, e.openError(name, err)
-		}
+	if err := s.checkLiveLogs(name, salvage); err != nil {
+		return nil, false, e.openError(name, err)
 	}
 	hole, err := newestLogHasHole(source)
 	if err != nil {
@@ -202,6 +239,9 @@ func (w *Workspace) openStore(s *Stopped, name string, merger *pebble.Merger, sa
 	if rebuilding {
 		s.LostFiles = true
 		dir, damaged, lost, err = w.rebuildStore(dir, stored, options)
+		if name == rowsDir {
+			s.lostTable = stored.lackTable() || len(damaged) > 0
+		}
 	} else {
 		damaged, err = w.recoverStore(dir, options, salvage)
 	}
@@ -216,6 +256,19 @@ func (w *Workspace) openStore(s *Stopped, name string, merger *pebble.Merger, sa
 		return nil, false, e.openError(name, err)
 	}
 	return db, hole || lost, nil
+}
+
+// checkLiveLogs refuses the damaged logs of a store, since these may have had tombstones that other replicas
+// have collected since. A rescue notes them instead.
+func (s *Stopped) checkLiveLogs(store string, salvage bool) error {
+	damaged, err := damagedLogs(vfs.Default, filepath.Join(s.engine.cfg.Dir, store))
+	if !salvage {
+		return firstDamage(damaged, err)
+	}
+	for _, log := range damaged { // newestLogHasHole meets the same error
+		s.noteDamagedLog(store, log.File)
+	}
+	return nil
 }
 
 // recoverStore has Pebble flush the logs in a directory of links, each up to its first invalid chunk. With

@@ -180,6 +180,11 @@ func (s *Source) add(d *directory) error {
 	} else if d.store.LostRows {
 		s.warnf("the log of %s is damaged: its latest writes are missing, unless another replica has them", d.path)
 	}
+	if logs := d.store.DamagedLogs(); len(logs) > 0 && d.store.LostRows {
+		const flag = "--accept-damaged-log "
+		s.warnOfRescue(`this backup may lack intact rows that follow the damage in %s. To keep those too, copy that directory, `+
+			`and start its node once with "%s%s"`, d.path, flag, strings.Join(logs, " "+flag))
+	}
 	s.dirs = append(s.dirs, d)
 	if s.newest == nil || d.catalog.Version.After(s.newest.catalog.Version) {
 		s.newest = d

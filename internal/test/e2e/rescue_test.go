@@ -42,6 +42,9 @@ func TestSafeguardsOfARescue(t *testing.T) {
 	if !strings.Contains(out, "was read up to the damage") {
 		t.Errorf("the rescue does not warn of the log:\n%s", out)
 	}
+	if !strings.Contains(out, acceptLog+" "+log) {
+		t.Errorf("the rescue does not name the flag that keeps the later events:\n%s", out)
+	}
 	o.expect(0, "rescue", "backup", "list", location)
 
 	out = o.expect(0, "before-the-damage", "backup", "export", location, "--table", "dunlin.events")

@@ -127,15 +127,30 @@ func (s *Store) excludes(src *source, partition []byte) bool {
 
 // NoteDamagedFile has a run copied if a damaged file, given by its least key, holds nothing but the
 // run's filters, summary, sums or synopses. No row is lost then, so no repair would ever remove the
-// file, and each compaction that needs it would fail. NoteDamagedFile never blocks.
+// file, and each compaction that needs it would fail.
+//
+// If the file lists the commits of a buffer, that buffer is evicted, which replaces the file. Until then
+// a crash would leave a store that does not open. NoteDamagedFile waits for no I/O.
 func (s *Store) NoteDamagedFile(least []byte) {
 	src := s.sourceOf(PhysicalSpan{Lower: least})
 	switch {
-	case src == nil || src.kind != run:
+	case src == nil:
+	case src.isBuffered():
+		s.evictSoon(src)
+	case src.kind != run:
 	case string(Logical(least)) >= synopsisTag:
 		s.loseSynopses(src)
 	case string(Logical(least)) >= reserved:
 		s.loseFilter(src)
+	}
+}
+
+// evictSoon ends the writes to a buffered generation. The evictor takes every closed one.
+func (s *Store) evictSoon(g *source) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if g == s.openLogged {
+		s.closeLogged()
 	}
 }
 

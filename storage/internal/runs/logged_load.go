@@ -81,6 +81,9 @@ func (s *Store) replay(g *source) error {
 	} else if err != nil {
 		return err
 	}
+	if r.Unlisted && len(r.Commits) == 0 { // a rescue has left out all keys, which name the first log
+		r.FirstLog = 0
+	}
 	var rows tally
 	buffer, suspect, whole, err := r.Buffer(s.env.Logs, s.env.Charge, func(row rowlog.Row) {
 		suffix, _ := suffixOf(row.Key)
@@ -97,6 +100,32 @@ func (s *Store) replay(g *source) error {
 	g.logged.firstLog = r.FirstLog
 	s.env.Logs.HoldFrom(r.FirstLog)
 	s.advance(func(m *moment) { m.buffers = append(m.buffers, buffered{source: g, buffer: buffer}) })
+	return nil
+}
+
+// FindLostBuffers replays the generations that have commits in the logs from a number on, but no key. A missing
+// table file leaves no other trace of a buffer. It is for a store that only reads, with Env.Salvaged, and must
+// precede its first Iter.
+func (s *Store) FindLostBuffers(firstLog uint64) error {
+	ids, err := rowlog.Generations(s.env.Logs, firstLog)
+	if err != nil {
+		return err
+	}
+	for _, id := range ids {
+		g := newSource(logged, id)
+		if s.sourceOf(g.rows()) != nil {
+			continue
+		}
+		if err := s.describe(g); err != nil {
+			return err
+		}
+		if err := s.replay(g); err != nil {
+			return err
+		}
+		all := append(slices.Clone(s.list()), g)
+		slices.SortFunc(all, func(a, b *source) int { return cmp.Compare(a.id, b.id) })
+		s.sources.Store(&all)
+	}
 	return nil
 }
 

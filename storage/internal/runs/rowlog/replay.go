@@ -2,6 +2,7 @@ package rowlog
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/dunlindb/dunlin/record"
@@ -75,23 +76,17 @@ func (r *Replay) read(k *logfile.Keeper, numbers []uint64) (found []loggedCommit
 		if !r.Unlisted && len(found) == len(r.Commits) {
 			break
 		}
-		log, err := k.Read(number)
+		// Reading past damage is safe, since only the commits that Pebble has recovered are listed.
+		closed, err := eachCommit(k, number, func(id commitID, encoded []byte) {
+			if r.wants(id) && isWellFormed(encoded) {
+				found = append(found, loggedCommit{number, id.offset, encoded})
+			}
+		})
 		if err != nil {
 			return nil, nil, err
 		}
-		// Reading past damage is safe, since only the commits that Pebble has recovered are listed.
-		for records := log.Reader(); ; {
-			batch := records.Next()
-			if batch == nil && !records.Closed() {
-				broken = append(broken, number)
-				batch = records.NextAfterDamage()
-			}
-			if batch == nil {
-				break
-			}
-			if id, encoded, _ := commitIn(batch); encoded != nil && r.wants(id) && isWellFormed(encoded) {
-				found = append(found, loggedCommit{number, id.offset, encoded})
-			}
+		if !closed {
+			broken = append(broken, number)
 		}
 	}
 	slices.SortStableFunc(found, func(a, b loggedCommit) int { return cmp.Compare(a.offset, b.offset) })
@@ -101,6 +96,43 @@ func (r *Replay) read(k *logfile.Keeper, numbers []uint64) (found []loggedCommit
 		end = max(end, int(c.offset)+len(c.encoded))
 		return overlaps
 	}), broken, nil
+}
+
+// eachCommit visits the commits of a log, also those after damage. closed is false if the log has an invalid chunk.
+func eachCommit(k *logfile.Keeper, number uint64, visit func(id commitID, encoded []byte)) (closed bool, err error) {
+	log, err := k.Read(number)
+	if err != nil {
+		return false, err
+	}
+	closed = true
+	for records := log.Reader(); ; {
+		batch := records.Next()
+		if batch == nil && !records.Closed() {
+			closed = false
+			batch = records.NextAfterDamage()
+		}
+		if batch == nil {
+			return closed, nil
+		}
+		if id, encoded, _ := commitIn(batch); encoded != nil {
+			visit(id, encoded)
+		}
+	}
+}
+
+// Generations returns the ids of the generations that have commits in the logs from a number on, in order.
+func Generations(k *logfile.Keeper, firstLog uint64) ([]uint32, error) {
+	numbers, err := k.Numbers(firstLog)
+	if err != nil {
+		return nil, err
+	}
+	ids := map[uint32]bool{}
+	for _, number := range numbers {
+		if _, err := eachCommit(k, number, func(id commitID, _ []byte) { ids[id.generation] = true }); err != nil {
+			return nil, err
+		}
+	}
+	return slices.Sorted(maps.Keys(ids)), nil
 }
 
 func (r *Replay) wants(id commitID) bool {
