@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/replication/cas"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
@@ -23,7 +24,12 @@ import (
 // the state allows it. So it passes the same checks of catalog version and write fence as any
 // write, and anti-entropy learns of it in the same way. An inspection takes that path too, which
 // is what keeps it from telling of state that is not on disk yet.
-func (r *Replica) Vote(ctx context.Context, from ring.NodeID, q *cas.Request) (cas.Response, error) {
+func (r *Replica) Vote(ctx context.Context, from ring.NodeID, q *cas.Request) (response cas.Response, err error) {
+	panics.Recoverable(func() { response, err = r.serveVote(ctx, from, q) }) // only a committer changes rows
+	return response, err
+}
+
+func (r *Replica) serveVote(ctx context.Context, from ring.NodeID, q *cas.Request) (cas.Response, error) {
 	tok := token.Of(q.Read.Partition)
 	v := &vote{r: r, phase: q.Phase, scope: q.Scope, ballot: q.Ballot, id: tok.Range(), key: cas.Key(q.Read.Table, tok, q.Read.Partition)}
 	if err := v.cast(ctx, from, q); err != nil {

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -36,7 +36,7 @@ func tableOf(v *schema.View, table uint32, id token.RangeID, version uint64) (*s
 // waitingRoom is where groups wait whose senders know a change of their tables or ranges
 // that this node has not adopted.
 type waitingRoom struct {
-	mu     sync.Mutex // guards the rest
+	mu     panics.Mutex // guards the rest
 	groups []*apply
 	bytes  int
 	served bool // somebody fetches the catalog

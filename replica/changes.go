@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/storage"
@@ -135,7 +136,7 @@ func (r *Replica) Changes(ctx context.Context, from ring.NodeID, q *wire.Changes
 	if r.following.Add(1) > changesAtOnce {
 		a.Verdict = wire.Verdict{Code: wire.Overloaded, Detail: "too many concurrent tail requests"}
 	} else {
-		a.Verdict = r.changes(ctx, from, q, &a)
+		panics.Recoverable(func() { a.Verdict = r.changes(ctx, from, q, &a) })
 	}
 	r.metrics.changes.Observe(time.Since(start).Seconds())
 	if a.Verdict.Code != wire.OK {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/wire"
@@ -22,8 +23,11 @@ const (
 // minutes, or those of which most is stored.
 func (r *Replica) Heaviest(ctx context.Context, table uint32, written bool, most int) (all []wire.Weight, err error) {
 	if written {
-		all = r.hottest(table)
-	} else if all, err = r.largest(ctx, table); err != nil {
+		panics.Recoverable(func() { all = r.hottest(table) })
+	} else {
+		panics.Recoverable(func() { all, err = r.largest(ctx, table) })
+	}
+	if err != nil {
 		return nil, fmt.Errorf("replica: find the largest partitions: %w", err)
 	}
 	slices.SortFunc(all, func(a, b wire.Weight) int { return cmp.Compare(b.Bytes, a.Bytes) })

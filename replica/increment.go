@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/replication/shard"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
@@ -21,6 +22,11 @@ import (
 // The error is a *wire.Error. After wire.Failed the amounts may have been added, unless the disk
 // is full. After any other code they have not.
 func (r *Replica) Increment(ctx context.Context, from ring.NodeID, g *wire.Group) (entries []byte, err error) {
+	panics.Recoverable(func() { entries, err = r.serveIncrement(ctx, from, g) }) // only a committer changes rows
+	return entries, err
+}
+
+func (r *Replica) serveIncrement(ctx context.Context, from ring.NodeID, g *wire.Group) (entries []byte, err error) {
 	inc, err := r.newIncrement(g.Entries)
 	if err != nil {
 		return nil, wire.Verdict{Code: wire.Failed, Detail: "invalid increment: " + err.Error()}.Err()

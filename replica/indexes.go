@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/replica/internal/index"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/sieve"
@@ -43,8 +44,9 @@ func (r *Replica) IndexProgress(t *schema.TableView, x schema.Index) float64 {
 }
 
 // IndexEntries estimates how selective the conditions of one index are, by this replica's entries.
-func (r *Replica) IndexEntries(ctx context.Context, t *schema.TableView, conditions []wire.Condition) int {
-	return r.indexes.Count(ctx, t, conditions)
+func (r *Replica) IndexEntries(ctx context.Context, t *schema.TableView, conditions []wire.Condition) (count int) {
+	panics.Recoverable(func() { count = r.indexes.Count(ctx, t, conditions) })
+	return count
 }
 
 // invalidateIndexes has the indexes built again whose entries are about to be cut out with a gap.

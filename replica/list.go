@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/query/namefilter"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/replica/names"
@@ -21,7 +22,7 @@ import (
 func (r *Replica) List(ctx context.Context, from ring.NodeID, q *wire.ListRequest) wire.ListAnswer {
 	start := time.Now()
 	var a wire.ListAnswer
-	a.Verdict = r.list(ctx, from, q, &a)
+	panics.Recoverable(func() { a.Verdict = r.list(ctx, from, q, &a) })
 	r.metrics.list.Observe(time.Since(start).Seconds())
 	if a.Verdict.Code != wire.OK {
 		r.metrics.refusedReads.WithLabelValues(a.Verdict.Code.String()).Inc()

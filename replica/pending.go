@@ -9,10 +9,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/replication/cas"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage"
@@ -30,7 +30,7 @@ const (
 // It may list more than is pending, since fragments arrive in any order. It lists less after a
 // start, and once it has overflowed; then complete is false until the store was walked.
 type pendingSet struct {
-	mu       sync.Mutex // guards the fields below
+	mu       panics.Mutex // guards the fields below
 	entries  map[pendingKey]pendingEntry
 	bytes    int
 	complete bool

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/replica/internal/index"
 	"github.com/dunlindb/dunlin/storage"
@@ -34,7 +34,7 @@ type quarantine struct {
 	lastID    uint64        // no ID is used twice in one process
 	persisted []byte
 
-	mu   sync.Mutex    // guards gaps
+	mu   panics.Mutex  // guards gaps
 	gaps []storage.Gap // the nearest to being whole first
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/query/round"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
@@ -25,7 +26,9 @@ const (
 
 // Query serves a call of a query's round. The error is a *wire.Error.
 func (r *Replica) Query(ctx context.Context, from ring.NodeID, call *round.Call) (round.Reply, error) {
-	reply, verdict := r.query(ctx, from, call)
+	var reply round.Reply
+	var verdict wire.Verdict
+	panics.Recoverable(func() { reply, verdict = r.query(ctx, from, call) })
 	if verdict.Code != wire.OK {
 		r.metrics.refusedReads.WithLabelValues(verdict.Code.String()).Inc()
 		return round.Reply{}, verdict.Err()

@@ -112,9 +112,10 @@ func (r *Replica) WantedBaselines(peer ring.NodeID, placement string) (wanted to
 	for i := range r.committers {
 		t := r.committers[i].tallies
 		t.mu.Lock()
-		wanted = wanted.Or(t.wanted[with])
+		ranges := t.wanted[with]
 		delete(t.wanted, with)
 		t.mu.Unlock()
+		wanted = wanted.Or(ranges)
 	}
 	return wanted
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/conc/elastic"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/storage"
@@ -23,7 +24,7 @@ func (r *Replica) Read(ctx context.Context, from ring.NodeID, q *wire.ReadReques
 	growStack(false)
 	elastic.NoteRequest()
 	var a wire.ReadAnswer
-	a.Verdict = r.read(ctx, from, q, &a)
+	panics.Recoverable(func() { a.Verdict = r.read(ctx, from, q, &a) })
 	if q.Digest {
 		r.metrics.digest.Observe(time.Since(start).Seconds())
 	} else {
@@ -120,11 +121,14 @@ func (r *Replica) keepBuffer(b *sliceBuffer) {
 
 // beside reads with the gaps that there are. If these changed meanwhile, something may
 // have been dropped under the read, which begins again.
-func (r *Replica) beside(gaps *storage.Gaps, read func() error) error {
+//
+// A panic in the read fails only its request, so the read must close what it opens with defer.
+func (r *Replica) beside(gaps *storage.Gaps, read func() error) (err error) {
 	for {
 		now := r.quarantine.reads.Load()
 		*gaps = *now
-		if err := read(); r.quarantine.reads.Load() == now {
+		panics.Recoverable(func() { err = read() })
+		if r.quarantine.reads.Load() == now {
 			return err
 		}
 	}

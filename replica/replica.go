@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/replica/hot"
 	"github.com/dunlindb/dunlin/replica/internal/index"
 	"github.com/dunlindb/dunlin/replica/names"
@@ -124,7 +125,7 @@ type Replica struct {
 	behind  waitingRoom
 	waiting sync.WaitGroup // the goroutine that fetches the catalog for it
 
-	mu     sync.Mutex // guards closed, and waiting's Add against its Wait
+	mu     panics.Mutex // guards closed, and waiting's Add against its Wait
 	closed bool
 
 	quarantine  *quarantine

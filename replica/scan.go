@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/replica/internal/index"
 	"github.com/dunlindb/dunlin/ring"
@@ -21,7 +22,9 @@ import (
 func (r *Replica) Scan(ctx context.Context, from ring.NodeID, q *wire.ScanRequest) wire.ScanAnswer {
 	start := time.Now()
 	growStack(false)
-	a, verdict := r.scan(ctx, from, q)
+	var a *wire.ScanAnswer
+	var verdict wire.Verdict
+	panics.Recoverable(func() { a, verdict = r.scan(ctx, from, q) })
 	r.metrics.scan.Observe(time.Since(start).Seconds())
 	if verdict.Code != wire.OK {
 		r.metrics.refusedReads.WithLabelValues(verdict.Code.String()).Inc()

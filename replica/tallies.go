@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/replication/tally"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
@@ -27,7 +27,7 @@ type tallies struct {
 	lastMark  uint64                               // the greatest of all readings so far. A greater one has counted what is staged now
 
 	// mu lets queries use the fields below. The committer reads them without it, except for wanted.
-	mu        sync.Mutex
+	mu        panics.Mutex
 	epochs    [token.Ranges]uint64
 	baselines map[token.RangeID][]baseline
 	arrivals  [token.Ranges]tally.Arrivals // of the events table

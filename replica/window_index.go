@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/replica/names"
+	"github.com/dunlindb/dunlin/storage"
 )
 
 // windowIndex lets reads skip windows by the index of names.
@@ -23,17 +24,23 @@ func (x windowIndex) WindowsOf(table uint32, partition []byte, first, last uint3
 	if err != nil {
 		return nil, false
 	}
-	var entry names.Entry
-	for found := cursor.Seek(lower); found && err == nil; found = cursor.Next() {
-		err = entry.Parse(cursor.Key())
-		windows = append(windows, entry.Window)
-	}
-	if err := errors.Join(err, cursor.Err(), cursor.Close()); err != nil {
+	if windows, err = listedWindows(cursor, lower); err != nil {
 		x.r.directory.unreadable(err)
 		return nil, false
 	}
 	slices.Reverse(windows)
 	return windows, x.trusted() // damaged entries may have been cut away since the first check
+}
+
+// listedWindows returns the windows of the entries from a key on, and closes the cursor.
+func listedWindows(cursor *storage.Cursor, lower []byte) (windows []uint32, err error) {
+	defer func() { err = errors.Join(err, cursor.Err(), cursor.Close()) }()
+	var entry names.Entry
+	for found := cursor.Seek(lower); found && err == nil; found = cursor.Next() {
+		err = entry.Parse(cursor.Key())
+		windows = append(windows, entry.Window)
+	}
+	return windows, err
 }
 
 // trusted reports whether every row has its entry. A batch that fails during a rebuild leaves lost

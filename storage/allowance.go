@@ -1,11 +1,10 @@
 package storage
 
 import (
-	"sync"
-
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/dunlindb/dunlin/internal/measure/metric"
+	"github.com/dunlindb/dunlin/internal/panics"
 )
 
 // Some things on the Go heap grow with the store: Pebble's records of table files, and the replica's
@@ -36,12 +35,12 @@ type allowance struct {
 	memory  int64         // Config.Memory
 	openMax int64         // files of the row store that may be open
 
-	mu      sync.Mutex // guards the fields below
-	files   int64      // resident bytes of table files
-	lent    int64      // live bytes that Borrow has granted
-	told    int64      // the Config.Memory that the files were last reported to need
-	taken   int64      // from the cache
-	release func()     // gives taken back
+	mu      panics.Mutex // guards the fields below
+	files   int64        // resident bytes of table files
+	lent    int64        // live bytes that Borrow has granted
+	told    int64        // the Config.Memory that the files were last reported to need
+	taken   int64        // from the cache
+	release func()       // gives taken back
 }
 
 func (a *allowance) limit() int64 { return a.memory / allowanceShare }

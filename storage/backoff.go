@@ -3,12 +3,12 @@ package storage
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/panics"
 )
 
 const (
@@ -27,10 +27,10 @@ type flushBackoff struct {
 	vfs.FS
 	quit <-chan struct{} // closed when the store closes
 
-	mu    sync.Mutex // guards the fields below
-	last  error      // how the last flush ended
-	fails int        // in a row
-	due   time.Time  // of the next attempt
+	mu    panics.Mutex // guards the fields below
+	last  error        // how the last flush ended
+	fails int          // in a row
+	due   time.Time    // of the next attempt
 }
 
 // ended notes the end of a flush. A flush that had nothing to write ends with an error too, so

@@ -5,10 +5,10 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 )
 
@@ -25,8 +25,8 @@ import (
 //
 // The set is only a hint: a missing key costs time, and a stale one a small file.
 type bulkKeys struct {
-	mu      sync.Mutex // guards the fields below
-	keys    []bulkKey  // sorted
+	mu      panics.Mutex // guards the fields below
+	keys    []bulkKey    // sorted
 	bytes   int
 	flushes uint64 // that have ended
 }

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"context"
 	"slices"
-	"sync"
 
 	"github.com/dunlindb/dunlin/internal/measure/metric"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/record"
 )
 
@@ -25,7 +25,7 @@ type headCache struct {
 	engine *Engine
 	limit  int // bytes
 
-	mu    sync.Mutex // guards the fields below, and those of the heads
+	mu    panics.Mutex // guards the fields below, and those of the heads
 	heads map[string]*cachedHead
 	bytes int
 	uses  uint64

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"sync"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
@@ -21,7 +21,7 @@ const damagedFilesMax = 64
 
 // damagedFiles are the files of the row store in which Pebble has met damage.
 type damagedFiles struct {
-	mu    sync.Mutex // guards names
+	mu    panics.Mutex // guards names
 	names map[string]bool
 }
 

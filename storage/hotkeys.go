@@ -6,13 +6,13 @@ import (
 	"hash/crc32"
 	"maps"
 	"slices"
-	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/measure/metric"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
@@ -114,7 +114,7 @@ type hotKeys struct {
 	// do, and while a key is collapsed or cached, which would bring it back.
 	turn chan struct{}
 
-	mu           sync.Mutex // guards the fields below
+	mu           panics.Mutex // guards the fields below
 	pending      map[string]hotKey
 	pendingBytes int
 }

@@ -2,13 +2,13 @@ package storage
 
 import (
 	"strconv"
-	"sync"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/internal/measure/metric"
+	"github.com/dunlindb/dunlin/internal/panics"
 )
 
 // metrics are the package's own counters, and a collector of Pebble's.
@@ -96,8 +96,8 @@ type pebbleCollector struct {
 	free    *prometheus.Desc
 	total   *prometheus.Desc
 	reserve *prometheus.Desc
-	mu      sync.Mutex // guards engine
-	engine  *Engine    // nil while none is open
+	mu      panics.Mutex // guards engine
+	engine  *Engine      // nil while none is open
 }
 
 func newPebbleCollector() *pebbleCollector {

@@ -63,21 +63,27 @@ type needle struct {
 }
 
 // Scan begins a scan, which Close has to end if there is no error.
-func (e *Engine) Scan(ctx context.Context, q ScanRequest) (s *Scanner, err error) {
-	s = &Scanner{ctx: ctx, q: q, trim: trimmer{dropped: q.Dropped}}
+func (e *Engine) Scan(ctx context.Context, q ScanRequest) (_ *Scanner, err error) {
+	s := &Scanner{ctx: ctx, q: q, trim: trimmer{dropped: q.Dropped}}
 	table := q.Shape.Table
 	var room [16]byte
 	heads := s.lane(&s.heads, record.AppendSpacePrefix(room[:0], table, record.SpaceHeads), -1)
 	if s.heads.Cursor, err = e.Cursor(heads.bounds.Lower, heads.bounds.Upper); err != nil {
 		return nil, err
 	}
+	opened := false
+	defer func() {
+		if !opened { // an error, or a panic
+			err = errors.Join(err, closeCursors(s.heads.Cursor, s.rows.Cursor))
+		}
+	}()
 	s.heads.worker = e.readingWorker()
 	s.heads.lane = heads
 	s.stand(heads, s.seek(heads, heads.bounds.Lower))
 	if len(s.waiting) == 0 { // many tables have no heads
 		s.rows, s.heads = s.heads, needle{}
 	} else if s.rows.Cursor, err = s.heads.Clone(heads.bounds.Lower, heads.bounds.Upper); err != nil {
-		return nil, errors.Join(err, s.heads.Close())
+		return nil, err
 	}
 	if q.Shape.Window > 0 && (len(q.Span.Start) > 0 || q.Span.End != nil) {
 		s.rows.iter.OnlySuffixes(q.Span)
@@ -95,6 +101,7 @@ func (e *Engine) Scan(ctx context.Context, q ScanRequest) (s *Scanner, err error
 		l := s.lane(&s.rows, prefix, i)
 		s.stand(l, s.seek(l, l.bounds.Lower))
 	}
+	opened = true
 	return s, nil
 }
 

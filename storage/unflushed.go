@@ -2,15 +2,15 @@ package storage
 
 import (
 	"slices"
-	"sync"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/record"
 )
 
 // unflushed estimates the bytes that each table has in memtables. Pebble's own estimates see
 // only table files, so a new table would seem empty until the first flush.
 type unflushed struct {
-	mu          sync.Mutex // guards generations
+	mu          panics.Mutex // guards generations
 	generations []generation
 }
 

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
@@ -21,7 +21,7 @@ import (
 // The zero value is empty.
 type Windows struct {
 	byTable atomic.Pointer[map[uint32][]uint32] // ascending; what readers have seen never changes
-	mu      sync.Mutex                          // guards replacing byTable
+	mu      panics.Mutex                        // guards replacing byTable
 }
 
 // findWindows seeks from window to window through the ordinary keys. Windows that lie in

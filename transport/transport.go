@@ -12,6 +12,7 @@ import (
 
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/internal/conc/workers"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -55,9 +56,9 @@ type Transport struct {
 	list func(context.Context, ring.NodeID, *wire.ListRequest) (wire.ListAnswer, error)
 	scan func(context.Context, ring.NodeID, *wire.ScanRequest) (wire.ScanAnswer, error)
 
-	randMu sync.Mutex // guards env.Rand
+	randMu panics.Mutex // guards env.Rand
 
-	mu   sync.Mutex             // guards the rest, and changes of peers
+	mu   panics.Mutex           // guards the rest, and changes of peers
 	life context.Context        // of the peers; nil before Run
 	over bool                   // no peer is started any more
 	told map[ring.NodeID]string // where peers say that they are

@@ -7,7 +7,10 @@
 // Invariants:
 //   - Every recovered panic is counted, and logged with its stack.
 //   - A panic that has unwound code which changes shared state is never recovered: the process
-//     ends, even under net/http. shared.go lists that code.
+//     ends, even under net/http. That is a locked Mutex, Pebble, the packages and types that shared.go
+//     lists, and the stores outside Recoverable.
+//   - A replica serves every read within Recoverable. So a panic in a query or a filter fails only
+//     its request, through whichever code of the stores it passes.
 //
 // RecordCrashes and LastCrash keep the trace of a process that has ended, for the next one to report.
 //

@@ -100,21 +100,20 @@ func (g *Guard) handle(kind Kind, value any) {
 	if value == http.ErrAbortHandler {
 		panic(value)
 	}
-	place, sharedFile := inspectStack()
-	stack := debug.Stack()
-	if sharedFile != "" {
-		crash(fmt.Sprintf("%v [not recovered: %s may have left shared state inconsistent]\n\n%s", value, sharedFile, stack))
+	frames := unwoundFrames()
+	if name := culprit(frames); name != "" {
+		crash(value, name)
 	}
-	cause := fmt.Sprint(value)
+	place, cause := placeOf(frames), fmt.Sprint(value)
 	g.count.Add(1)
 	g.last.Store(&Recovered{Time: time.Now(), Cause: firstLine(cause), Place: place})
 	g.recovered.WithLabelValues(string(kind)).Inc()
 	// The node's log drops repeated lines by their first attribute, so each place keeps its own stack.
-	g.log.Error(LogMessage, "at", place, "kind", string(kind), "panic", cause, "stack", string(stack))
+	g.log.Error(LogMessage, "at", place, "kind", string(kind), "panic", cause, "stack", string(debug.Stack()))
 }
 
 // crash ends the process. The panic needs a goroutine of its own: on this one, net/http would recover it.
-func crash(message string) {
-	go panic(message)
+func crash(value any, culprit string) {
+	go panic(fmt.Sprintf("%v [not recovered: %s may have left shared state inconsistent]\n\n%s", value, culprit, debug.Stack()))
 	select {}
 }

@@ -74,19 +74,51 @@ func TestSharedCodeMayGuardItsCallbacks(t *testing.T) {
 // TestAPanicInSharedCodeEndsTheProcess, although net/http recovers the panics of its handlers.
 func TestAPanicInSharedCodeEndsTheProcess(t *testing.T) {
 	const inChild = "DUNLIN_TEST_PANIC"
-	if os.Getenv(inChild) != "" {
+	works := map[string]func(){ // by culprit
+		"hlc.": func() { inSharedCode(func() { panicBelow(300) }) },
+		"a critical section": func() {
+			var mu Mutex
+			mu.Lock()
+			defer mu.Unlock()
+			panicBelow(1)
+		},
+	}
+	if work := works[os.Getenv(inChild)]; work != nil {
 		g := New(slog.New(slog.DiscardHandler))
 		server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
-			_ = g.Run(HTTP, func() { inSharedCode(func() { panicBelow(300) }) })
+			_ = g.Run(HTTP, func() { Recoverable(work) })
 		}))
 		_, _ = server.Client().Get(server.URL)
 		return
 	}
-	child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
-	child.Env = append(os.Environ(), inChild+"=1")
-	output, err := child.CombinedOutput()
-	if err == nil || !strings.Contains(string(output), "panic: planted [not recovered: hlc/") || !strings.Contains(string(output), "panicBelow") {
-		t.Errorf("the process ends with %v: %s", err, output)
+	for culprit := range works {
+		child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), inChild+"="+culprit)
+		output, err := child.CombinedOutput()
+		if err == nil || !strings.Contains(string(output), "panic: planted [not recovered: "+culprit) || !strings.Contains(string(output), "panicBelow") {
+			t.Errorf("after a panic in %s, the process ends with %v: %s", culprit, err, output)
+		}
+	}
+}
+
+func TestTheCleanupAfterAPanicMayLock(t *testing.T) {
+	var mu Mutex
+	cleanups := 0
+	err := New(slog.New(slog.DiscardHandler)).Run(HTTP, func() {
+		defer func() {
+			mu.Lock()
+			cleanups++
+			mu.Unlock()
+		}()
+		defer func() {
+			mu.Lock()
+			defer mu.Unlock()
+			cleanups++
+		}()
+		panic("planted")
+	})
+	if !errors.Is(err, ErrRecovered) || cleanups != 2 {
+		t.Errorf("%d cleanups, and the error is %v", cleanups, err)
 	}
 }
 

@@ -2,117 +2,132 @@ package panics
 
 import (
 	"fmt"
-	"path"
+	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 )
 
-// shared says which source files change state that outlives a request: the stores, the catalog,
-// queues, connections, limiters, and writes that are coalesced with other clients'. A panic in the
-// middle of such a change may leave a mutex locked, a waiter without its response, or a store that
-// differs from its caches. Only a restart is sure to mend that.
+// This file decides whether a panic may be recovered. A panic in the middle of a change of shared state may
+// leave a mutex locked, a waiter without its response, or a store that differs from its caches. Only a
+// restart is sure to mend that. The decision reads the stack after the panic, so it costs requests nothing.
 //
-// A key is a package's directory, without its subdirectories, or a file, which overrides its directory.
-// A file with false only reads shared state, and closes what it opens with defer.
-//
-// The stack is compared with this table after a panic, so the rule costs requests nothing.
-var shared = map[string]bool{
-	"storage":               true,
-	"storage/changes.go":    false,
-	"storage/cursor.go":     false,
-	"storage/lookup.go":     false,
-	"storage/search.go":     false,
-	"storage/scan.go":       false,
-	"storage/slice.go":      false,
-	"storage/slice_head.go": false,
-	"storage/trim.go":       false,
-	"storage/internal/runs": true, // every read of rows reaches Pebble through it
+// The lists name packages, types and methods, and never what is safe. So no query depends on an entry.
 
-	"storage/internal/runs/rowlog":       true,
-	"storage/internal/logfile/keeper.go": true,
+// stores both read and change a node's rows. They count as changing them, except within Recoverable.
+var stores = []string{"replica", "storage", "storage/internal/runs", "storage/internal/runs/rowlog"}
 
-	"replica":              true,
-	"replica/acceptor.go":  false, // votes and increments change rows only on a committer
-	"replica/increment.go": false,
-	"replica/behind.go":    false,
-	"replica/changes.go":   false,
-	"replica/heaviest.go":  false,
-	"replica/indexes.go":   false,
-	"replica/list.go":      false,
-	"replica/query.go":     false,
-	"replica/read.go":      false,
-	"replica/scan.go":      false,
+// shared changes state that outlives a request, whoever calls it. It must run no user's query or filter.
+var shared = []string{
+	"antientropy", "antientropy/ledger", "antientropy/purge", "batchlog", "catalog", "hinted", "hlc",
+	"internal/diagnose/copyguard", "membership", "rebalance", "scrub",
 
-	"coordinator/admission.go": true,
-	"coordinator/coalescer.go": true,
-	"coordinator/delivery.go":  true,
-	"coordinator/group.go":     true,
-	"coordinator/handoff.go":   true,
-	"coordinator/window.go":    true,
+	// Limiters and connections.
+	"bounds.Bound", "bounds.Guest", "bounds.Holder", "bounds.Lobby", "bounds.Turns",
+	"transport.Channel", "transport.Transport.Apply", "transport.Transport.GiveUp", "transport.Transport.SetPeers",
+	"transport.Transport.meet", "transport.asker", "transport.askers", "transport.conn", "transport.conns", "transport.desk",
+	"transport.line", "transport.peer", "transport.permits", "transport.readers", "transport.room", "transport/slot",
 
-	"transport":            true,
-	"transport/control.go": false,
-	"transport/method.go":  false,
-	"transport/reads.go":   false,
-	"transport/slot":       true,
+	// Writes that are coalesced with other clients'.
+	"coordinator.Coordinator.deliver", "coordinator.Coordinator.storeHint", "coordinator.admission", "coordinator.coalescer",
+	"coordinator.delivery", "coordinator.group", "coordinator.straggler", "coordinator.transfer", "coordinator.window",
 
-	"bounds":         true,
-	"bounds/read.go": false,
+	// The ways by which a store changes.
+	"replica.apply", "storage.Engine.Quiesce", "storage.committer", "storage.reclaimer", "storage/internal/logfile.Keeper",
+	"storage/internal/runs.Store.Exclusively", "storage/internal/runs.eviction", "storage/internal/runs.job",
 
-	"antientropy":                 true,
-	"antientropy/ledger":          true,
-	"antientropy/purge":           true,
-	"batchlog":                    true,
-	"catalog":                     true,
-	"catalog/define.go":           false, // it only wraps the changes of callers
-	"hinted":                      true,
-	"hlc":                         true,
-	"internal/diagnose/copyguard": true,
-	"membership":                  true,
-	"rebalance":                   true,
-	"scrub":                       true,
+	// Code of the stores that unlocks a mutex without defer.
+	"replica.tallies.load", "storage.flushBackoff.Create", "storage/internal/runs.Store.EvictAll",
+	"storage/internal/runs.Store.ReadPacks", "storage/internal/runs.Store.Receive", "storage/internal/runs.Store.ended",
+	"storage/internal/runs.Store.freeRetired", "storage/internal/runs.Store.replaceSpare",
+
+	// A reader's hold on files and buffers, which no deferred call can release if it is half taken or half released.
+	"storage/internal/runs.ColumnScan.Close", "storage/internal/runs.Iter.Close", "storage/internal/runs.Store.NewIter",
+	"storage/internal/runs.Store.newIter",
 }
 
-// isShared looks up a file by its path in the module.
-func isShared(file string) bool {
-	if is, listed := shared[file]; listed {
-		return is
-	}
-	return shared[path.Dir(file)] && !strings.HasSuffix(file, "_test.go")
+// pebblePrefix begins the names of Pebble's functions, whose locks and caches nothing here can check.
+const pebblePrefix = "github.com/cockroachdb/pebble/"
+
+// Recoverable calls work, and lets a Guard recover its panic although work runs in a store. So it covers all
+// that a read calls, wherever that code lies. The work must release what it holds with defer.
+//
+// The panic still ends the process if it unwinds a locked Mutex, Pebble, or code in the list shared.
+func Recoverable(work func()) { work() }
+
+// frame is a call that a panic has unwound.
+type frame struct {
+	name  string // as in the lists: "storage.Engine.Search.func1"
+	place string // the file and line in the module; empty outside Dunlin
 }
 
-// inspectStack returns the place of a panic in Dunlin's source, and the first shared file that it
-// has unwound, if any. The function that was passed to the Guard does not count, nor do its
-// callers: so shared code can guard a call that is itself free of shared state.
-func inspectStack() (place, sharedFile string) {
-	frames := unwoundFrames()
-	if len(frames) == 0 {
-		return "", ""
+const (
+	guardName       = "internal/panics.Guard.Do"
+	recoverableName = "internal/panics.Recoverable"
+)
+
+// belongsTo reports whether a function is one of some entries, or a part of one.
+func belongsTo(name string, entries []string) bool {
+	return slices.ContainsFunc(entries, func(entry string) bool { return strings.HasPrefix(name+".", entry+".") })
+}
+
+// culprit returns the first of some frames that may have left shared state inconsistent, or "".
+func culprit(frames []frame) string {
+	recoverable := slices.ContainsFunc(frames, func(f frame) bool { return f.name == recoverableName })
+	// The function literals that the Guard calls do not count. So shared code can guard a call that is
+	// itself free of shared state.
+	for len(frames) > 0 && isLiteral(frames[len(frames)-1].name) {
+		frames = frames[:len(frames)-1]
 	}
-	place = fmt.Sprintf("%s:%d", frames[0].File, frames[0].Line)
-	for _, frame := range frames[:len(frames)-1] {
-		if isShared(frame.File) {
-			return place, frame.File
+	for _, f := range frames {
+		switch {
+		case strings.Contains(f.place, "_test.go:"):
+		case strings.HasPrefix(f.name, pebblePrefix), belongsTo(f.name, shared):
+			return f.name
+		case !recoverable && belongsTo(f.name, stores):
+			return f.name
 		}
 	}
-	return place, ""
+	return ""
 }
 
-// unwoundFrames returns Dunlin's frames from the panic to the innermost Guard.Do, with paths in the module.
-func unwoundFrames() (unwound []runtime.Frame) {
+// isLiteral reports whether a name is that of a function literal: "F.func1", or "F.func1.2" inside that.
+func isLiteral(name string) bool {
+	stem := strings.TrimRight(name, "0123456789.")
+	return stem != name && strings.HasSuffix(stem, ".func")
+}
+
+// placeOf returns where in Dunlin's source some frames have panicked.
+func placeOf(frames []frame) string {
+	for _, f := range frames {
+		if f.place != "" {
+			return f.place
+		}
+	}
+	return ""
+}
+
+// unwoundFrames returns the frames from a panic to the innermost Guard.Do. It runs in the Guard's deferred call.
+func unwoundFrames() (unwound []frame) {
 	_, self, _, _ := runtime.Caller(0)
 	root := strings.TrimSuffix(self, "internal/panics/shared.go")
+	module := strings.TrimSuffix(reflect.TypeFor[Guard]().PkgPath(), "internal/panics")
+	panicked := false // the frames before are the Guard's own
+	withoutBrackets := strings.NewReplacer("(*", "", ")", "", "[...]", "")
 	frames := runtime.CallersFrames(callers())
 	for {
-		frame, more := frames.Next()
-		if !more || strings.HasSuffix(frame.Function, "/internal/panics.(*Guard).Do") {
+		next, more := frames.Next()
+		f := frame{name: withoutBrackets.Replace(strings.TrimPrefix(next.Function, module))}
+		if !more || f.name == guardName {
 			return unwound
 		}
-		file, inModule := strings.CutPrefix(frame.File, root)
-		if inModule && file != "internal/panics/shared.go" && file != "internal/panics/guard.go" {
-			frame.File = file
-			unwound = append(unwound, frame)
+		if file, inModule := strings.CutPrefix(next.File, root); inModule {
+			f.place = fmt.Sprintf("%s:%d", file, next.Line)
 		}
+		if panicked {
+			unwound = append(unwound, f)
+		}
+		panicked = panicked || f.name == "runtime.gopanic"
 	}
 }
 

@@ -4,8 +4,10 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -13,10 +15,30 @@ import (
 
 const moduleRoot = "../../"
 
-func TestTheTableNamesWhatExists(t *testing.T) {
-	for name := range shared {
-		if _, err := os.Stat(moduleRoot + name); err != nil {
-			t.Errorf("shared.go lists %s; follow the code to its new place: %v", name, err)
+func TestWhichPanicsEndTheProcess(t *testing.T) {
+	const (
+		evaluator = "internal/query/logql.Runner.Matches"
+		served    = "replica.Replica.Query.func1 internal/panics.Recoverable replica.Replica.Query transport.Register.func1 transport.asker.serve.func1"
+	)
+	for _, test := range []struct{ name, stack, want string }{
+		{"a query", evaluator + " storage/internal/runs.ColumnScan.Step storage.search.cover storage.Engine.Search " + served, ""},
+		{"a query in new code", evaluator + " storage/internal/runs.Store.newWay storage.newType.newWay " + served, ""},
+		{"a query below new code", evaluator + " internal/panics.Recoverable replica.Replica.beside replica.Replica.NewRead transport.newWay", ""},
+		{"a store outside a read", "record.DecodeRow replica.Replica.PurgeRows survey.Surveyor.Answer", "replica.Replica.PurgeRows"},
+		{"a write within a read", "record.ParseKey replica.apply.plan " + served, "replica.apply.plan"},
+		{"the catalog within a read", "catalog.Catalog.CatchUp replica.Replica.admit " + served, "catalog.Catalog.CatchUp"},
+		{"a read within a repair", "internal/panics.Recoverable antientropy.session.pull transport.Register.func1", "antientropy.session.pull"},
+		{"Pebble within a read", pebblePrefix + "v2.Iterator.Next storage.Cursor.Next " + served, pebblePrefix + "v2.Iterator.Next"},
+		{"a guarded callback", "schema.Change.Apply catalog.Catalog.Enact.func1.2 catalog.Catalog.follow.func1", ""},
+		{"what such a callback calls", "catalog.Catalog.store catalog.Catalog.follow.func1", "catalog.Catalog.store"},
+		{"a longer name", "coordinator.windowsOf catalog/document.Document.Define httpapi.API.dispatch", ""},
+	} {
+		var frames []frame
+		for name := range strings.FieldsSeq(test.stack) {
+			frames = append(frames, frame{name: name})
+		}
+		if got := culprit(frames); got != test.want {
+			t.Errorf("%s: the culprit is %q, want %q", test.name, got, test.want)
 		}
 	}
 }
@@ -27,19 +49,22 @@ var outsideNodes = []string{
 	"internal/backup/create", "internal/backup/datadir", "internal/backup/objstore", "internal/backup/restore", "internal/backup/verify.go",
 }
 
-// TestRecoveredCodeLeavesNoMutexLocked: outside shared files, a critical section either unlocks
-// with defer, or calls nothing that could panic.
-func TestRecoveredCodeLeavesNoMutexLocked(t *testing.T) {
-	files := token.NewFileSet()
-	sections := 0
+// declaration is a function or a type of a node's code, with its name as in a frame.
+type declaration struct {
+	name string
+	node ast.Node
+}
+
+func declarations(t *testing.T, files *token.FileSet) (all []declaration) {
 	err := fs.WalkDir(os.DirFS(moduleRoot), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
-		if entry.IsDir() && (slices.Contains(outsideNodes, name) || name != "." && name[0] == '.') {
+		isHidden := name != "." && name[0] == '.'
+		if entry.IsDir() && (slices.Contains(outsideNodes, name) || isHidden) {
 			return fs.SkipDir
 		}
-		if !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") || isShared(name) || slices.Contains(outsideNodes, name) {
+		if !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") || slices.Contains(outsideNodes, name) {
 			return nil
 		}
 		file, err := parser.ParseFile(files, moduleRoot+name, nil, parser.SkipObjectResolution)
@@ -47,6 +72,68 @@ func TestRecoveredCodeLeavesNoMutexLocked(t *testing.T) {
 			return err
 		}
 		for node := range ast.Preorder(file) {
+			switch node := node.(type) {
+			case *ast.FuncDecl:
+				all = append(all, declaration{path.Dir(name) + "." + receiverOf(node) + node.Name.Name, node})
+			case *ast.TypeSpec:
+				all = append(all, declaration{path.Dir(name) + "." + node.Name.Name, node})
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+// receiverOf returns the name of a method's type and a dot, and nothing for a function.
+func receiverOf(f *ast.FuncDecl) string {
+	if f.Recv == nil {
+		return ""
+	}
+	for node := range ast.Preorder(f.Recv.List[0].Type) {
+		if name, ok := node.(*ast.Ident); ok {
+			return name.Name + "."
+		}
+	}
+	return ""
+}
+
+func TestTheListsNameWhatExists(t *testing.T) {
+	all := declarations(t, token.NewFileSet())
+	for _, entry := range slices.Concat(stores, shared) {
+		if !slices.ContainsFunc(all, func(d declaration) bool { return belongsTo(d.name, []string{entry}) }) {
+			t.Errorf("shared.go lists %s; follow the code to its new name", entry)
+		}
+	}
+}
+
+// TestStoresUseTheFatalMutex: a read may reach any of their critical sections.
+func TestStoresUseTheFatalMutex(t *testing.T) {
+	files := token.NewFileSet()
+	for _, d := range declarations(t, files) {
+		if !belongsTo(d.name, stores) || belongsTo(d.name, shared) {
+			continue
+		}
+		for node := range ast.Preorder(d.node) {
+			if name, ok := node.(*ast.SelectorExpr); ok && slices.Contains([]string{"sync.Mutex", "sync.RWMutex"}, types.ExprString(name)) {
+				t.Errorf("%s: a panic under this mutex could be recovered: use panics.Mutex", files.Position(name.Pos()))
+			}
+		}
+	}
+}
+
+// TestRecoveredCodeLeavesNoMutexLocked: outside shared code, a critical section either unlocks
+// with defer, or calls nothing that could panic.
+func TestRecoveredCodeLeavesNoMutexLocked(t *testing.T) {
+	files := token.NewFileSet()
+	sections := 0
+	for _, d := range declarations(t, files) {
+		if belongsTo(d.name, shared) {
+			continue
+		}
+		for node := range ast.Preorder(d.node) {
 			block, isBlock := node.(*ast.BlockStmt)
 			for i := 0; isBlock && i < len(block.List); i++ {
 				if !calls(block.List[i], "Lock", "RLock") {
@@ -54,14 +141,13 @@ func TestRecoveredCodeLeavesNoMutexLocked(t *testing.T) {
 				}
 				sections++
 				if call := firstCallUnderLock(block.List[i+1:]); call != nil {
-					t.Errorf("%s: a panic in this call would leave a mutex locked: unlock with defer, or list the file in shared.go", files.Position(call.Pos()))
+					t.Errorf("%s: a panic in this call would leave a mutex locked: unlock with defer, or list %s in shared.go", files.Position(call.Pos()), d.name)
 				}
 			}
 		}
-		return nil
-	})
-	if err != nil || sections < 20 {
-		t.Errorf("%d critical sections were checked: %v", sections, err)
+	}
+	if sections < 20 {
+		t.Errorf("%d critical sections were checked", sections)
 	}
 }
 
@@ -82,7 +168,7 @@ func isMethod(call *ast.CallExpr, methods ...string) bool {
 
 // firstCallUnderLock returns the first call before an Unlock, deferred or not. Built-ins do not count.
 func firstCallUnderLock(statements []ast.Stmt) *ast.CallExpr {
-	harmless := []string{"append", "cap", "delete", "int64", "len", "max", "min"}
+	harmless := []string{"append", "cap", "delete", "int64", "len", "max", "min", "string"}
 	for _, statement := range statements {
 		for node := range ast.Preorder(statement) {
 			call, ok := node.(*ast.CallExpr)

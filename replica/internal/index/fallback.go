@@ -49,10 +49,14 @@ func (s *Store) Fallback(ctx context.Context, t *schema.TableView, q *wire.ScanR
 			}
 		}
 	}
+	defer func() {
+		if f.Scanner == nil { // an error, or a panic
+			f.release()
+		}
+	}()
 	s.metrics.unbuilt.Inc()
 	f.Scanner, err = s.env.Engine.Scan(ctx, walk)
 	if err != nil {
-		f.release()
 		return nil, err
 	}
 	return f, nil

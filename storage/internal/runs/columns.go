@@ -102,6 +102,8 @@ type ColumnScan struct {
 	listed  rowList
 	load    load
 	cost    cost
+
+	unfinished bool // Begin or Step has not succeeded: after a panic, any field may be half changed
 }
 
 var columnScans = sync.Pool{New: func() any { return new(ColumnScan) }}
@@ -129,6 +131,7 @@ func (s *ColumnScan) Begin() (ok bool, err error) {
 	if !slices.ContainsFunc(it.children, (*child).packed) || slices.ContainsFunc(it.children, masked) {
 		return false, nil
 	}
+	s.unfinished = true
 	bounds := it.query.Span
 	s.upper = append(s.upper[:0], bounds.Upper...)
 	s.at = append(s.at[:0], bounds.Lower...)
@@ -144,7 +147,9 @@ func (s *ColumnScan) Begin() (ok bool, err error) {
 			return false, s.failed(err)
 		}
 	}
-	return true, s.failed(s.openUnsealed(bounds))
+	err = s.openUnsealed(bounds)
+	s.unfinished = err != nil
+	return true, s.failed(err)
 }
 
 // failed adds the place to an error.
@@ -166,6 +171,7 @@ func (s *ColumnScan) Step(stop func() bool) (next []byte, err error) {
 	if first == nil {
 		return nil, nil
 	}
+	s.unfinished = true
 	s.leafEnd = appendPacksEnd(s.leafEnd[:0], first)
 	s.end = append(s.end[:0], least(s.leafEnd, s.upper)...)
 	s.shadows.turnTo(s, first)
@@ -186,6 +192,7 @@ func (s *ColumnScan) Step(stop func() bool) (next []byte, err error) {
 	}
 	s.listed.sort()
 	s.load.list(&s.listed)
+	s.unfinished = false
 	return s.resumeKey(), nil
 }
 
@@ -309,5 +316,7 @@ func (s *ColumnScan) Close() {
 	s.census.pack.Release()
 	s.listed.release()
 	s.ScanOptions, s.iter, s.filter = ScanOptions{}, nil, nil
-	columnScans.Put(s)
+	if !s.unfinished {
+		columnScans.Put(s)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -36,14 +37,14 @@ type Buffer struct {
 	indexed    atomic.Int64 // bytes of the heap
 	view       atomic.Pointer[View]
 
-	mu       sync.Mutex        // is held to replace view, and guards the fields below
+	mu       panics.Mutex      // is held to replace view, and guards the fields below
 	turn     sync.Cond         // view.end has risen
 	skipped  map[uint32]uint32 // the end of each commit that has failed before its turn, by its offset
 	charged  int64
 	releases []func()
 
-	arrivalsMu sync.Mutex // guards arrivals
-	arrivals   []arrival  // in order
+	arrivalsMu panics.Mutex // guards arrivals
+	arrivals   []arrival    // in order
 }
 
 // View is the rows of a buffer at one moment.

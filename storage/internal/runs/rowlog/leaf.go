@@ -6,8 +6,8 @@ import (
 	"runtime"
 	"slices"
 	"sort"
-	"sync"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -55,10 +55,10 @@ func (a arena) compare(x, y ref) int {
 // segments of similar size. So rows that nobody reads are sorted once, by the eviction. And a reader
 // of a busy stream pays for the rows since the last reader, and not for all rows of the stream.
 type leaf struct {
-	mu     sync.Mutex // guards the fields below, but is not held while rows are sorted
-	sorted []segment  // the oldest and longest first; replaced, never changed
-	fresh  []ref      // in the order of their offsets
-	sorts  int        // how often sorted was replaced
+	mu     panics.Mutex // guards the fields below, but is not held while rows are sorted
+	sorted []segment    // the oldest and longest first; replaced, never changed
+	fresh  []ref        // in the order of their offsets
+	sorts  int          // how often sorted was replaced
 }
 
 // segment is rows in the order of their keys.
