@@ -6,7 +6,9 @@ import "sync"
 // guards may be half changed. It is for code in which a Guard would otherwise recover the panic.
 //
 // A critical section that calls anything must end with "defer mu.Unlock()".
-type Mutex struct{ mu sync.Mutex }
+type Mutex struct {
+	mu sync.Mutex // guards what the owner of the Mutex says
+}
 
 // Lock locks the mutex.
 func (m *Mutex) Lock() { m.mu.Lock() }

@@ -60,8 +60,7 @@ func declarations(t *testing.T, files *token.FileSet) (all []declaration) {
 		if err != nil {
 			return err
 		}
-		isHidden := name != "." && name[0] == '.'
-		if entry.IsDir() && (slices.Contains(outsideNodes, name) || isHidden) {
+		if entry.IsDir() && (slices.Contains(outsideNodes, name) || name != "." && name[0] == '.') {
 			return fs.SkipDir
 		}
 		if !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") || slices.Contains(outsideNodes, name) {
