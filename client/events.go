@@ -215,7 +215,8 @@ type Page struct {
 	Next   *string `json:"next"`
 }
 
-// Events reads a stream, page after page, in order.
+// Events reads a stream, page after page, in order. WithCutoffHandler tells whether retention has
+// deleted some of the requested times.
 func (c *Client) Events(ctx context.Context, stream string, o ReadOptions) iter.Seq2[Event, error] {
 	return paged("", pageEvents, o.Limit, func(cursor string, n int) ([]Event, *string, error) {
 		page, err := c.Page(ctx, stream, o, n, cursor)

@@ -37,7 +37,8 @@ type QueryOptions struct {
 	// It must not block.
 	Progress func(QueryProgress)
 	// Warning, if set, gets each sentence in which the node names a likely cause of an empty or
-	// surprising result, such as a label that no event has. It is called before the result is returned.
+	// surprising result, such as a label that no event has, or a From before a retention cutoff.
+	// It is called before the result is returned.
 	Warning func(string)
 }
 
@@ -87,12 +88,15 @@ func (c *Client) Query(ctx context.Context, logql string, o QueryOptions) iter.S
 		if o.Desc {
 			form.Set("direction", "backward")
 		}
+		if !o.From.IsZero() && !o.From.After(event.MinTime) {
+			form.Set("bounded", "1") // or the node takes this start for none, and warns of no cutoff
+		}
 		set(form, "cursor", cursor)
 		page, err := c.query(ctx, "query_range", form, o)
 		if err != nil {
 			return nil, nil, err
 		}
-		o.warn(decodeWarnings(page))
+		o.warn(withoutHandledCutoff(ctx, page.header, decodeWarnings(page.header)))
 		matches, err := decodeMatches(page)
 		if next := page.header.Get("Dunlin-Next"); next != "" {
 			return matches, &next, err
@@ -124,7 +128,7 @@ func (c *Client) QueryMetric(ctx context.Context, logql string, o QueryOptions) 
 		return nil, err
 	}
 	series, warnings, err := decodeSeries(response)
-	o.warn(warnings)
+	o.warn(withoutHandledCutoff(ctx, response.header, warnings))
 	return series, err
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"strconv"
 	"strings"
 	"time"
@@ -33,8 +34,8 @@ func decodeMatches(page *answer) ([]Match, error) {
 }
 
 // decodeWarnings reads the warnings of a page. A header that a proxy has mangled must not fail the query.
-func decodeWarnings(page *answer) (warnings []string) {
-	if json.Unmarshal([]byte(page.header.Get("Dunlin-Warnings")), &warnings) != nil {
+func decodeWarnings(h http.Header) (warnings []string) {
+	if json.Unmarshal([]byte(h.Get("Dunlin-Warnings")), &warnings) != nil {
 		return nil
 	}
 	return warnings

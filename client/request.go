@@ -334,6 +334,7 @@ func (c *Client) send(n *node, req *http.Request) (*http.Response, error) {
 	}
 	n.responded()
 	c.clock.observe(readClock(resp.Header))
+	reportCutoff(req.Context(), resp.Header)
 	return resp, nil
 }
 

@@ -13,6 +13,10 @@ type StreamRetention struct {
 	TableRetentionSeconds int64 `json:"table_retention_seconds"`
 	// TableRetentionSuspended says that this period deletes nothing until it is set again.
 	TableRetentionSuspended bool `json:"table_retention_suspended,omitempty"`
+	// TableSizeLimit may delete events before any period has passed; nil: dunlin.events has no limit.
+	TableSizeLimit *SizeLimit `json:"table_size_limit,omitempty"`
+	// TableCutoff is the time before which the table's period or its size limit has deleted all events.
+	TableCutoff time.Time `json:"table_cutoff,omitzero"`
 }
 
 // RetentionRule is the period of the streams for which its prefix is the longest.
@@ -42,6 +46,8 @@ type RetentionChanged struct {
 	RetentionChange
 	// Deletes is nil unless the change gives streams a shorter period.
 	Deletes *StreamLoss `json:"deletes,omitempty"`
+	// TableSizeLimit may delete events before the rule's period has passed; nil: dunlin.events has no limit.
+	TableSizeLimit *SizeLimit `json:"table_size_limit,omitempty"`
 }
 
 // StreamLoss is what a shorter period deletes at once.

@@ -54,7 +54,8 @@ type Mark struct {
 	// Uncovered lists the quorum writes that the tail can miss for good, because the events have
 	// replicas in several datacenters; nil: there are none.
 	Uncovered *Uncovered `json:"uncovered,omitempty"`
-	// Warning says why the tail will probably have no events. Only a response's first mark has it.
+	// Warning says why the tail will probably have no events, or that it begins before a retention
+	// cutoff. Only a response's first mark has it.
 	Warning string `json:"warning,omitempty"`
 }
 

@@ -2,11 +2,13 @@ package httpapi
 
 import (
 	"net/http"
+	"time"
 
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -23,6 +25,7 @@ const (
 type slice struct {
 	read      coordinator.ReadRequest
 	partition []byte
+	from, to  time.Time // as the request gives them; zero: no bound
 }
 
 // getEvents reads a page of a stream.
@@ -41,6 +44,7 @@ func (a *API) getEvents(w *answer, r *http.Request) error {
 	}
 	defer result.Release()
 	w.clock = result.Clock
+	w.warnOfStreamCutoff(s.read.Table, engine.ReadStart(s.from, s.to), q.stream)
 	next := s.next(result)
 	if accepts(r.Header, ingest.MediaType) {
 		return a.writeLines(w, s, result, next)
@@ -108,6 +112,7 @@ func (s *slice) bounds(q *request) error {
 		return err
 	}
 	if given {
+		s.from = from
 		s.startAt(rows.EventSuffix(s.read.Table, event.FirstID(from)))
 	}
 	to, given, err := q.time("to")
@@ -115,12 +120,16 @@ func (s *slice) bounds(q *request) error {
 		return err
 	}
 	if given {
+		s.to = to
 		s.read.End = rows.EventSuffix(s.read.Table, event.FirstID(to))
 	}
 	if text, given := q.query["after"]; given {
 		id, err := event.ParseID(text)
 		if err != nil {
 			return problem.BadInput("after", err.Error())
+		}
+		if id.Time().After(s.from) {
+			s.from = id.Time()
 		}
 		s.startAt(rows.Beyond(rows.EventSuffix(s.read.Table, id)))
 	}
@@ -260,6 +269,7 @@ func (a *API) getEvent(w *answer, r *http.Request) error {
 		return err
 	}
 	if len(result.Rows) == 0 {
+		w.warnOfStreamCutoff(t, id.Time(), q.stream)
 		return &problem.NotFoundError{Detail: "the stream has no event " + id.String()}
 	}
 	room := a.room()

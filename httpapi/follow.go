@@ -70,7 +70,8 @@ func (a *API) follow(w *answer, r *http.Request, known ...string) error {
 		w.WriteHeader(http.StatusOK)
 		return nil
 	}
-	f.Warning = a.tailWarning(r.Context(), w, f.Prefix)
+	ofCutoff := w.warnOfTailCutoff(f)
+	f.Warning = strings.TrimSpace(ofCutoff + " " + a.tailWarning(r.Context(), w, f.Prefix))
 	w.unread = followerUnread
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()

@@ -84,7 +84,7 @@ func (w *answer) warnOfUnusedKey(r *http.Request) {
 	}
 }
 
-// warn adds a warning to the response to a write. Not every body has a place for warnings, so they
+// warn adds a warning to the response. Not every body has a place for warnings, so they
 // are also in a header.
 func (w *answer) warn(warning string) {
 	w.warnings = append(w.warnings, warning)

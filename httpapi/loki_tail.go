@@ -65,6 +65,7 @@ func (a *API) tailHistory(of *answer, tailRequest *http.Request, form url.Values
 	if err := s.prepare(); err != nil {
 		return err
 	}
+	s.warnOfCutoff() // in the headers of the handshake, because Loki's messages have no place for it
 	result, err := s.run()
 	if err != nil {
 		return err

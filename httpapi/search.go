@@ -57,6 +57,7 @@ type search struct {
 	forTail bool // the search finds the history of a live tail
 
 	options engine.Options
+	cutoff  []string // the warning of a retention cutoff, if any. It comes before all others.
 }
 
 // searchResult is a complete result. The response begins only then, so that every failure has a status.
@@ -82,6 +83,7 @@ func (s *search) serve() error {
 	if err := s.prepare(); err != nil {
 		return err
 	}
+	s.cutoff = s.warnOfCutoff()
 	result, err := s.run()
 	if err != nil {
 		return err
@@ -98,7 +100,7 @@ func (s *search) serve() error {
 		h.Set(headerNext, loki.Cursor(result.next))
 	}
 	if len(result.warnings) > 0 {
-		h.Set(headerWarnings, loki.WarningsHeader(result.warnings))
+		h.Set(headerWarnings, loki.WarningsHeader(slices.Concat(s.cutoff, result.warnings)))
 	}
 	s.w.WriteHeader(http.StatusOK)
 	out := bufio.NewWriterSize(s.w, pieceBytes)
@@ -213,7 +215,7 @@ func (s *search) reportProgress(ctx context.Context) (stop func()) {
 }
 
 func (s *search) summary(warnings []string) loki.Summary {
-	return loki.Summary{Examined: s.options.Progress.Examined(), Duration: time.Since(s.began), Warnings: warnings}
+	return loki.Summary{Examined: s.options.Progress.Examined(), Duration: time.Since(s.began), Warnings: slices.Concat(s.cutoff, warnings)}
 }
 
 func (s *search) page(ctx context.Context, program *logql.Program, entries bool) (*engine.Page, error) {

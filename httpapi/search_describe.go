@@ -17,7 +17,7 @@ func (s *search) describe(ctx context.Context) (*searchResult, error) {
 		return nil, err
 	}
 	write := func(w *bufio.Writer) {
-		for _, piece := range response.Body() {
+		for _, piece := range response.WithWarnings(s.cutoff).Body() {
 			w.Write(piece)
 		}
 	}

@@ -103,5 +103,6 @@ func (n *Node) newExpirer() *expiry.Expirer {
 	return expiry.New(expiry.Env{
 		Self: n.Self(), Catalog: n.catalog, Replica: n.replica, Coordinator: n.coordinator, Groups: n.consumers.Store, Examine: n.Examine,
 		Now: n.wall.Now, Passed: n.fitness.Passed, MaxSkew: n.cfg.Clock.MaxSkew, Registerer: n.env.Registry,
+		SizeLimit: func(t *schema.Table) *client.SizeLimit { return n.sizeLimiter.Status(t) }, // which is built later
 	})
 }

@@ -127,9 +127,11 @@ func readEvents(cmd *cobra.Command, c *client.Client, args []string, s *eventSea
 	if progress.terminal { // scripts expect nothing on standard error
 		s.progress = progress.report
 	}
+	var cutoff cutoffWarning
+	defer cutoff.print(cmd.ErrOrStderr())
 	found := false
 	watched := func(yield func(client.Event, error) bool) {
-		for ev, err := range s.events(ctx, c) {
+		for ev, err := range s.events(cutoff.watch(ctx), c) {
 			found = true
 			if !yield(ev, err) {
 				return

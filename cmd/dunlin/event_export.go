@@ -69,7 +69,12 @@ func exportLive(cmd *cobra.Command, c *client.Client, args []string, prefix stri
 		return err
 	}
 	e := &liveExport{client: c, options: o, out: bufio.NewWriterSize(cmd.OutOrStdout(), 256<<10)}
-	workers, ctx := errgroup.WithContext(cmd.Context())
+	var cutoff cutoffWarning
+	defer cutoff.print(cmd.ErrOrStderr())
+	workers, ctx := errgroup.WithContext(cutoff.watch(cmd.Context()))
+	if many {
+		askForPrefixCutoff(ctx, c, name, o)
+	}
 	streams := c.Streams(ctx, client.ListOptions{Prefix: name, Level: o.Level})
 	if !many {
 		streams = func(yield func(client.Stream, error) bool) { yield(client.Stream{Name: name}, nil) }

@@ -59,6 +59,9 @@ func (f eventFilter) matcher() (func(client.Event) bool, error) {
 func (s *eventSearch) events(ctx context.Context, c *client.Client) iter.Seq2[client.Event, error] {
 	plan, ok := s.planQuery()
 	if !ok {
+		if s.many {
+			askForPrefixCutoff(ctx, c, s.name, s.options)
+		}
 		return s.byReads(ctx, c)
 	}
 	return func(yield func(client.Event, error) bool) {
@@ -137,10 +140,7 @@ func (s *eventSearch) planQuery() (plan queryPlan, ok bool) {
 	}
 	streams := "stream=" + logql.Quote(s.name)
 	if s.many {
-		streams = "stream=~" + logql.Quote(regexp.QuoteMeta(s.name)+".*")
-	}
-	if s.many && s.name == "" {
-		streams = `stream=~".+"`
+		streams = prefixMatcher(s.name)
 	}
 	plan.logql = s.filter.logql(streams)
 	if _, err := logql.Parse(plan.logql); err != nil {
@@ -148,6 +148,14 @@ func (s *eventSearch) planQuery() (plan queryPlan, ok bool) {
 	}
 	plan.ranges, ok = queryRanges(s.options)
 	return plan, ok
+}
+
+// prefixMatcher is the LogQL matcher of the streams with a prefix.
+func prefixMatcher(prefix string) string {
+	if prefix == "" {
+		return `stream=~".+"`
+	}
+	return "stream=~" + logql.Quote(regexp.QuoteMeta(prefix)+".*")
 }
 
 // queryRanges translates the bounds of a read. Queries are bounded by times and not by ids, so the
@@ -201,6 +209,9 @@ func (s *eventSearch) byQuery(ctx context.Context, c *client.Client, plan queryP
 		found := 0
 		for _, r := range plan.ranges {
 			o := client.QueryOptions{From: r.from, To: r.to, Desc: s.options.Desc, Level: s.options.Level, Timeout: longestQuery, Progress: s.progress}
+			if s.options.From == "" && s.options.After == "" {
+				o.From = time.Time{} // a read without a start gets no warning of a cutoff
+			}
 			if s.options.Limit > 0 && r.after == nil {
 				o.Limit = s.options.Limit - found
 			}

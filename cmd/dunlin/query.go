@@ -121,9 +121,11 @@ type queryRun struct {
 	earlyStart string          // the remark on a first point that reaches before --since
 	warnings   []string        // of the node
 	failures   causes.Failures // of all pages
+	cutoff     cutoffWarning
 }
 
 func (r *queryRun) run(ctx context.Context, c searcher, metric bool) error {
+	ctx = r.cutoff.watch(ctx)
 	progress := newQueryProgress(r.cmd)
 	r.options.Progress = progress.report
 	r.options.Warning = func(warning string) { r.warnings = append(r.warnings, warning) }
@@ -136,7 +138,7 @@ func (r *queryRun) run(ctx context.Context, c searcher, metric bool) error {
 	case metric:
 		remark, err = r.printMetric(ctx, c, out)
 	case r.follow:
-		err = r.printFollowed(r.cluster, out, progress)
+		err = r.printFollowed(r.cutoff.watch(r.cmd.Context()), r.cluster, out, progress)
 	default:
 		remark, err = r.printLogs(ctx, c, out)
 	}

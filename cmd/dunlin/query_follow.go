@@ -22,9 +22,9 @@ type followedOutput struct {
 }
 
 // printFollowed ends without an error at Ctrl-C.
-func (r *queryRun) printFollowed(c *client.Client, out *bufio.Writer, progress *queryProgress) error {
+func (r *queryRun) printFollowed(ctx context.Context, c *client.Client, out *bufio.Writer, progress *queryProgress) error {
 	output := &followedOutput{matchPrinter: r.newPrinter(out), run: r, progress: progress, delays: follower{loud: r.cmd.ErrOrStderr()}}
-	err := queryfollow.Run(r.cmd.Context(), c, r.logql, r.options, output)
+	err := queryfollow.Run(ctx, c, r.logql, r.options, output)
 	if errors.Is(err, context.Canceled) {
 		err = nil
 	}

@@ -17,6 +17,7 @@ func (r *queryRun) printRemarks(remark string) {
 			fmt.Fprintln(r.cmd.ErrOrStderr(), text.Plain(line))
 		}
 	}
+	r.cutoff.print(r.cmd.ErrOrStderr())
 	r.warnings = nil // --follow has remarks again at its end
 	clear(r.failures)
 }

@@ -15,9 +15,14 @@ import (
 // checkPrefix warns of a rule that matches no stream, because after a typo the rule of a shorter
 // prefix deletes the events. The check is optional: an admin key cannot list streams. A rule that
 // shortens a period needs it less, since its preview counts the streams.
+//
+// It also warns of a size limit, under which the rule's period is no promise.
 func (r *ruleCommand) checkPrefix(ctx context.Context, port *client.Admin, pattern string, shortens bool, loud io.Writer) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
+	if limit := eventsSizeLimit(ctx, port); limit != nil {
+		fmt.Fprintln(loud, "Warning:", sizeLimitText(limit))
+	}
 	c, err := r.port.httpClient(ctx, port)
 	if err == nil {
 		err = warnOfUnusedPrefix(ctx, c, strings.TrimSuffix(pattern, "*"), loud)

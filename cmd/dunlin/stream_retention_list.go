@@ -1,8 +1,10 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,6 +26,9 @@ func newRetentionList() *cobra.Command {
 				list, err := c.StreamRetention(cmd.Context())
 				if err != nil {
 					return explainMissingRules(err)
+				}
+				if list.TableSizeLimit == nil { // release 0.6 has size limits, and leaves them out of this list
+					list.TableSizeLimit = eventsSizeLimit(cmd.Context(), c)
 				}
 				if output.json() {
 					return printJSON(cmd.OutOrStdout(), list)
@@ -67,6 +72,36 @@ func printRules(out io.Writer, list client.StreamRetention) error {
 	if list.TableRetentionSuspended {
 		period += ", and is suspended until it is set again"
 	}
-	_, err := fmt.Fprintf(out, "\nThe retention of dunlin.events, which applies to all streams, is %s.\n", period)
+	lines := []string{"", "The retention of dunlin.events, which applies to all streams, is " + period + "."}
+	if list.TableSizeLimit != nil {
+		lines = append(lines, sizeLimitText(list.TableSizeLimit))
+	}
+	if !list.TableCutoff.IsZero() {
+		lines = append(lines, "No stream has events from before "+text.Time(&list.TableCutoff)+", the table's cutoff.")
+	}
+	_, err := fmt.Fprintln(out, strings.Join(lines, "\n"))
 	return err
+}
+
+// eventsSizeLimit returns the size limit of dunlin.events; nil if it has none, or the node has no status.
+func eventsSizeLimit(ctx context.Context, c *client.Admin) *client.SizeLimit {
+	t, err := tableStatus(ctx, c, "dunlin.events")
+	if err != nil {
+		return nil
+	}
+	return t.SizeLimit
+}
+
+// sizeLimitText says how long events are really kept under the size limit of dunlin.events.
+func sizeLimitText(limit *client.SizeLimit) string {
+	minimum := daysText(limit.MinRetentionSeconds)
+	said := fmt.Sprintf("The size limit of dunlin.events overrules all periods and exceptions: when disks are over %d%% full, it deletes the oldest events early. "+
+		"It spares only the last %s.", limit.MaxDiskPercent, minimum)
+	if limit.Suspended {
+		said = fmt.Sprintf("The size limit of dunlin.events (%d%% of a disk, minimum period %s) is suspended until it is set again.", limit.MaxDiskPercent, minimum)
+	}
+	if limit.KeptSeconds > 0 {
+		said += " So far it has left the last " + keptText(limit.KeptSeconds) + "."
+	}
+	return said
 }

@@ -149,7 +149,9 @@ func (f *follower) follow(ctx context.Context, c *client.Client, o client.TailOp
 		}
 	}()
 	explained := o.Stream == ""
-	for x, err := range c.Tail(ctx, o) {
+	var cutoff cutoffWarning
+	for x, err := range c.Tail(cutoff.watch(ctx), o) {
+		cutoff.print(f.loud)
 		switch {
 		case ctx.Err() != nil:
 			return f.out.Flush()

@@ -32,14 +32,22 @@ func setWindows(t *schema.Table, p parse.Property) error {
 	return err
 }
 
-// warnOfRetention says what a shorter retention deletes: CQL has no way to ask first.
+// warnOfRetention says what a shorter retention deletes: CQL has no way to ask first. It also names
+// a size limit, which CQL does not show.
 func (p *planner) warnOfRetention(n parse.Name, all []parse.Property) {
 	before := p.view.TableNamed(n.Keyspace, n.Name)
 	if before == nil {
 		return
 	}
 	after := *before.Table
-	if setOptions(&after, all) == nil && after.KeepsLessThan(before.Table) {
+	if setOptions(&after, all) != nil {
+		return
+	}
+	if limit := after.SizeLimit; limit.InForce() && after.Retention != before.Retention {
+		p.warnf("%s also has a size limit: when disks are over %d%% full, it deletes the oldest windows early, and spares only the last %s",
+			after.FullName(), limit.Percent, showSpan(limit.MinRetention))
+	}
+	if after.KeepsLessThan(before.Table) {
 		p.warnf(`The retention of %s was shortened: every window that ended more than %s ago is deleted, and a longer retention does not restore it. "dunlin table set --dry-run" previews such a loss`, after.FullName(), showSpan(after.Retention))
 	}
 }

@@ -72,6 +72,7 @@ func (c *call) read(b *bound) (_ wire.Result, err error) {
 		result.PagingState = encodePaging(at, b, c.env.Catalog.View().Features)
 	}
 	if r.from.Partition == nil {
+		r.warnOfCutoff()
 		if b.Select.Warnings != nil && c.session.Warned.first(b.id) {
 			c.warnings = append(c.warnings, b.Select.Warnings...)
 		}

@@ -14,6 +14,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator"
@@ -59,6 +60,11 @@ type Response struct {
 
 // Bytes estimates the response's memory.
 func (r Response) Bytes() int { return len(r.object) }
+
+// WithWarnings returns the response with other warnings before its own.
+func (r Response) WithWarnings(first []string) Response {
+	return Response{r.object, slices.Concat(first, r.warnings)}
+}
 
 // Body returns the pieces of the response's body. The caller must not change them.
 func (r Response) Body() [][]byte {

@@ -60,6 +60,7 @@ type Env struct {
 	Coordinator rows.Coordinator
 	Groups      Groups
 	Examine     func(context.Context) (*doctor.Snapshot, error)
+	SizeLimit   func(*schema.Table) *client.SizeLimit // nil for a table without one
 	Now         func() time.Time
 	Passed      func() time.Time // the confirmed time; zero while there is none
 	MaxSkew     time.Duration

@@ -33,6 +33,10 @@ func (e *Expirer) Rules(ctx context.Context) (list client.StreamRetention, err e
 	list.Rules = []client.RetentionRule{}
 	list.TableRetentionSeconds = int64(t.RetentionPeriod().Duration() / time.Second)
 	list.TableRetentionSuspended = t.RetentionSuspended()
+	list.TableSizeLimit = e.env.SizeLimit(t.Table)
+	if t.Cutoff() > 0 {
+		list.TableCutoff = t.Shape.WindowStart(t.Cutoff())
+	}
 	for _, r := range t.StreamRules {
 		shown := client.RetentionRule{Streams: r.Pattern(), Days: r.Days, Suspended: r.Suspended, Overridden: r.OverriddenBy(t.Table)}
 		if r.Cutoff > 0 {

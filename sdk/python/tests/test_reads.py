@@ -74,6 +74,13 @@ async def test_a_querys_time_range_is_the_same_on_each_page(cluster, db, caplog)
     assert "No event has that label." in caplog.text
 
 
+async def test_a_read_logs_the_warning_of_its_pages_once(cluster, db, caplog):
+    warned = NDJSON | {"Dunlin-Warnings": '["Before the cutoff."]'}
+    cluster.faults += [reply(b"", headers=warned | {"Dunlin-Next": "1"}), reply(b"", headers=warned)]
+    assert [e async for e in db.read("s", since="90d")] == []
+    assert caplog.text.count("read: Before the cutoff.") == 1
+
+
 async def test_a_query_that_has_used_up_its_time_is_not_retried(cluster, db):
     async def slow(*_):
         await asyncio.sleep(31)

@@ -59,6 +59,16 @@ export interface Table {
   window_seconds?: number;
   retention_seconds?: number;
   retention_suspended?: boolean;
+  size_limit?: SizeLimit;
+}
+
+export interface SizeLimit {
+  max_disk_percent: number;
+  min_retention_seconds: number;
+  suspended?: boolean;
+  /** How far back the table is complete, once the limit has dropped windows. */
+  kept_seconds?: number;
+  obstacle?: string;
 }
 
 export interface Change {

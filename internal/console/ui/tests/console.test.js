@@ -281,6 +281,10 @@ browserTest("the editor asks before a DROP or TRUNCATE", async (page) => {
 browserTest("retention rules are listed", async (page) => {
   await open(page, "retention");
   await see(page, "No retention rules");
+  await cluster.command("table", "set", "dunlin.events", "--max-disk", "99%", "--min-retention", "5d", "--yes");
+  await page.reload();
+  await see(page, /over 99% full, it deletes the oldest events early, and spares only the last 5 days/);
+  await see(rows(page, "Retention rules"), "At least 5 days");
   await cluster.command("stream", "retention", "set", "debug/payments/*", "none");
   await cluster.command("stream", "retention", "set", "debug/*", "3d");
   await cluster.command("stream", "retention", "set", "x<b>y*", "2w");
@@ -289,9 +293,29 @@ browserTest("retention rules are listed", async (page) => {
     await see(rows(page, "Retention rules"), text);
   }
   await screenshot(page, "retention");
+  await cluster.command("table", "set", "dunlin.events", "--max-disk", "off");
   await cluster.command("table", "set", "dunlin.events", "--retention", "8772h", "--yes");
   await page.reload();
   await see(rows(page, "Retention rules"), "365d 12h");
+});
+
+browserTest("a stream's page shows the warning of a cutoff", async (page) => {
+  // A real cutoff takes minutes to rise.
+  const warning = "The requested times begin before a <b>retention</b> cutoff.";
+  await page.route("**/v1/stream/events?*from=*", (route) => route.fulfill({ body: "", headers: { "Dunlin-Warnings": JSON.stringify([warning]) } }));
+  await open(page, "streams?stream=audit&from=2020-01-01");
+  await see(page, warning);
+  await see(page, "No event matches");
+  await screenshot(page, "stream-cutoff");
+});
+
+browserTest("a destructive statement's question names the cluster and the loss", async (page) => {
+  await open(page, "query?keyspace=dunlin");
+  await runCql(page, "ALTER TABLE events WITH windows = {'retention': '7d'}");
+  await see(page.getByRole("dialog"), /In the cluster \S+, this deletes the oldest rows of dunlin.events/);
+  await see(page.getByRole("dialog"), "This cannot be undone.");
+  await screenshot(page, "confirm-statement");
+  await button(page, "Cancel").click();
 });
 
 browserTest("a link from another site opens the console, but runs nothing", async (page) => {

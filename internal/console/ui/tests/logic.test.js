@@ -8,7 +8,7 @@ const { indent, rawMember } = await load("json.ts");
 const { rates, whyNoReadLatency } = await load("overview/rates.ts");
 const { mayList, mayOnStream, mayOnValues } = await load("permissions.ts");
 const { earlierPoints } = await load("overview/history.ts");
-const { destroys, exampleFor } = await load("query/statement.ts");
+const { destroys, exampleFor, lossOf } = await load("query/statement.ts");
 const { shellLocation, shellWord } = await load("operate/shell-word.ts");
 const format = await load("format.ts");
 
@@ -50,6 +50,22 @@ test("destructive statements are recognized behind comments, in any case", () =>
   const asks = ["drop table t", "\n\tTrUnCaTe t;", "-- a\rDROP KEYSPACE k", "// select\ntruncate t", "/* select\n-- */DROP/**/ROLE r", "/*/ x */ drop index i", "alter table t\ndrop c"];
   const runs = ["", "SELECT drop FROM t", "/* DROP */ SELECT 1", "-- TRUNCATE t", "INSERT INTO t (a) VALUES ('DROP')", "ALTER TABLE t ADD dropped int"];
   assert.deepEqual([...asks, ...runs].filter(destroys), asks);
+});
+
+test("the question says what a statement deletes", () => {
+  for (const [statement, what, undoable] of [
+    ["truncate Orders", "all rows of the table shop.orders", true],
+    ['TRUNCATE TABLE a . "Mixed ""case"""', 'all rows of the table a.Mixed "case"', true],
+    ["drop /* table x */ columnfamily if exists t;", "the table shop.t, with all its rows", true],
+    ["DROP KEYSPACE IF EXISTS k", "the keyspace k, with all its tables and their rows", true],
+    ["drop role ann", "the role ann"],
+    ["alter table t drop (a, b)", "the values of the dropped columns, in all rows of shop.t"],
+    ["ALTER TABLE dunlin.events WITH windows = {'retention': '1d'}", "the oldest rows of dunlin.events, if the new retention period is shorter"],
+    ["ALTER TABLE t WITH comment = 'do not drop'"],
+  ]) {
+    const loss = lossOf(statement, "shop");
+    assert.deepEqual([loss?.what, loss?.undoable], [what, undoable], statement);
+  }
 });
 
 test("the example statement follows the user's grants", () => {

@@ -7,7 +7,7 @@ import type { Config } from "../net/config.js";
 import type { Response } from "../net/exchange.js";
 import { linesOf } from "../net/lines.js";
 import { decodeEventLine, StoredEvent } from "./event.js";
-import { starWarning, warner, type WarningOptions } from "./warnings.js";
+import { pageWarnings, starWarning, warner, type WarningOptions } from "./warnings.js";
 
 export interface RangeOptions extends CallOptions {
   /** The earliest event time, or an age such as `"1h"`. */
@@ -90,7 +90,10 @@ export function read<T>(cluster: Cluster, scope: Scope, now: Ticks, stream: stri
   let found = false;
   return paged(scope, 1000, options.limit, async (cursor, limit) => {
     const request = { method: "GET", path: "/v1/stream/events", query: { ...query, cursor, limit }, headers: { Accept: ndjson } };
-    const page = await cluster.send(scope, request, (response) => decodePage<T>(cluster.config, response, stream));
+    const page = await cluster.send(scope, request, (response) => {
+      pageWarnings(response).forEach(warn);
+      return decodePage<T>(cluster.config, response, stream);
+    });
     found ||= page.events.length > 0;
     if (!found && page.next === undefined && stream.endsWith("*")) {
       warn(starWarning(stream));

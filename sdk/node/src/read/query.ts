@@ -7,7 +7,7 @@ import { type Cluster, encodeForm, ndjson, type Request } from "../net/cluster.j
 import { type Response, SilenceError } from "../net/exchange.js";
 import type { StoredEvent } from "./event.js";
 import { boundText, decodePage, isNdjson, paged, type RangeOptions } from "./pages.js";
-import { warner, type WarningOptions } from "./warnings.js";
+import { pageWarnings, warner, type WarningOptions } from "./warnings.js";
 
 interface CommonOptions extends CallOptions, WarningOptions {
   r?: Level | undefined;
@@ -91,16 +91,6 @@ export function query<T>(cluster: Cluster, scope: Scope, now: Ticks, logql: stri
       return page;
     }),
   );
-}
-
-/** A header that a proxy has mangled must not fail the query. */
-function pageWarnings(response: Response): string[] {
-  try {
-    const header = Buffer.from(String(response.headers["dunlin-warnings"] ?? "[]"), "latin1");
-    return [...(JSON.parse(header.toString()) as string[])];
-  } catch {
-    return [];
-  }
 }
 
 export async function queryMetric(cluster: Cluster, scope: Scope, now: Ticks, logql: string, options: MetricOptions): Promise<Series[]> {

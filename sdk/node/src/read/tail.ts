@@ -43,7 +43,7 @@ export interface Watermark {
   waiting?: { nodes: string[] | null; ranges: number };
   /** The write levels whose events the tail can miss, because replicas are in several datacenters. */
   uncovered?: { levels: string[]; datacenters?: string[] };
-  /** Why the tail will probably have no events. */
+  /** Why the tail will probably have no events, or that it begins before a retention cutoff. */
   warning?: string;
 }
 

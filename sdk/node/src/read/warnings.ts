@@ -1,8 +1,9 @@
 import { notify } from "../core/errors.js";
 import { checkCallback } from "../core/input.js";
+import type { Response } from "../net/exchange.js";
 
 export interface WarningOptions {
-  /** Gets each likely cause of an empty or surprising result, such as a label that no event has. The default is a process warning. */
+  /** Gets each likely cause of an empty or surprising result, such as a label that no event has, or a start before a retention cutoff. The default is a process warning. */
   onWarning?: ((warning: string) => unknown) | undefined;
 }
 
@@ -16,6 +17,16 @@ export function warner({ onWarning = emitWarning }: WarningOptions): (warning: s
       notify(onWarning, warning);
     }
   };
+}
+
+/** A header that a proxy has mangled must not fail the call. */
+export function pageWarnings(response: Response): string[] {
+  try {
+    const header = Buffer.from(String(response.headers["dunlin-warnings"] ?? "[]"), "latin1");
+    return [...(JSON.parse(header.toString()) as string[])];
+  } catch {
+    return [];
+  }
 }
 
 function emitWarning(warning: string): void {

@@ -132,11 +132,18 @@ async def read_one(session: Session, stream: str, id: str) -> Event:
 def read(
     session: Session, stream: str, params: Mapping[str, object], limit: int | None, deadline: float | None = None
 ) -> Results[Event]:
+    warned = False
+
     async def fetch(page: dict[str, object]) -> Response:
+        nonlocal warned
         all_params = {"stream": stream, **params, **page}
-        return await session.call(
+        response = await session.call(
             Request("GET", "/v1/stream/events", all_params, {"Accept": NDJSON}, deadline=deadline)
         )
+        if not warned and "Dunlin-Warnings" in response.headers:  # each page repeats them
+            warned = True
+            _warn_of_page(response, "read")
+        return response
 
     pages = _pages(fetch, lambda line: _codec.to_event(_codec.loads(line), line, stream), _READ_PAGE, limit)
     return Results(_warn_if_empty(pages, stream) if stream.endswith("*") and limit != 0 else pages)
@@ -181,10 +188,7 @@ class Query:
             response = await self._call("query_range", page)
             if not _is_ndjson(response):
                 raise InvalidRequest("the response has no events: for a metric query, call query_metric")
-            try:
-                _warn(json.loads(response.headers.get("Dunlin-Warnings", "[]")))
-            except ValueError:
-                log.debug("a proxy has mangled the warnings of a query")
+            _warn_of_page(response, "query")
             return response
 
         return Results(_pages(fetch, lambda line: _codec.to_match(_codec.loads(line), line), _QUERY_PAGE, limit))
@@ -200,7 +204,7 @@ class Query:
         if _is_ndjson(response):
             raise InvalidRequest(no_series)
         envelope = _codec.loads(response.body)
-        _warn(envelope.get("warnings"))
+        _warn(envelope.get("warnings"), "query")
         try:
             return _decode_series(envelope["data"])
         except (KeyError, TypeError, ValueError) as error:
@@ -227,10 +231,17 @@ class Query:
         return await self._session.call(request)
 
 
-def _warn(warnings: object) -> None:
+def _warn_of_page(response: Response, method: str) -> None:
+    try:
+        _warn(json.loads(response.headers.get("Dunlin-Warnings", "[]")), method)
+    except ValueError:
+        log.debug("a proxy has mangled the warnings of a %s", method)
+
+
+def _warn(warnings: object, method: str) -> None:
     if isinstance(warnings, list):
         for warning in warnings:
-            log.warning("query: %s", warning)
+            log.warning("%s: %s", method, warning)
 
 
 def _decode_series(data: dict[str, Any]) -> list[Series]:

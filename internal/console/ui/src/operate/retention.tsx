@@ -1,9 +1,10 @@
 import { get } from "../api";
 import { Code } from "../components/controls";
 import { Badge, Card, Missing, PageHeader } from "../components/layout";
-import { Await, Empty } from "../components/states";
-import { period, plural } from "../format";
+import { Await, Empty, Notice } from "../components/states";
+import { period, plural, timestamp } from "../format";
 import { useLoad } from "../load";
+import type { SizeLimit } from "../types";
 
 interface Rule {
   streams: string;
@@ -19,6 +20,8 @@ interface Listing {
   rules: Rule[];
   table_retention_seconds: number;
   table_retention_suspended?: boolean;
+  table_size_limit?: SizeLimit;
+  table_cutoff?: string;
 }
 
 const everyMs = 10_000;
@@ -28,6 +31,7 @@ export function Retention() {
   return (
     <>
       <PageHeader title="Retention" note="The longest matching prefix decides how long a stream keeps its events" />
+      {listing.data?.table_size_limit && <SizeLimitNotice limit={listing.data.table_size_limit} />}
       <Card>
         <Await loaded={listing}>{(data) => <Rules listing={data} />}</Await>
       </Card>
@@ -41,7 +45,8 @@ export function Retention() {
 
 function Rules({ listing }: { listing: Listing }) {
   const tableSeconds = listing.table_retention_seconds;
-  if (!listing.rules.length && !tableSeconds) {
+  const limit = listing.table_size_limit;
+  if (!listing.rules.length && !tableSeconds && !limit && !listing.table_cutoff) {
     return (
       <Empty icon="retention" title="No retention rules">
         All events are kept until they are deleted.
@@ -79,11 +84,48 @@ function Rules({ listing }: { listing: Listing }) {
             </td>
             <td>{listing.table_retention_suspended && <Suspended />}</td>
             <td data-label="Period">{tableSeconds ? period(tableSeconds) : "Unlimited"}</td>
-            <td data-label="Cutoff">{tableSeconds ? "By whole windows" : <Missing />}</td>
+            <td data-label="Cutoff">
+              <TableCutoff listing={listing} />
+            </td>
           </tr>
+          {limit && <SizeLimitRow limit={limit} />}
         </tbody>
       </table>
     </div>
+  );
+}
+
+function TableCutoff({ listing: { table_cutoff: cutoff, table_retention_seconds: seconds } }: { listing: Listing }) {
+  if (cutoff) {
+    return <>{timestamp(cutoff).slice(0, 16).replace(" 00:00", "")}</>;
+  }
+  return seconds ? <>By whole windows</> : <Missing />;
+}
+
+function SizeLimitNotice({ limit }: { limit: SizeLimit }) {
+  if (limit.suspended) {
+    return null;
+  }
+  return (
+    <Notice tone="warning">
+      A size limit overrules all periods and exceptions. When disks are over {limit.max_disk_percent}% full, it deletes the oldest events early, and spares only the last{" "}
+      {period(limit.min_retention_seconds)}.{limit.obstacle && ` This node's disk is over the limit, but ${limit.obstacle}.`}
+    </Notice>
+  );
+}
+
+function SizeLimitRow({ limit }: { limit: SizeLimit }) {
+  const state = limit.kept_seconds ? <Badge tone="warning">Has left {period(limit.kept_seconds)}</Badge> : <Badge tone="info">Not shortening now</Badge>;
+  return (
+    <tr>
+      <td>
+        Size limit
+        <small>all streams, over {limit.max_disk_percent}% of a disk</small>
+      </td>
+      <td>{limit.suspended ? <Suspended /> : state}</td>
+      <td data-label="Period">At least {period(limit.min_retention_seconds)}</td>
+      <td data-label="Cutoff">As disks fill</td>
+    </tr>
   );
 }
 

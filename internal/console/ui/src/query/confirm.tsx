@@ -1,5 +1,7 @@
 import { Code } from "../components/controls";
 import { Dialog } from "../components/dialog";
+import { useSession } from "../permissions";
+import { lossOf } from "./statement";
 
 interface Props {
   statement: string;
@@ -9,15 +11,20 @@ interface Props {
 }
 
 export function ConfirmStatement({ statement, keyspace, onRun, onClose }: Props) {
+  const { cluster = location.host } = useSession();
+  const loss = lossOf(statement, keyspace);
   return (
     <Dialog title="Run this destructive statement?" action={<button class="danger">Run it</button>} onSubmit={onRun} onClose={onClose}>
       <Code text={statement} />
+      <p>
+        In the cluster <strong>{cluster}</strong>, this deletes {loss?.what}.
+      </p>
       {keyspace && (
         <p>
           Names without a keyspace are in <strong>{keyspace}</strong>.
         </p>
       )}
-      <p class="hint">An administrator can bring back tables and keyspaces during the undo window, if the cluster has one. Other drops are final.</p>
+      <p class="hint">{loss?.undoable ? "An administrator can bring the rows back during the undo window, if the cluster has one. After that they are gone for good." : "This cannot be undone."}</p>
     </Dialog>
   );
 }

@@ -7,7 +7,7 @@ import { Await, Empty } from "../components/states";
 import { bytes, duration } from "../format";
 import { type Loaded, useLoad } from "../load";
 import { href, type Params, update } from "../router";
-import type { Table } from "../types";
+import type { SizeLimit, Table } from "../types";
 import { quoteText } from "./statement";
 
 const quoteName = (name: string) => `"${name.replaceAll('"', '""')}"`;
@@ -105,6 +105,14 @@ async function describe(name: string, signal: AbortSignal) {
   return { columns, definition, select: `SELECT * FROM ${spelled}` };
 }
 
+function sizeLimitFact(limit: SizeLimit): string {
+  const fact = `size limit ${limit.max_disk_percent}%`;
+  if (limit.suspended) {
+    return `${fact} suspended until set again`;
+  }
+  return limit.kept_seconds ? `${fact}, which has left ${duration(limit.kept_seconds)}` : `${fact}, which may leave only ${duration(limit.min_retention_seconds)}`;
+}
+
 interface SchemaProps {
   name: string;
   size?: Table;
@@ -120,6 +128,7 @@ export function TableSchema({ name, size, tabs, run }: SchemaProps) {
     size.window_seconds && `windows of ${duration(size.window_seconds)}`,
     size.retention_seconds && `kept for ${duration(size.retention_seconds)}`,
     size.retention_suspended && "retention suspended until set again",
+    size.size_limit && sizeLimitFact(size.size_limit),
   ];
   const actions = (
     <>

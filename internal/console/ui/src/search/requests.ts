@@ -1,7 +1,7 @@
 // The requests of a search, to the node's LogQL routes.
 
 import { ApiError, request, tenantHeader, utf8 } from "../api";
-import { lines, ndjson, parseEvent, type StoredEvent } from "../streams/events";
+import { lines, ndjson, parseEvent, type StoredEvent, warningsOf } from "../streams/events";
 import { countQuery, typeLabel } from "./logql";
 import { makesFields } from "./outline";
 import { bucketCount, endOfTime, type Range } from "./range";
@@ -48,7 +48,7 @@ export async function readLines(search: LogSearch & { parsed?: 1 }, limit: numbe
     found.push(line);
   }
   const { headers } = response;
-  const warnings: string[] = JSON.parse(headers.get("Dunlin-Warnings") ?? "[]");
+  const warnings = warningsOf(response);
   return { lines: found, next: headers.get("Dunlin-Next") ?? undefined, examined: Number(headers.get("Dunlin-Examined")), warnings };
 }
 

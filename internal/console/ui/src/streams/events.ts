@@ -29,6 +29,8 @@ export const keyOf = ({ id, stream }: StoredEvent) => (stream === undefined ? id
 
 export const ndjson = { Accept: "application/x-ndjson" };
 
+export const warningsOf = (response: Response): string[] => JSON.parse(response.headers.get("Dunlin-Warnings") ?? "[]");
+
 /** The stream is that of the request, if it names one. */
 function parseLine(line: string, stream = ""): StoredEvent | Watermark {
   const parsed: StoredEvent | Watermark = JSON.parse(line);
@@ -65,10 +67,12 @@ export async function readPage({ type, cursor, ...range }: Selection, signal: Ab
   const events: StoredEvent[] = [];
   const enough = type ? pageSize : 1;
   let searched = 0;
+  let warnings: string[] = [];
   let next = cursor;
   for (let i = 0; i < search.requests && events.length < enough; i++) {
     const query = { ...range, cursor: next, limit: type ? search.events : pageSize };
     const response = await request("v1/stream/events", { query, headers: ndjson, signal });
+    warnings = warningsOf(response);
     for await (const line of lines(response)) {
       const event = parseEvent(line, range.stream);
       searched++;
@@ -81,7 +85,7 @@ export async function readPage({ type, cursor, ...range }: Selection, signal: Ab
       break;
     }
   }
-  return { events, searched, next };
+  return { events, searched, next, warnings };
 }
 
 /** What a tail follows: a stream or a prefix, or else the events that a log query finds. */

@@ -12,6 +12,7 @@ import { canName, labelSearch } from "../search/narrow";
 import { scopeSearch } from "../search/params";
 import { allTime } from "../search/range";
 import { always, readEvents } from "../search/requests";
+import { Warnings } from "../search/warnings";
 import { Crumbs } from "./crumbs";
 import { EventTable } from "./event-table";
 import { pageSize, readPage, type Selection } from "./events";
@@ -107,6 +108,7 @@ function Browse({ scope, params, lastSent }: { scope: Scope; params: Params; las
   return (
     <Card>
       <Filters params={params} order={order} refresh={page.reload} />
+      <Warnings warnings={page.data?.warnings ?? []} />
       <Await loaded={page}>
         {({ events, next }) => {
           if (events.length > 0) {
