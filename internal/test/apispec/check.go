@@ -22,7 +22,7 @@ import (
 var generalHeaders = []string{
 	"Allow", "Cache-Control", "Connection", "Content-Length", "Content-Security-Policy", "Content-Type", "Cross-Origin-Resource-Policy",
 	"Date", "Sec-Websocket-Accept", "Sec-Websocket-Extensions", "Upgrade", "Www-Authenticate", "X-Accel-Buffering", "X-Content-Type-Options",
-	"Dunlin-Clock", "Dunlin-Warnings",
+	"Dunlin-Clock", "Dunlin-Cutoff", "Dunlin-Warnings",
 }
 
 // levelPrefix may stand before the path of a query.

@@ -23,6 +23,13 @@ test("a read follows cursors past empty and broken pages, up to its limit", asyn
   assert.deepEqual(await collect(db.read("s", { limit: 0 })), []);
 });
 
+test("a read reports the warning of its pages once", async (t) => {
+  const { db } = await cluster(t, (call, i) => call.lines([], { "Dunlin-Warnings": '["before the cutoff"]', "Dunlin-Next": i === 0 ? "1" : "" }));
+  const warnings = [];
+  await collect(db.read("s", { since: "90d", onWarning: (text) => warnings.push(text) }));
+  assert.deepEqual(warnings, ["before the cutoff"]);
+});
+
 test("the pages of a query have one time range", async (t) => {
   const headers = (i) => (i === 0 ? { "Dunlin-Next": "1", "Dunlin-Warnings": '["no such label"]' } : {});
   const { db, calls } = await cluster(t, (call, i) => call.lines([event(i, "1", '"stream":"s","line":"x","__error__":"E",')], headers(i)));

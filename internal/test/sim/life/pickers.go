@@ -47,8 +47,12 @@ func (w *world) fillPicker() {
 	}
 	s.header.Set("Cache-Control", "no-cache")
 	var response pickerResponse
-	if got := w.ask(s); got == nil || !w.decode(got, got.body, &response) || route == "labels" {
+	got := w.ask(s)
+	if got == nil || !w.decode(got, got.body, &response) || route == "labels" {
 		return
+	}
+	if got.header.Get("Dunlin-Cutoff") != "" { // that warning comes first, and excuses no missing item
+		response.Warnings = response.Warnings[1:]
 	}
 
 	label := "stream"
@@ -73,7 +77,7 @@ func (w *world) fillPicker() {
 		}
 	}
 	for item, events := range expected {
-		if events.least > 0 && !sampled && response.Warnings == nil && !slices.Contains(items, item) {
+		if events.least > 0 && !sampled && len(response.Warnings) == 0 && !slices.Contains(items, item) {
 			w.violate(WrongData, "%s of %.200s lacks %.40q", route, s.text, item)
 		}
 	}
