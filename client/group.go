@@ -47,7 +47,8 @@ type Group struct {
 	Positions []GroupPosition `json:"positions,omitempty"`
 	// Unreadable says why the group's row cannot be decoded. Then only Name is set beside it.
 	Unreadable string `json:"unreadable,omitempty"`
-	// Warnings are set by CreateGroup and SetGroup, for settings that are probably mistakes.
+	// Warnings are set by CreateGroup, SetGroup and SeekGroup, for settings that are probably mistakes
+	// and for a position before a retention cutoff.
 	Warnings []string `json:"warnings,omitempty"`
 }
 

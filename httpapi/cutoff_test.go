@@ -172,7 +172,7 @@ func TestTheLiveTailWarnsOfACutoffInItsHandshake(t *testing.T) {
 
 func TestTheGoClientKeepsACutoffApartFromOtherWarnings(t *testing.T) {
 	f, cutoff, _ := startWithCutoffs(t, false)
-	c := f.goClient("", nil)
+	c := f.goClient("", func(*client.Config) {})
 	var cutoffs, warnings []string
 	handled := client.WithCutoffHandler(t.Context(), func(c client.Cutoff) { cutoffs = append(cutoffs, c.Time.Format(time.RFC3339)) })
 	for _, test := range []struct {

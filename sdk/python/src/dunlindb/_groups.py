@@ -116,7 +116,10 @@ class GroupCalls:
             part: Only this part, from 1.
         """
         body = {"to": _times.position(to, "to", time_ns()), "part": _from_one(part, "part")}
-        return _to_group(await self._call_group(group_request("POST", group, "/seek", body), "name", deadline))
+        moved = _to_group(await self._call_group(group_request("POST", group, "/seek", body), "name", deadline))
+        for warning in moved.fields.get("warnings", ()):
+            log.warning("group %s: %s", moved.name, warning)
+        return moved
 
     async def resume_group(
         self, group: Name, *, part: int | None = None, deadline: Duration | None = None
