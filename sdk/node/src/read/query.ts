@@ -4,7 +4,7 @@ import { reasonOf } from "../core/oldtext.js";
 import type { Scope } from "../core/scope.js";
 import { type Duration, durationMs, endOfTime, formatTime, type Ticks, type Time } from "../core/time.js";
 import { type Cluster, encodeForm, ndjson, type Request } from "../net/cluster.js";
-import { type Response, SilenceError } from "../net/exchange.js";
+import { SilenceError } from "../net/exchange.js";
 import type { StoredEvent } from "./event.js";
 import { boundText, decodePage, isNdjson, paged, type RangeOptions } from "./pages.js";
 import { pageWarnings, warner, type WarningOptions } from "./warnings.js";
