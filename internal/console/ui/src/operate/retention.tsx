@@ -115,7 +115,7 @@ function SizeLimitNotice({ limit }: { limit: SizeLimit }) {
 }
 
 function SizeLimitRow({ limit }: { limit: SizeLimit }) {
-  const state = limit.kept_seconds ? <Badge tone="warning">Has left {period(limit.kept_seconds)}</Badge> : <Badge tone="info">Not shortening now</Badge>;
+  const state = limit.kept_seconds ? <Badge tone="warning">Has left {period(limit.kept_seconds)}</Badge> : <Badge tone="info">In force</Badge>;
   return (
     <tr>
       <td>
