@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -68,7 +69,17 @@ func (s *Server) changeStreamRetention(w http.ResponseWriter, r *http.Request) {
 		fail(w, http.StatusNotFound, err.Error(), "streams")
 		return
 	}
-	respond(w, client.RetentionChanged{RetentionChange: request, Deletes: loss}, err, refuse)
+	respond(w, client.RetentionChanged{RetentionChange: request, Deletes: loss, TableSizeLimit: s.eventsSizeLimit()}, err, refuse)
+}
+
+// eventsSizeLimit returns nil if dunlin.events has no size limit, or the node has no status.
+func (s *Server) eventsSizeLimit() *client.SizeLimit {
+	status, err := s.env.Node.Status()
+	at := slices.IndexFunc(status.Tables, func(t Table) bool { return t.Name == "dunlin.events" })
+	if err != nil || at < 0 {
+		return nil
+	}
+	return status.Tables[at].SizeLimit
 }
 
 // parseRulePrefix is strict, because an exception that matches nothing lets its streams be deleted.

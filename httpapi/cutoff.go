@@ -3,8 +3,10 @@ package httpapi
 import (
 	"time"
 
+	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/tail"
+	"github.com/dunlindb/dunlin/httpapi/tail/cursor"
 	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/query/round"
 	"github.com/dunlindb/dunlin/rows"
@@ -53,6 +55,24 @@ func (w *answer) warnOfTailCutoff(f *tail.Request) string {
 		}
 		return []engine.Streams{{Prefixes: []string{f.Prefix}}}
 	})
+}
+
+// cutoffWarnings is for a group whose cursors were set to a position. It sets no header, because the
+// change of the group may yet be repeated or fail.
+func (c *groupCall) cutoffWarnings(prefix, position string, now time.Time) []string {
+	t, err := rows.Table(c.w.api.env.View(), schema.EventsTable)
+	if err != nil {
+		return nil
+	}
+	after, err := cursor.Parse(position, hlc.FromTime(now))
+	if err != nil {
+		return nil
+	}
+	streams := func() []engine.Streams { return []engine.Streams{{Prefixes: []string{prefix}}} }
+	if cutoff := engine.CutoffOf(t, after.Low().Time(), c.w.tenant.Name(), streams); cutoff.Warning != "" {
+		return []string{cutoff.Warning}
+	}
+	return nil
 }
 
 // warnOfCutoff returns the warning for the body of a search. Like all warnings, it comes only with

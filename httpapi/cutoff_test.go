@@ -170,6 +170,26 @@ func TestTheLiveTailWarnsOfACutoffInItsHandshake(t *testing.T) {
 	}
 }
 
+func TestAGroupIsWarnedOfAPositionBeforeACutoff(t *testing.T) {
+	f := startWithGroups(t)
+	f.store.view.Table(schema.EventsTable).StreamRules = schema.StreamRules{{Prefix: "debug/", Days: 3, Cutoff: daysBack(3).Unix()}}
+	old := daysBack(4).Format(time.RFC3339)
+	for _, c := range []struct {
+		request, body string
+		warns         bool
+	}{
+		{"PUT /v1/groups/a", `{"prefix":"audit/","from":"start"}`, false},
+		{"PUT /v1/groups/g", `{"prefix":"debug/","from":"start"}`, true},
+		{"PUT /v1/groups/g", `{"prefix":"debug/","from":"start"}`, false}, // the group keeps its cursors
+		{"POST /v1/groups/g/seek", `{"to":"now"}`, false},
+		{"POST /v1/groups/g/seek", `{"to":"` + old + `","part":2}`, true},
+	} {
+		if got := f.do(c.request, c.body, jsonType); got.StatusCode != 200 || strings.Contains(got.body, cutoffWords) != c.warns {
+			t.Errorf("%s %s: %d %s", c.request, c.body, got.StatusCode, got.body)
+		}
+	}
+}
+
 func TestTheGoClientKeepsACutoffApartFromOtherWarnings(t *testing.T) {
 	f, cutoff, _ := startWithCutoffs(t, false)
 	c := f.goClient("", func(*client.Config) {})

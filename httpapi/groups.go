@@ -81,6 +81,9 @@ func (c *groupCall) create() (any, error) {
 		}
 		response.Group = row.Describe(at.Now)
 		response.Warnings = warnings
+		if response.Created {
+			response.Warnings = append(c.cutoffWarnings(config.Prefix, after, at.Now), warnings...)
+		}
 		return row.State, response, nil
 	})
 }
@@ -170,7 +173,9 @@ func (c *groupCall) seek() (any, error) {
 		if err := state.Seek(seek.Part, after, at); err != nil {
 			return nil, err
 		}
-		return state.Describe(c.name, at.Now), nil
+		response := state.Describe(c.name, at.Now)
+		response.Warnings = c.cutoffWarnings(state.Config.Prefix, after, at.Now)
+		return response, nil
 	})
 }
 

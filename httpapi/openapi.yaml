@@ -34,6 +34,8 @@ info:
 
     **Responses** may gain fields in later releases. For NDJSON and server-sent events, `x-line-schema` describes each line.
     Any write may get the header `Dunlin-Warnings`, a JSON array of strings, such as that its `Idempotency-Key` has no effect.
+    Any read, query or tail that begins before a retention cutoff gets the header `Dunlin-Cutoff`, with the latest such cutoff in
+    RFC 3339. The first of its `Dunlin-Warnings` then names each cutoff and its cause. A query has both only on its first page.
 
     **Queries** under `/loki` follow Grafana Loki's HTTP API, and ignore unknown parameters. A prefix such as `/r/one` before `/loki` sets `r`.
     With either method they need `read` on some stream, and cover only the streams that the user may read.
@@ -1531,7 +1533,7 @@ components:
     selector: {name: query, in: query, description: "a log query; default: all streams", schema: {type: string}}
     tenant: {name: X-Scope-OrgID, in: header, description: "the tenant whose label sets are read; it grants nothing", schema: {type: string, default: default}}
     fresh: {name: Cache-Control, in: header, description: "A node repeats an expensive response for up to 30 s, and says so in `warnings`. This header asks for a new one", schema: {enum: [no-cache]}}
-    start: {name: start, in: query, description: "Unix time or RFC 3339, inclusive; default: `since` before `end`, or before now if that is earlier", schema: {type: string}}
+    start: {name: start, in: query, description: "Unix time or RFC 3339, inclusive; default: `since` before `end`, or before now if that is earlier. For NDJSON, 1970-01-01 is an open start, which gets no warning of a retention cutoff, unless `bounded=1` is added", schema: {type: string}}
     end: {name: end, in: query, description: "exclusive for events, inclusive for points; default: now", schema: {type: string}}
     since: {name: since, in: query, description: "a duration; default: 1h for queries, 6h for labels and fields", schema: {type: string}}
     queryTimeout: {name: timeout, in: query, description: "seconds or a duration, at most 1h", schema: {type: string, default: 30s}}
@@ -1666,7 +1668,7 @@ components:
             before: {type: string, format: date-time, description: the retention cutoff}
             confirmed: {type: boolean, description: "false: the group may have lost nothing"}
             message: {type: string}
-        warnings: {type: array, items: {type: string}, description: "after a PUT or PATCH, of settings that are probably mistakes"}
+        warnings: {type: array, items: {type: string}, description: "after a PUT, a PATCH or a seek: of settings that are probably mistakes, or of a position before a retention cutoff"}
         unreadable: {type: string, description: "why the group's row cannot be decoded; then only `name` has a meaning"}
         positions: {type: array, items: {$ref: "#/components/schemas/GroupPosition"}}
     GroupPosition:
@@ -1879,7 +1881,7 @@ components:
       properties:
         complete: {type: string, format: date-time, description: all events up to this ingest time have been delivered; absent until that is known}
         after: {type: string, description: the cursor to resume from}
-        warning: {type: string, description: "in the first watermark, if `prefix` ends with a star, which is no wildcard, and no stream has that prefix"}
+        warning: {type: string, description: "in the first watermark, if `after` is before a retention cutoff; or if `prefix` ends with a star, which is no wildcard, and no stream has that prefix"}
         waiting:
           description: present if some ranges are stalled because too few replicas respond; the others continue
           type: object

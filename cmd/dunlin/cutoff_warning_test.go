@@ -136,6 +136,7 @@ func TestRetentionCommandsNameTheSizeLimit(t *testing.T) {
 		{"list -o json", client.SizeLimit{}, `"max_disk_percent": 95`},
 		{"set audit/* 365d", client.SizeLimit{}, "Warning: The size limit"},
 		{"set audit/* 365d --dry-run", client.SizeLimit{}, "Warning: The size limit"},
+		{"set audit/* 365d -o json", client.SizeLimit{}, `"max_disk_percent": 95`},
 		{"set audit/* none -o json", client.SizeLimit{}, "Warning: The size limit"},
 	} {
 		node.limit = c.limit

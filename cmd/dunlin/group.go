@@ -191,7 +191,9 @@ follow within seconds. The command prints the previous position, to which you ca
 		}
 		// A seek that times out may still take effect, so the way back is printed first.
 		fmt.Fprintf(cmd.ErrOrStderr(), "Position before the seek: %s\n", groupprint.Position(previous, time.RFC3339Nano))
-		return c.SeekGroup(cmd.Context(), args[0], seek)
+		g, err = c.SeekGroup(cmd.Context(), args[0], seek)
+		groupprint.Warnings(cmd.ErrOrStderr(), g)
+		return g, err
 	}, groupprint.Changed)
 }
 

@@ -141,7 +141,7 @@ func Dropped(out io.Writer, g client.Group) error {
 // Warnings prints those of a change.
 func Warnings(out io.Writer, g client.Group) {
 	for _, warning := range g.Warnings {
-		fmt.Fprintf(out, "Warning: %s.\n", text.Plain(warning))
+		fmt.Fprintf(out, "Warning: %s.\n", text.Plain(strings.TrimSuffix(warning, ".")))
 	}
 }
 
