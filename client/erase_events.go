@@ -42,7 +42,19 @@ type EventErasure struct {
 	Matches []StoredMatch
 	// Unsearched says where nodes may have further matches, such as in hints. EventsErased covers those too.
 	Unsearched []Waiting
+	// Warnings name what the query probably does not mean. Without matches, they are the likely causes.
+	Warnings []ErasureWarning
 }
+
+// ErasureWarning is a warning on the query of an erasure, in two wordings.
+type ErasureWarning struct {
+	Text     string `json:"text"`     // may quote the query and events
+	Redacted string `json:"redacted"` // quotes neither, and so may go to a log
+}
+
+// ReasonWideErasure is the Problem.Reason for the query of an erasure that probably matches more than it
+// is meant to. The detail gives the deliberate spelling, and quotes nothing of the query.
+const ReasonWideErasure = "wide_erasure"
 
 // ErrTooManyMatches is the error of PlanEventErasure for a query that exceeds its limit.
 var ErrTooManyMatches = errors.New("client: the query matches more events than the limit")
@@ -62,7 +74,8 @@ type erasureRequest struct {
 }
 
 // PlanEventErasure finds up to limit matches in the stores of all members, also in the copies that are
-// kept for undo. It changes nothing, and fails unless all members respond.
+// kept for undo. It changes nothing, and fails unless all members respond. The node refuses a query
+// with a mistake that widens it: see ReasonWideErasure.
 func (c *Client) PlanEventErasure(ctx context.Context, s EventSelection, limit int) (EventErasure, error) {
 	timestamp, _, err := c.timestamp(ctx, nil)
 	if err != nil {
@@ -73,9 +86,10 @@ func (c *Client) PlanEventErasure(ctx context.Context, s EventSelection, limit i
 		return EventErasure{}, err
 	}
 	type matchPage struct {
-		Matches    []StoredMatch `json:"matches"`
-		Unsearched []Waiting     `json:"unsearched"`
-		Next       string        `json:"next"`
+		Matches    []StoredMatch    `json:"matches"`
+		Unsearched []Waiting        `json:"unsearched"`
+		Next       string           `json:"next"`
+		Warnings   []ErasureWarning `json:"warnings"`
 	}
 	found := matchSet{}
 	for body := (erasureRequest{EventSelection: s, Began: e.Began}); ; {
@@ -90,6 +104,7 @@ func (c *Client) PlanEventErasure(ctx context.Context, s EventSelection, limit i
 		e.Unsearched = append(e.Unsearched, page.Unsearched...)
 		if page.Next == "" {
 			e.Matches = found.sorted()
+			e.Warnings = page.Warnings
 			return e, nil
 		}
 		body.Cursor = page.Next
@@ -111,6 +126,9 @@ func (s matchSet) add(matches []StoredMatch) {
 		if !ok || m.Timestamp > known.Timestamp {
 			m.Line = cmp.Or(m.Line, known.Line)
 			s[key] = m
+		} else if m.Timestamp == known.Timestamp && known.Error == "" { // a member of release 0.6 knows fewer errors
+			known.Error = m.Error
+			s[key] = known
 		}
 	}
 }

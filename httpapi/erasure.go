@@ -15,15 +15,17 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
 	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
 	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/query/logql/causes"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/survey"
 )
 
-// This file and erasure_delete.go have the routes of an erasure by a query (ADR 91).
+// This file, erasure_delete.go and erasure_warnings.go have the routes of an erasure by a query (ADR 91).
 //
 // The query is a secret, and so may be the names of its streams. Errors reach the node's log, the audit
 // log and the client's logs. So no error here quotes the body, or passes on the message of a parser.
@@ -49,9 +51,10 @@ type erasureQuery struct {
 
 // erasurePage is the response to a search.
 type erasurePage struct {
-	Matches    []client.StoredMatch `json:"matches"`
-	Unsearched []client.Waiting     `json:"unsearched"`
-	Next       []byte               `json:"next"`
+	Matches    []client.StoredMatch    `json:"matches"`
+	Unsearched []client.Waiting        `json:"unsearched"`
+	Next       []byte                  `json:"next"`
+	Warnings   []client.ErasureWarning `json:"warnings"` // of the last page
 }
 
 // searchErasure lists matches that an erasure has to delete.
@@ -63,25 +66,18 @@ func (a *API) searchErasure(w *answer, r *http.Request) error {
 	if err := a.readErasure(w, r, &body); err != nil {
 		return err
 	}
-	selection, err := a.selectErasure(w, body.erasureQuery)
+	selection, program, err := a.selectErasure(w, body.erasureQuery)
 	if err != nil {
 		return err
 	}
 	if err := a.searches.admit(r.Context(), w.holder); err != nil {
 		return err
 	}
-	if err := a.searches.acquire(r.Context(), w.holder); err != nil {
-		return err
-	}
-	found, err := a.env.Matches.Matches(r.Context(), selection, body.Cursor)
-	a.searches.running.Give(w.holder, 1)
-	if errors.Is(err, survey.ErrCursor) {
-		return problem.BadInput("cursor", "must be next from the previous page")
-	}
+	page, err := a.findErasurePage(w, r, selection, program, body.Cursor)
 	if err != nil {
 		return err
 	}
-	text, err := json.Marshal(newErasurePage(found, selection.Table))
+	text, err := json.Marshal(page)
 	if err != nil {
 		return err
 	}
@@ -91,8 +87,32 @@ func (a *API) searchErasure(w *answer, r *http.Request) error {
 	return w.text(http.StatusOK, append(text, '\n'))
 }
 
+func (a *API) findErasurePage(w *answer, r *http.Request, selection survey.Selection, program *logql.Program, cursor []byte) (erasurePage, error) {
+	if err := a.searches.acquire(r.Context(), w.holder); err != nil {
+		return erasurePage{}, err
+	}
+	defer a.searches.running.Give(w.holder, 1)
+	found, err := a.env.Matches.Matches(r.Context(), selection, cursor)
+	if errors.Is(err, survey.ErrCursor) {
+		return erasurePage{}, problem.BadInput("cursor", "must be next from the previous page")
+	}
+	if err != nil {
+		return erasurePage{}, err
+	}
+	for _, m := range found.Matches {
+		if why := causes.ExplainDoubt(m.Failure); why != "" {
+			return erasurePage{}, wideErasure(why)
+		}
+	}
+	page := newErasurePage(found, selection.Table)
+	if found.Next == nil {
+		page.Warnings = erasureSampler{api: a, w: w, selection: selection, program: program}.warnings(r.Context(), found.Found)
+	}
+	return page, nil
+}
+
 func newErasurePage(found survey.MatchPage, liveTable uint32) erasurePage {
-	page := erasurePage{Matches: []client.StoredMatch{}, Unsearched: []client.Waiting{}, Next: found.Next}
+	page := erasurePage{Matches: []client.StoredMatch{}, Unsearched: []client.Waiting{}, Next: found.Next, Warnings: []client.ErasureWarning{}}
 	for _, m := range found.Matches {
 		page.Matches = append(page.Matches, client.StoredMatch{
 			Table: m.Table, Undo: m.Table != liveTable, Stream: m.Stream, ID: m.ID, Timestamp: m.Timestamp, Error: m.Failure, Line: m.Line,
@@ -113,7 +133,7 @@ func (a *API) checkErasure(w *answer, r *http.Request) error {
 	if err := a.readErasure(w, r, &body); err != nil {
 		return err
 	}
-	selection, err := a.selectErasure(w, body.erasureQuery)
+	selection, _, err := a.selectErasure(w, body.erasureQuery)
 	if err != nil {
 		return err
 	}
@@ -146,6 +166,9 @@ func (a *API) readErasure(w *answer, r *http.Request, into any) error {
 	if err != nil {
 		return err
 	}
+	if err := loosejson.CheckCounts(text, erasureDeletesMax); err != nil {
+		return problem.BadInput("body", err.Error())
+	}
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
 	if decoder.Decode(into) != nil || decoder.More() {
@@ -155,29 +178,33 @@ func (a *API) readErasure(w *answer, r *http.Request, into any) error {
 }
 
 // selectErasure checks the query, its times and the caller's rights.
-func (a *API) selectErasure(w *answer, q erasureQuery) (survey.Selection, error) {
+func (a *API) selectErasure(w *answer, q erasureQuery) (survey.Selection, *logql.Program, error) {
 	view := a.env.View()
 	t, err := rows.Table(view, schema.EventsTable)
 	if err != nil {
-		return survey.Selection{}, err
+		return survey.Selection{}, nil, err
 	}
 	program, err := parseSecretQuery(engine.RulesAt(view), w.tenant.Name(), q.Query)
 	if err != nil {
-		return survey.Selection{}, err
+		return survey.Selection{}, nil, err
 	}
 	s := survey.Selection{Table: t.ID, Program: program.Encode(), From: eventTime(q.From, event.MinTime), To: eventTime(q.To, event.MaxTime), Began: q.Began}
 	switch {
 	case !s.From.Before(s.To):
-		return s, problem.BadInput("from", "is not before to")
+		return s, nil, problem.BadInput("from", "is not before to")
 	case s.Began < earliestBegin:
-		return s, problem.BadInput("began", "must be the Dunlin-Clock of a response from before the search")
+		return s, nil, problem.BadInput("began", "must be the Dunlin-Clock of a response from before the search")
 	}
+	return s, program, w.allowedToErase(scopesOf(streamsOfErasure(program)), access.Read, access.Write)
+}
+
+// streamsOfErasure returns the streams that a program may select.
+func streamsOfErasure(program *logql.Program) *engine.Streams {
 	names, prefix := program.Streams()
-	streams := engine.Streams{Names: names}
 	if names == nil {
-		streams.Prefixes = []string{prefix}
+		return &engine.Streams{Prefixes: []string{prefix}}
 	}
-	return s, w.allowedToErase(scopesOf(&streams), access.Read, access.Write)
+	return &engine.Streams{Names: names}
 }
 
 func parseSecretQuery(rules logql.Rules, tenant, text string) (*logql.Program, error) {
@@ -192,7 +219,17 @@ func parseSecretQuery(rules logql.Rules, tenant, text string) (*logql.Program, e
 	if query.IsMetric() {
 		return nil, problem.BadInput("query", "is a metric query: give a selector with filters")
 	}
-	return query.Programs()[0], nil
+	program := query.Programs()[0]
+	if mistake, ok := errors.AsType[*logql.Error](causes.CheckErasure(program)); ok {
+		refusal := wideErasure(mistake.Message)
+		refusal.Line, refusal.Column = mistake.Line, mistake.Column
+		return nil, refusal
+	}
+	return program, nil
+}
+
+func wideErasure(why string) *problem.InputError {
+	return &problem.InputError{Field: "query", Reason: "may match more than you mean: " + why, Code: client.ReasonWideErasure}
 }
 
 // eventTime limits a time to those that events can have.

@@ -3,8 +3,11 @@ package httpapi
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/client"
@@ -14,6 +17,8 @@ import (
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/query/labelset"
+	"github.com/dunlindb/dunlin/internal/query/round"
 	"github.com/dunlindb/dunlin/internal/query/tenancy"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
@@ -55,11 +60,45 @@ func (a *API) deleteErasure(w *answer, r *http.Request) error {
 	for row := 0; row < write.Rows() && err == nil; row++ {
 		err = result.Row(row).Err
 	}
-	w.caller.Audit("erase events", units.Count(len(body.Matches), "match", "matches"), err)
+	w.caller.Audit("erase events", describeErasure(body.Matches, w.tenant.Name()), err)
 	if err != nil {
 		return err
 	}
 	return w.json(http.StatusOK, map[string]hlc.Timestamp{"at": at})
+}
+
+// auditedTenantsMax keeps an audit line short.
+const auditedTenantsMax = 5
+
+// describeErasure says for the audit log what some valid matches are. It names no stream, because the
+// secret may be a label. The tenants are that of the request, and those of the pushed lines.
+func describeErasure(matches []client.StoredMatch, tenant string) string {
+	events, streams, tenants := map[[2]string]bool{}, map[string]bool{}, map[string]bool{}
+	if tenant != "" {
+		tenants[tenant] = true
+	}
+	var times []time.Time
+	for _, m := range matches {
+		if !streams[m.Stream] {
+			if set, isPushed := labelset.Parse(m.Stream); isPushed {
+				tenants[set.Tenant] = true
+			}
+		}
+		events[[2]string{m.Stream, m.ID}], streams[m.Stream] = true, true
+		id, _ := event.ParseID(m.ID)
+		times = append(times, round.TimeOf([]byte(m.Stream), id))
+	}
+	first, last := slices.MinFunc(times, time.Time.Compare), slices.MaxFunc(times, time.Time.Compare)
+	what := fmt.Sprintf("%s in %s, from %s to %s", units.Count(len(events), "event", "events"), units.Count(len(streams), "stream", "streams"),
+		client.FormatTime(first), client.FormatTime(last))
+	switch names := slices.Sorted(maps.Keys(tenants)); {
+	case len(names) == 0:
+		return what + ", no tenant"
+	case len(names) > auditedTenantsMax:
+		return fmt.Sprintf("%s, tenant %s and %d more", what, strings.Join(names[:auditedTenantsMax], ", "), len(names)-auditedTenantsMax)
+	default:
+		return what + ", tenant " + strings.Join(names, ", ")
+	}
 }
 
 func (a *API) scopesOfMatches(matches []client.StoredMatch, tenant tenancy.Scope) (scopes []access.Scope, err error) {

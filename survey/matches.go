@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -46,7 +47,7 @@ type Match struct {
 	ID     string `json:"id"`
 	// Timestamp is that of the tombstone which deletes this version, and no later one.
 	Timestamp int64  `json:"timestamp"`
-	Failure   string `json:"failure,omitempty"` // the label __error__
+	Failure   string `json:"failure,omitempty"` // the label __error__, or a result of logql.Runner.Doubt
 	Line      string `json:"line,omitempty"`    // the beginning, of a few matches
 }
 
@@ -56,6 +57,10 @@ type MatchPage struct {
 	// Unsearched says where members may have further matches.
 	Unsearched []Waiting `json:"unsearched"`
 	Next       []byte    `json:"next"` // nil: the search is complete
+	// Found says that this page or an earlier one has a match.
+	Found bool `json:"-"`
+	// DecodesEscapes is true in the page of a member after release 0.6.
+	DecodesEscapes bool `json:"decodes_escapes,omitempty"`
 }
 
 // UnsearchedError says that a member has not searched its events, so no list of matches is complete.
@@ -84,6 +89,9 @@ const (
 	matchExamples = 5
 )
 
+// cursorMembersMax limits what a client's cursor can allocate.
+const cursorMembersMax = 4096
+
 // matchCursor is how far all members have come.
 type matchCursor struct {
 	// Epoch names the layout and the tables. If these change, an event may move from where the search
@@ -91,6 +99,7 @@ type matchCursor struct {
 	Epoch string `json:"epoch"`
 	// Positions are encrypted, by member. A member that is done has nil, and one that has not begun is absent.
 	Positions map[string][]byte `json:"positions"`
+	Found     bool              `json:"found,omitempty"`
 }
 
 type matchQuestion struct {
@@ -106,6 +115,9 @@ func (k *Surveyor) Matches(ctx context.Context, s Selection, cursor []byte) (Mat
 		return MatchPage{}, err
 	}
 	var at matchCursor
+	if bytes.Count(cursor, []byte(",")) > cursorMembersMax {
+		return MatchPage{}, ErrCursor
+	}
 	if len(cursor) > 0 && json.Unmarshal(cursor, &at) != nil {
 		return MatchPage{}, ErrCursor
 	}
@@ -126,9 +138,14 @@ func (k *Surveyor) Matches(ctx context.Context, s Selection, cursor []byte) (Mat
 		}
 		all.Matches = append(all.Matches, page.Matches...)
 		all.Unsearched = append(all.Unsearched, page.Unsearched...)
+		if _, begun := at.Positions[r.Member.String()]; !begun && !page.DecodesEscapes && s.mayMissEscapes() {
+			all.Unsearched = append(all.Unsearched, Waiting{Node: r.Member, Why: whyNoEscapes})
+		}
 		next.Positions[r.Member.String()] = page.Next
 		more = more || page.Next != nil
 	}
+	all.Found = at.Found || len(all.Matches) > 0
+	next.Found = all.Found
 	if more {
 		all.Next, err = json.Marshal(next)
 	}
@@ -149,6 +166,7 @@ func (k *Surveyor) searchedTables(table uint32) (epoch string, tables []*schema.
 
 // localMatches is Matches for this node. The page's Next is a position.
 func (k *Surveyor) localMatches(ctx context.Context, q *matchQuestion) (page MatchPage, err error) {
+	page.DecodesEscapes = true
 	encrypted, begun := q.Positions[k.env.Self.String()]
 	if begun && encrypted == nil {
 		return page, nil

@@ -15,7 +15,8 @@ import (
 // line, and Runner.otherForm returns the other. Data that is one string has no quotes in either
 // form, so that ^ and $ match at the ends of the text.
 //
-// A selector on labels matches a line only as it was sent, as Loki does.
+// A selector on labels matches a line only as it was sent, as Loki does. An erasure looks at further
+// forms: see erasure.go.
 
 // lineFilter passes an event that matches any pattern or, if negated, none.
 type lineFilter struct {
@@ -32,11 +33,16 @@ func (f *lineFilter) matches(text []byte) bool {
 	return false
 }
 
-// run applies a filter that follows a change of the line. Such a filter has only one form to look at.
-func (f *lineFilter) run(r *Runner) bool { return f.matches(r.line) != f.negated }
+// run applies a filter that follows a change of the line. Such a line has no stored form.
+func (f *lineFilter) run(r *Runner) bool {
+	found := f.matches(r.line) || (r.program.erases && r.matchesDecoded(f))
+	return found != f.negated
+}
 
 // HasOpenFilter reports whether a positive line filter needs no text, such as |= "" or |~ "a|".
 // An arbitrary line tells such a filter from one that asks for empty lines.
+//
+// Programs reach it through the package coordinator, so it stays. causes.CheckErasure knows more.
 func (p *Program) HasOpenFilter() bool {
 	for _, f := range p.asWritten {
 		if !f.negated && f.matches(nil) && f.matches([]byte("Any line: 1")) {
@@ -72,6 +78,9 @@ func (r *Runner) lineMatches() bool {
 		}
 		if !found && other != nil {
 			found = f.matches(other)
+		}
+		if !found && r.program.erases {
+			found = r.matchesDecoded(f)
 		}
 		if found == f.negated {
 			return false

@@ -60,6 +60,7 @@ type Program struct {
 	usesLevel bool
 	formatted bool // a stage changes the line
 	needsData bool
+	erases    bool // see PrepareErasure
 	// allFields says that the result has the parsed fields without a slot too, and allPushed says
 	// the same of pushed labels and metadata.
 	allFields, allPushed bool

@@ -63,6 +63,8 @@ type Runner struct {
 	assigned [][]byte // the right sides of a label_format
 	list     []rawLabel
 	key      []byte
+
+	erasure erasureState
 }
 
 // Entry is an event as a log query returns it. Its labels are those that the pipeline has not dropped.

@@ -34,7 +34,7 @@ type Match struct {
 	Window uint32
 
 	Written int64  // the write's timestamp
-	Failure string // the label __error__
+	Failure string // a result of logql.Runner.Doubt, or else the label __error__
 	Line    string // the beginning, and only of a scanner's first matches
 }
 
@@ -68,6 +68,7 @@ func New(ctx context.Context, store Searcher, encoded string, from, to time.Time
 	if err != nil || program.IsMetric() {
 		return nil, errProgram
 	}
+	program.PrepareErasure()
 	program.InterruptOn(ctx.Done())
 	return &Scanner{store: store, program: program, runner: program.NewRunner(), times: round.LogTimes{From: from.UnixNano(), To: to.UnixNano()}}, nil
 }

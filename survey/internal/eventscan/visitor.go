@@ -104,7 +104,10 @@ func (v *visitor) test(key []byte, c content) error {
 	}
 	m.Stream = string(k.Partition)
 	m.Written = max(v.row.Newest(), 1) // a CQL driver can send any timestamp, and a delete needs a positive one
-	m.Failure = v.runner.Failure(k.Partition, c.typ, c.data)
+	m.Failure = v.runner.Doubt(k.Partition, c.typ, c.data)
+	if m.Failure == "" {
+		m.Failure = v.runner.Failure(k.Partition, c.typ, c.data)
+	}
 	if v.Examples > 0 {
 		v.Examples--
 		entry, _ := v.runner.Entry(k.Partition, c.typ, c.data)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/query/logql/causes"
 )
 
 // The command holds all matches in memory, and each becomes a tombstone.
@@ -82,6 +83,7 @@ func (e *Erasure) Run(ctx context.Context) (*Result, error) {
 		return nil, fmt.Errorf("the erasure is incomplete, so repeat the command: %w", e.explain(err))
 	}
 	result.Deleted = len(e.deleted)
+	result.LikelyMistake = result.LikelyMistake && result.Deleted == 0
 	return result, nil
 }
 
@@ -153,7 +155,8 @@ func (e *Erasure) searchAgain(ctx context.Context) (plan client.EventErasure, er
 	var searchErr error
 	err = e.Await(ctx, func() ([]client.Waiting, error) {
 		plan, searchErr = e.Cluster.PlanEventErasure(ctx, e.EventSelection, e.MaxMatches)
-		if errors.Is(searchErr, client.ErrTooManyMatches) {
+		refused, isProblem := errors.AsType[*client.Problem](searchErr)
+		if errors.Is(searchErr, client.ErrTooManyMatches) || (isProblem && refused.Reason == client.ReasonWideErasure) {
 			return nil, nil
 		}
 		return nil, searchErr
@@ -171,6 +174,11 @@ func checkFailures(matches []client.StoredMatch) error {
 	if i < 0 {
 		return nil
 	}
+	for _, m := range matches {
+		if why := causes.ExplainDoubt(m.Error); why != "" { // a node of release 0.6 has passed on a newer member's doubt
+			return fmt.Errorf("the query may match more than you mean: %s", why)
+		}
+	}
 	return fmt.Errorf(`the query also matches events that one of its stages cannot process (%s). End it with | __error__="" to keep those, or with | drop __error__ to erase them too`, matches[i].Error)
 }
 
@@ -182,6 +190,8 @@ func (e *Erasure) explain(err error) error {
 			events(e.MaxMatches), HighestMaxMatches)
 	case errors.Is(err, context.Canceled):
 		return errors.New("interrupted")
+	case isProblem && refused.Reason == client.ReasonWideErasure:
+		return errors.New("the " + refused.Detail)
 	case isProblem && refused.Status == http.StatusNotFound:
 		return errors.New("the command needs a release after 0.5 on all members")
 	}

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/textfile"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
 	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/query/logql/causes"
 )
 
 // ReadQuery reads all input, also from a terminal. The first line of a pasted query may be its selector,
@@ -60,10 +63,34 @@ func (o *Options) CheckQuery() error {
 		return err
 	case query.IsMetric():
 		return errors.New("the query is a metric query: give only its selector and filters")
-	case query.Programs()[0].HasOpenFilter(): // as after an unset variable in |= "$SECRET"
-		return errors.New("a filter of the query matches every line, as an empty text or an empty alternative does: give the text, or remove the filter")
 	}
-	return nil
+	// The node checks this too, unless it runs release 0.6.
+	err = causes.CheckErasure(query.Programs()[0])
+	if mistake, ok := errors.AsType[*logql.Error](err); ok && !o.ShowText {
+		return fmt.Errorf("the query may match more than you mean, at line %d, column %d: %s", mistake.Line, mistake.Column, mistake.Message)
+	}
+	return err
+}
+
+// warnings returns the node's warnings, or else those that the query's text shows, since a node of release
+// 0.6 sends none.
+func (o *Options) warnings(plan client.EventErasure) (texts []string) {
+	warnings := plan.Warnings
+	if query, err := logql.NewestRules.ParseFor(o.Tenant, o.Query); err == nil && len(warnings) == 0 {
+		for _, w := range causes.ErasureWarnings(query.Programs()[0], causes.Result{Found: len(plan.Matches) > 0, Tenant: o.Tenant}) {
+			warnings = append(warnings, client.ErasureWarning(w))
+		}
+	}
+	for _, w := range warnings {
+		wording := w.Redacted
+		if o.ShowText {
+			wording = w.Text
+		}
+		if !slices.Contains(texts, wording) {
+			texts = append(texts, wording)
+		}
+	}
+	return texts
 }
 
 // remarks are about what a valid query leaves out.

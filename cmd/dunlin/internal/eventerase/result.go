@@ -27,6 +27,12 @@ type Result struct {
 	Examples   []Example        `json:"examples"`
 	Unsearched []client.Waiting `json:"unsearched,omitempty"`
 	Remarks    []string         `json:"remarks,omitempty"`
+	Warnings   []string         `json:"warnings,omitempty"`
+	// LikelyMistake says that nothing has matched, and that Warnings has a probable cause.
+	LikelyMistake bool `json:"likely_mistake"`
+	// From and To are the resolved times. An empty one is no limit.
+	From string `json:"from,omitempty"`
+	To   string `json:"to,omitempty"`
 
 	DryRun  bool `json:"dry_run"`
 	Deleted int  `json:"deleted"`
@@ -49,6 +55,14 @@ func newResult(plan client.EventErasure, o *Options) *Result {
 	r := &Result{
 		Matches: countEvents(plan.Matches), Examples: examplesOf(plan.Matches, o.ShowText), Unsearched: plan.Unsearched,
 		Remarks: o.remarks(len(plan.Matches)), DryRun: o.DryRun, NotCovered: notCovered,
+	}
+	r.Warnings = o.warnings(plan)
+	r.LikelyMistake = r.Matches == 0 && len(r.Warnings) > 0
+	if !o.From.IsZero() {
+		r.From = client.FormatTime(o.From)
+	}
+	if !o.To.IsZero() {
+		r.To = client.FormatTime(o.To)
 	}
 	streams := map[string]bool{}
 	var inUndo []client.StoredMatch
@@ -96,9 +110,22 @@ func examplesOf(matches []client.StoredMatch, showText bool) []Example {
 
 func events(n int) string { return text.Count(n, "event", "events") }
 
+func (r *Result) times() string {
+	switch {
+	case r.From == "" && r.To == "":
+		return "all"
+	case r.To == "":
+		return "from " + r.From + " on"
+	case r.From == "":
+		return "all before " + r.To
+	}
+	return "from " + r.From + " until before " + r.To
+}
+
 // preview describes the first search.
 func (r *Result) preview() string {
 	var b strings.Builder
+	fmt.Fprintf(&b, "Times: %s.\n", r.times())
 	fmt.Fprintf(&b, "Found %s in %s", events(r.Matches), text.Count(r.Streams, "stream", "streams"))
 	if r.InUndo > 0 {
 		fmt.Fprintf(&b, ", %d of them in copies that are kept for undo", r.InUndo)
@@ -124,6 +151,9 @@ func (r *Result) preview() string {
 	for _, remark := range r.Remarks {
 		fmt.Fprintln(&b, remark)
 	}
+	for _, warning := range r.Warnings {
+		fmt.Fprintf(&b, "Warning: %s\n", text.Plain(warning))
+	}
 	return b.String()
 }
 
@@ -133,6 +163,10 @@ func (r *Result) outcome() string {
 		return r.preview() + "Nothing was deleted."
 	case !r.Erased && len(r.Unsearched) > 0:
 		return fmt.Sprintf("Deleted %s, but some places could not be searched. Repeat the command with --wait, which covers those and wipes the files.", events(r.Deleted))
+	case r.LikelyMistake && r.Erased:
+		return "Deleted 0 events. The files were wiped, but only of what the query matches as it is written."
+	case r.LikelyMistake:
+		return "Deleted 0 events."
 	case !r.Erased:
 		return fmt.Sprintf("Deleted %s. Files may keep the text until you repeat the command with --wait.", events(r.Deleted))
 	}
@@ -147,8 +181,17 @@ func (r *Result) outcome() string {
 	return line
 }
 
+// Caution returns the last line for a likely mistake, or "". It repeats a cause, since the preview may be
+// half an hour old, or in another file.
+func (r *Result) Caution() string {
+	if !r.LikelyMistake {
+		return ""
+	}
+	return fmt.Sprintf("WARNING: nothing matched, so the events that you mean may still be stored. The query is probably mistaken: %s\n", text.Plain(r.Warnings[0]))
+}
+
 // Print writes the result as text.
 func (r *Result) Print(out io.Writer) error {
-	_, err := fmt.Fprintf(out, "%s\n%s\n", r.outcome(), r.NotCovered)
+	_, err := fmt.Fprintf(out, "%s\n%s\n%s", r.outcome(), r.NotCovered, r.Caution())
 	return err
 }

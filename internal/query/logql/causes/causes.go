@@ -27,6 +27,7 @@ type Event struct{ Stream, Type, Data []byte }
 type Result struct {
 	Events []Event        // of a log query; the first SampleEvents are enough
 	Series []logql.Series // of a metric query
+	Found  bool           // the result has events, even if Events lacks them
 	// Sample returns some events of a selector in the query's times, or none if that fails.
 	// Warnings calls Sample only if the result lacks what the query asks of a field.
 	Sample func(selector string) []Event
@@ -35,9 +36,12 @@ type Result struct {
 	// HasPushed reports whether the user may read a label set of the tenant with a label, or any label
 	// set for "". It returns true if it cannot tell. Warnings calls HasPushed only for an empty result.
 	HasPushed func(label string) bool
+	// SelectsNothing reports whether a selector is known to have no event in the query's times. Only
+	// ErasureWarnings calls it.
+	SelectsNothing func(selector string) bool
 }
 
-func (r *Result) empty() bool { return len(r.Events) == 0 && len(r.Series) == 0 }
+func (r *Result) empty() bool { return !r.Found && len(r.Events) == 0 && len(r.Series) == 0 }
 
 // lacks reports whether no series has a label.
 func (r *Result) lacks(label string) bool {
@@ -46,13 +50,19 @@ func (r *Result) lacks(label string) bool {
 
 // Warnings returns a few sentences on a query that the rules have accepted, or none.
 func Warnings(query string, rules logql.Rules, result Result) []string {
+	r := review{rules: rules, result: &result, samples: map[string]*sample{}}
+	r.check(query)
+	return r.warnings
+}
+
+// check gathers the warnings, and returns the query's scans.
+func (r *review) check(query string) []*scan {
 	tree, err := syntax.Parse(query)
 	if err != nil {
 		return nil
 	}
-	r := review{rules: rules, result: &result, samples: map[string]*sample{}}
-	onLabels := func(selector string) *logql.Program { return programOnLabels(rules, result.Tenant, selector) }
-	for _, s := range scansOf(tree, onLabels) {
+	scans := scansOf(tree, func(selector string) *logql.Program { return programOnLabels(r.rules, r.result.Tenant, selector) })
+	for _, s := range scans {
 		r.checkSelector(s)
 		r.checkStrings(s)
 		for _, u := range s.uses {
@@ -60,28 +70,42 @@ func Warnings(query string, rules logql.Rules, result Result) []string {
 			r.checkField(s, u)
 		}
 	}
-	return r.warnings
+	return scans
 }
 
 // review gathers the warnings on one query.
 type review struct {
+	quoting
 	rules    logql.Rules
 	result   *Result
 	samples  map[string]*sample // by selector
 	warnings []string
 
+	keepsRepeats  bool
 	checkedPushed bool // Result.HasPushed was asked about a selector
 }
 
 func (r *review) warn(warning string) {
-	if warning != "" && len(r.warnings) < maxWarnings && !slices.Contains(r.warnings, warning) {
+	isRepeat := !r.keepsRepeats && slices.Contains(r.warnings, warning)
+	if warning != "" && len(r.warnings) < maxWarnings && !isRepeat {
 		r.warnings = append(r.warnings, warning)
 	}
 }
 
+// quoting says whether warnings may have the text of a query or of an event. All such text goes through clip.
+type quoting uint8
+
+const (
+	quoted quoting = iota
+	redacted
+)
+
 // clip shortens a name or a literal for a warning, which may travel in a header.
-func clip(text string) string {
+func (q quoting) clip(text string) string {
 	const limit = 80
+	if q == redacted {
+		return "…"
+	}
 	if runes := []rune(text); len(runes) > limit {
 		return string(runes[:limit]) + "…"
 	}

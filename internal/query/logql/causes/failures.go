@@ -28,7 +28,7 @@ var failureMeanings = map[string]string{
 // Remarks returns a sentence for each kind of failure.
 func (f Failures) Remarks() (remarks []string) {
 	for _, reason := range slices.Sorted(maps.Keys(f)) {
-		remarks = append(remarks, fmt.Sprintf("The result has %s marked with __error__=%q%s.", countEvents(f[reason]), clip(reason), failureMeanings[reason]))
+		remarks = append(remarks, fmt.Sprintf("The result has %s marked with __error__=%q%s.", countEvents(f[reason]), quoted.clip(reason), failureMeanings[reason]))
 	}
 	return remarks
 }

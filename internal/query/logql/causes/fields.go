@@ -53,7 +53,7 @@ func (r *review) sampleFor(s *scan, u use) *sample {
 	selector := s.selector()
 	unlabelled := u.place == inGrouping && u.origin != fromEventOnly && r.result.lacks(u.label)
 	switch {
-	case len(r.result.Events) == 0 && !r.result.empty() && !unlabelled:
+	case len(r.result.Events) == 0 && len(r.result.Series) > 0 && !unlabelled:
 		return nil
 	case r.samples[selector] != nil:
 	case len(r.result.Events) > 0:
@@ -80,12 +80,12 @@ func (r *review) checkField(s *scan, u use) {
 	case mayMeanField:
 		r.warn(events.shadowedField(u, r.result.empty()))
 	case events.meansEventID(u) && r.rules >= logql.Rules2:
-		r.warn(fmt.Sprintf("After json, id is a field of the data. For the event's id, put | %s before json.", clip(textOf(u.comparison))))
+		r.warn(fmt.Sprintf("After json, id is a field of the data. For the event's id, put | %s before json.", r.clip(textOf(u.comparison))))
 	case !events.has(u):
-		remedy := events.remedy(u)
+		remedy := events.remedy(u, r.quoting)
 		// A filter such as a!="x" rightly returns events without the label. Only a similar name shows a mistake.
 		if remedy != "" || u.place != inFilter || r.result.empty() {
-			r.warn(events.missing(u) + remedy)
+			r.warn(events.missing(u, r.quoting) + remedy)
 		}
 	}
 }
@@ -131,19 +131,19 @@ func (s *sample) has(u use) bool {
 	return slices.ContainsFunc(s.events, func(e Event) bool { return runner.Matches(e.Stream, e.Type, e.Data) })
 }
 
-func (s *sample) missing(u use) string {
+func (s *sample) missing(u use, q quoting) string {
 	subject := "In a sample of " + countEvents(int64(len(s.events)))
 	switch {
 	case len(s.byName) == 0:
-		return fmt.Sprintf("%s, json finds no fields, so the label %s is empty. For plain text, use a line filter such as |= \"text\".", subject, clip(u.label))
+		return fmt.Sprintf("%s, json finds no fields, so the label %s is empty. For plain text, use a line filter such as |= \"text\".", subject, q.clip(u.label))
 	case u.origin == fromPath:
-		return fmt.Sprintf("%s, json finds nothing at the path %q.", subject, clip(u.path))
+		return fmt.Sprintf("%s, json finds nothing at the path %q.", subject, q.clip(u.path))
 	}
-	return fmt.Sprintf("%s, no event has the label %s.", subject, clip(u.label))
+	return fmt.Sprintf("%s, no event has the label %s.", subject, q.clip(u.label))
 }
 
 // remedy returns a further sentence that names the field which a use probably means, or "".
-func (s *sample) remedy(u use) string {
+func (s *sample) remedy(u use, q quoting) string {
 	wanted := u.label
 	if u.origin == fromPath {
 		wanted = u.path
@@ -153,16 +153,16 @@ func (s *sample) remedy(u use) string {
 		return ""
 	}
 	keys := s.byName[name].Path
-	field := clip(strings.Join(keys, "."))
+	field := q.clip(strings.Join(keys, "."))
 	switch {
 	case u.origin != fromPath && field == name:
 		return fmt.Sprintf(" A similar label is %s.", field)
 	case u.origin != fromPath:
-		return fmt.Sprintf(" The field %q has the label %s.", field, clip(name))
+		return fmt.Sprintf(" The field %q has the label %s.", field, q.clip(name))
 	}
 	path := ""
 	for _, key := range keys {
 		path += "[" + logql.Quote(key) + "]"
 	}
-	return fmt.Sprintf(" For the field %q, write json %s=`%s`.", field, clip(u.label), clip(path))
+	return fmt.Sprintf(" For the field %q, write json %s=`%s`.", field, q.clip(u.label), q.clip(path))
 }

@@ -50,7 +50,7 @@ func (r *review) checkPushedSelector(s *scan) {
 	for _, m := range s.matchers {
 		switch {
 		case m.Name.Value == "detected_level" && m.Operator.Value == "=":
-			r.warn(unknownLevel(valueOf(m.String), r.rules))
+			r.warn(r.unknownLevel(valueOf(m.String), r.rules))
 		case m.Name.Value != "detected_level" && requires(m):
 			required = append(required, m)
 		}
@@ -60,7 +60,7 @@ func (r *review) checkPushedSelector(s *scan) {
 	}
 	r.checkedPushed = true
 	if !r.result.HasPushed("") {
-		r.warn(nothingPushed(r.result.Tenant, required))
+		r.warn(r.nothingPushed(r.result.Tenant, required))
 		return
 	}
 	if r.rules < logql.Rules3 && r.result.HasPushed(labelset.OverflowLabel) {
@@ -69,7 +69,7 @@ func (r *review) checkPushedSelector(s *scan) {
 	for _, m := range required[:min(len(required), maxLabelChecks)] {
 		if !r.result.HasPushed(m.Name.Value) {
 			r.warn(fmt.Sprintf("No pushed stream that you may read has the label %s. For structured metadata, write | %s after the selector, and for a field of the line, after | json or | logfmt.",
-				clip(m.Name.Value), clip(textOf(m))))
+				r.clip(m.Name.Value), r.clip(textOf(m))))
 			return
 		}
 	}
@@ -78,35 +78,35 @@ func (r *review) checkPushedSelector(s *scan) {
 const unseenOverflow = `Until all nodes are upgraded, a selector misses the longest labels of a set that exceeds limits.key_bytes. ` +
 	`Filter on such a label after the selector, as in {service_name=~".+"} | sql="…".`
 
-func nothingPushed(tenant string, required []*syntax.Comparison) string {
+func (q quoting) nothingPushed(tenant string, required []*syntax.Comparison) string {
 	switch {
 	case strings.Contains(tenant, "|"):
-		return fmt.Sprintf("%s is one name here, and you can read no line that was pushed for the tenant %q. Query one tenant at a time.", labelset.Header, clip(tenant))
+		return fmt.Sprintf("%s is one name here, and you can read no line that was pushed for the tenant %q. Query one tenant at a time.", labelset.Header, quoted.clip(tenant))
 	case tenant != "":
-		return fmt.Sprintf("You can read no line that was pushed for the tenant %q. %s must be the same as that of the shippers, or absent if they send none.", clip(tenant), labelset.Header)
+		return fmt.Sprintf("You can read no line that was pushed for the tenant %q. %s must be the same as that of the shippers, or absent if they send none.", quoted.clip(tenant), labelset.Header)
 	}
 	warning := fmt.Sprintf("This selector is on pushed labels, and you can read no line that was pushed without %s. If the shippers send that header, send it too.", labelset.Header)
 	if i := slices.IndexFunc(required, func(m *syntax.Comparison) bool { return !isEventLabel(m.Name.Value) }); i >= 0 {
-		warning += " " + ordinaryRemedy(required[i])
+		warning += " " + q.ordinaryRemedy(required[i])
 	}
 	return warning
 }
 
 var pushedLevels = []string{"trace", "debug", "info", "warn", "error", "critical", "fatal", "unknown"}
 
-func unknownLevel(level string, rules logql.Rules) string {
+func (q quoting) unknownLevel(level string, rules logql.Rules) string {
 	if level == "" || slices.Contains(pushedLevels, level) {
 		return ""
 	}
 	warning := fmt.Sprintf("The detected_level of a pushed line is one of %s.", strings.Join(pushedLevels, ", "))
 	if rules >= logql.Rules3 && logql.PushedLevel([]byte(level)) == "" {
-		warning += fmt.Sprintf(" For a sender's own value, write | detected_level_extracted=%q after the selector.", clip(level))
+		warning += fmt.Sprintf(" For a sender's own value, write | detected_level_extracted=%q after the selector.", q.clip(level))
 	}
 	return warning
 }
 
 // containerOutput is for the label stream of Kubernetes shippers, in a selector on names.
-func containerOutput(m *syntax.Comparison) string {
+func (q quoting) containerOutput(m *syntax.Comparison) string {
 	value := valueOf(m.String)
 	matches := func(name string) bool { return name == value }
 	if re, err := regexp.Compile("^(?:" + value + ")$"); err == nil && m.Operator.Value == "=~" {
@@ -116,7 +116,7 @@ func containerOutput(m *syntax.Comparison) string {
 	if strings.HasPrefix(m.Operator.Value, "!") || isGeneral || !matches("stdout") && !matches("stderr") {
 		return ""
 	}
-	return fmt.Sprintf(`Alone, stream is the name of a stream. For the pushed label of that name, require another label too: {%s, service_name=~".+"}.`, clip(textOf(m)))
+	return fmt.Sprintf(`Alone, stream is the name of a stream. For the pushed label of that name, require another label too: {%s, service_name=~".+"}.`, q.clip(textOf(m)))
 }
 
 // checkPushedType is for the label type of a shipper, in a selector on names. A selector that names
@@ -128,7 +128,7 @@ func (r *review) checkPushedType(s *scan, m *syntax.Comparison) {
 	}
 	r.checkedPushed = true
 	if r.result.HasPushed("type") {
-		r.warn(fmt.Sprintf(`Alone, type is the type of an event. For the pushed label of that name, require another label too: {%s, service_name=~".+"}.`, clip(textOf(m))))
+		r.warn(fmt.Sprintf(`Alone, type is the type of an event. For the pushed label of that name, require another label too: {%s, service_name=~".+"}.`, r.clip(textOf(m))))
 	}
 }
 
@@ -165,13 +165,13 @@ func (r *review) checkPushedUse(s *scan, u use) {
 			parser = f.Parser
 		}
 	}
-	missing := fmt.Sprintf("In a sample of %s, no event has the label %s.", countEvents(int64(len(events.events))), clip(u.label))
+	missing := fmt.Sprintf("In a sample of %s, no event has the label %s.", countEvents(int64(len(events.events))), r.clip(u.label))
 	switch similar := closest(u.label, slices.Sorted(maps.Keys(events.byName))); {
 	case parser != "":
 		r.warn(fmt.Sprintf("%s It is a field of the line: put | %s before its use.", missing, parser))
 	case !r.result.empty():
 	case similar != "":
-		r.warn(fmt.Sprintf("%s A similar label is %s.", missing, clip(similar)))
+		r.warn(fmt.Sprintf("%s A similar label is %s.", missing, r.clip(similar)))
 	default:
 		r.warn(missing)
 	}

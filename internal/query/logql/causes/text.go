@@ -23,60 +23,60 @@ func (r *review) checkSelector(s *scan) {
 	for _, m := range s.matchers {
 		switch {
 		case !isEventLabel(m.Name.Value):
-			r.warn(unknownLabel(m, r.rules))
+			r.warn(r.unknownLabel(m, r.rules))
 		case m.Name.Value == "stream" && r.result.empty():
 			if r.rules >= logql.Rules2 {
-				r.warn(containerOutput(m))
+				r.warn(r.containerOutput(m))
 			}
-			r.warn(shellPattern(m.Operator.Value, valueOf(m.String)))
+			r.warn(r.shellPattern(m.Operator.Value, valueOf(m.String)))
 		case m.Name.Value == "type" && r.result.empty() && r.rules >= logql.Rules2:
 			r.checkPushedType(s, m)
 		case m.Name.Value == "detected_level" && m.Operator.Value == "=" && r.result.empty():
-			r.warn(otherSpelling(valueOf(m.String)))
+			r.warn(r.otherSpelling(valueOf(m.String)))
 		}
 	}
 }
 
 // otherSpelling is for a level that loggers also write another way. It is silent on "error", for
 // which an empty result is good news.
-func otherSpelling(level string) string {
+func (q quoting) otherSpelling(level string) string {
 	switch lower := strings.ToLower(level); {
 	case lower == "warn", lower == "warning":
 		return `Levels are in lower case, and keep their logger's spelling. For both warn and warning, write detected_level=~"warn.*".`
 	case lower != level:
-		return fmt.Sprintf("Levels are in lower case: write detected_level=%q.", clip(lower))
+		return fmt.Sprintf("Levels are in lower case: write detected_level=%q.", q.clip(lower))
 	}
 	return ""
 }
 
 // unknownLabel is for a selector on names. From Rules2 on, such a matcher holds for every stream.
-func unknownLabel(m *syntax.Comparison, rules logql.Rules) string {
-	label := clip(m.Name.Value)
+func (q quoting) unknownLabel(m *syntax.Comparison, rules logql.Rules) string {
+	label := q.clip(m.Name.Value)
 	if rules == logql.Rules1 {
-		return fmt.Sprintf("The label %s is empty in every event: until all nodes are upgraded, a selector knows only stream, type and detected_level. %s", label, ordinaryRemedy(m))
+		return fmt.Sprintf("The label %s is empty in every event: until all nodes are upgraded, a selector knows only stream, type and detected_level. %s", label, q.ordinaryRemedy(m))
 	}
-	return fmt.Sprintf(`The label %s is empty in every event, because the selector requires no pushed label. For pushed lines, add one, such as service_name=~".+". %s`, label, ordinaryRemedy(m))
+	return fmt.Sprintf(`The label %s is empty in every event, because the selector requires no pushed label. For pushed lines, add one, such as service_name=~".+". %s`, label, q.ordinaryRemedy(m))
 }
 
 // ordinaryRemedy says what a matcher may mean for events that were not pushed.
-func ordinaryRemedy(m *syntax.Comparison) string {
+func (q quoting) ordinaryRemedy(m *syntax.Comparison) string {
 	switch m.Name.Value {
 	case "service_name":
-		return fmt.Sprintf("A service that sends OTLP to /v1/logs is a stream: write stream%s.", clip(m.Operator.Value+m.String.Value))
+		return fmt.Sprintf("A service that sends OTLP to /v1/logs is a stream: write stream%s.", q.clip(m.Operator.Value+m.String.Value))
 	case "id":
-		return fmt.Sprintf("For an event's id, write | %s after the selector.", clip(textOf(m)))
+		return fmt.Sprintf("For an event's id, write | %s after the selector.", q.clip(textOf(m)))
 	}
-	return fmt.Sprintf(`For a field of an ordinary event, write {stream=~".+"} | json | %s.`, clip(textOf(m)))
+	return fmt.Sprintf(`For a field of an ordinary event, write {stream=~".+"} | json | %s.`, q.clip(textOf(m)))
 }
 
-func shellPattern(operator, value string) string {
+func (q quoting) shellPattern(operator, value string) string {
 	match := starredName.FindStringSubmatch(value)
 	if match == nil {
 		return ""
 	}
 	stem, dotted := strings.CutSuffix(match[1], ".")
 	if operator == "=" || operator == "=~" && !dotted {
-		return fmt.Sprintf("To select a prefix, use a regular expression: stream=~%q.", clip(stem)+".*")
+		return fmt.Sprintf("To select a prefix, use a regular expression: stream=~%q.", q.clip(stem)+".*")
 	}
 	return ""
 }
@@ -94,7 +94,7 @@ func (r *review) checkStrings(s *scan) {
 	for _, l := range s.literals {
 		isPath := windowsPath.MatchString(l.source) || l.isPattern && windowsPath.MatchString(l.value)
 		if isPath && l.isPattern {
-			r.warn(fmt.Sprintf("In the regular expression %s, a backslash starts an escape. For a path, use backquotes and double each backslash, as in `C:\\\\temp`.", clip(l.source)))
+			r.warn(fmt.Sprintf("In the regular expression %s, a backslash starts an escape. For a path, use backquotes and double each backslash, as in `C:\\\\temp`.", r.clip(l.source)))
 			continue
 		}
 		// People do search for tabs and line breaks, and a regular expression reads those escapes alike.
@@ -102,26 +102,30 @@ func (r *review) checkStrings(s *scan) {
 		if isPath || r.result.empty() && !l.isPattern {
 			suspects += "tnr"
 		}
-		r.warn(controlEscape(l.source, suspects))
+		r.warn(r.controlEscape(l.source, suspects))
 	}
 }
 
 // controlEscape explains the first escape of a string whose letter is among the suspects.
-func controlEscape(source, suspects string) string {
+func (q quoting) controlEscape(source, suspects string) string {
 	if source[0] != '"' {
 		return ""
 	}
 	for _, found := range escape.FindAllString(source, -1) {
-		if letter := found[1]; strings.IndexByte(suspects, letter) >= 0 {
+		switch letter := found[1]; {
+		case strings.IndexByte(suspects, letter) < 0:
+		case q == redacted: // the letter is a part of the text
+			return "In double quotes, a backslash starts an escape, such as that of a tab. To keep the backslash, use backquotes."
+		default:
 			return fmt.Sprintf("In double quotes, the escape %s is %s. To keep the backslash, use backquotes: `%s`.",
-				found, escapeNames[letter], clip(source[1:len(source)-1]))
+				found, escapeNames[letter], q.clip(source[1:len(source)-1]))
 		}
 	}
 	return ""
 }
 
 func (r *review) checkUse(u use) {
-	label := clip(u.label)
+	label := r.clip(u.label)
 	if u.label == "id" && u.origin != fromPushed && u.place == inFilter && r.rules >= logql.Rules2 && mayBeEventID(u.comparison) {
 		return // without a field of that name, the filter is on the event's id
 	}
@@ -138,7 +142,7 @@ func (r *review) checkUse(u use) {
 		}
 	}
 	if u.place == inFilter && u.comparison.Number != nil && r.rules == logql.Rules1 {
-		r.warn(inexactInteger(u.comparison))
+		r.warn(r.inexactInteger(u.comparison))
 	}
 }
 
@@ -152,11 +156,11 @@ func mayBeEventID(c *syntax.Comparison) bool {
 }
 
 // inexactInteger is for Rules1, which compare all numbers as floats.
-func inexactInteger(c *syntax.Comparison) string {
+func (q quoting) inexactInteger(c *syntax.Comparison) string {
 	digits := c.Number.Digits.Value
 	if value, _ := strconv.ParseFloat(digits, 64); value < 1<<53 {
 		return ""
 	}
 	return fmt.Sprintf("Until all nodes are upgraded, %s is compared as a 64-bit float, which cannot tell it from its neighbours. For an exact match, write %s=%q.",
-		clip(digits), clip(c.Name.Value), clip(c.Number.Sign+digits))
+		q.clip(digits), q.clip(c.Name.Value), q.clip(c.Number.Sign+digits))
 }

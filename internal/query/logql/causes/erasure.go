@@ -1,0 +1,124 @@
+package causes
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/query/logql/syntax"
+)
+
+// This file has the warnings of an erasure, whose query must stay out of the logs of scripts.
+
+// Warning is one cause in two wordings.
+type Warning struct {
+	Text     string
+	Redacted string // quotes neither the query nor an event
+}
+
+// ErasureWarnings is Warnings for a log query that CheckErasure has accepted. It has further causes of an
+// empty result, because a user who overlooks one believes that the events are gone.
+func ErasureWarnings(program *logql.Program, result Result) (warnings []Warning) {
+	result.Sample = remembered(result.Sample)
+	result.HasPushed = remembered(result.HasPushed)
+	texts := erasureWarnings(program, &result, quoted)
+	redactedTexts := erasureWarnings(program, &result, redacted)
+	for i, text := range texts {
+		warnings = append(warnings, Warning{Text: text, Redacted: redactedTexts[i]})
+	}
+	if len(warnings) == 0 && result.empty() && result.SelectsNothing != nil {
+		if selector, _, err := partsOf(program); err == nil && result.SelectsNothing((&scan{matchers: selector.Matchers}).selector()) {
+			warnings = append(warnings, Warning{Text: nothingSelected, Redacted: nothingSelected})
+		}
+	}
+	return warnings
+}
+
+const nothingSelected = "The selector itself matches no event in these times. Unless its events are erased already, check its names and values, the tenant and the times."
+
+// remembered gives both wordings the same facts, for the cost of one request.
+func remembered[T any](ask func(string) T) func(string) T {
+	if ask == nil {
+		return nil
+	}
+	answers := map[string]T{}
+	return func(question string) T {
+		if _, known := answers[question]; !known {
+			answers[question] = ask(question)
+		}
+		return answers[question]
+	}
+}
+
+// erasureWarnings keeps repeats, since two warnings may differ only in what they quote.
+func erasureWarnings(program *logql.Program, result *Result, q quoting) []string {
+	r := review{rules: program.Rules(), result: result, quoting: q, keepsRepeats: true, samples: map[string]*sample{}}
+	scans := r.check(program.Text())
+	_, suffixes, err := partsOf(program)
+	if err != nil || !result.empty() {
+		return r.warnings
+	}
+	for _, l := range scans[0].literals {
+		if strings.Contains(l.source, "${") || variable.MatchString(l.source) {
+			r.warn(fmt.Sprintf("The string %s seems to have a variable. A shell replaces none inside single quotes.", r.clip(l.source)))
+		}
+	}
+	for _, s := range suffixes {
+		switch {
+		case s.LineFilter != nil:
+			r.checkEmptyLineFilter(scans[0], s.LineFilter)
+		case s.Stage.Logfmt != nil && scans[0].onLabels == nil && !scans[0].formatted:
+			r.checkLogfmt(scans[0])
+		}
+	}
+	return r.warnings
+}
+
+// innerAnchor is an unescaped $ before a letter or a digit, as in a password.
+var innerAnchor = regexp.MustCompile(`[^\\\[]\$+[A-Za-z0-9]`)
+
+func (r *review) checkEmptyLineFilter(s *scan, f *syntax.LineFilter) {
+	for _, l := range f.Strings {
+		p, value := patternOf(f.Operator, &l.String, false), valueOf(&l.String)
+		isOutsideLine := func(field logql.Field) bool { return field.Parser == "" && p.Match([]byte(field.Value)) }
+		switch {
+		case isNegated(f.Operator) && matchesAnyLine(p):
+			r.warn("A negated line filter has an empty text or alternative, as after an unset variable, so it passes no line.")
+		case isNegated(f.Operator):
+		case isRegexp(f.Operator) && innerAnchor.MatchString(value):
+			r.warn(fmt.Sprintf("In the regular expression %s, $ is the end of the line, so nothing can follow it. For a plain text, use |=.", r.clip(l.String.Value)))
+		case s.onLabels != nil && r.sampleHas(s, isOutsideLine):
+			r.warn(`The text of a line filter is in a label or in structured metadata, which a selector on labels does not count as the line. Use a label filter, or the selector {stream=~".+"}.`)
+		case !isRegexp(f.Operator) && r.sampleResembles(s, value):
+			r.warn(fmt.Sprintf(`An event has the text %s in another case, or without the white space at its ends. To ignore case, write |~ "(?i)text".`, r.clip(l.String.Value)))
+		}
+	}
+}
+
+// checkLogfmt is for a selector on names, after whose logfmt no use of a label is judged.
+func (r *review) checkLogfmt(s *scan) {
+	events := r.sampleFor(s, use{})
+	if events == nil || len(events.fields) == 0 {
+		return
+	}
+	if !slices.ContainsFunc(events.fields, func(fields []logql.Field) bool { return len(fields) == 0 }) {
+		r.warn(fmt.Sprintf("In a sample of %s, every line is a JSON object, which logfmt cannot read. Use | json.", countEvents(int64(len(events.events)))))
+	}
+}
+
+// sampleResembles reports whether an event lacks a text only by its case or by the white space at its ends.
+func (r *review) sampleResembles(s *scan, text string) bool {
+	events := r.sampleFor(s, use{})
+	plain := bytes.ToLower([]byte(strings.TrimSpace(text)))
+	return events != nil && len(plain) > 0 && slices.ContainsFunc(events.events, func(e Event) bool {
+		return !bytes.Contains(e.Data, []byte(text)) && bytes.Contains(bytes.ToLower(e.Data), plain)
+	})
+}
+
+func (r *review) sampleHas(s *scan, wanted func(logql.Field) bool) bool {
+	events := r.sampleFor(s, use{})
+	return events != nil && slices.ContainsFunc(events.fields, func(fields []logql.Field) bool { return slices.ContainsFunc(fields, wanted) })
+}
