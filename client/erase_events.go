@@ -43,6 +43,7 @@ type EventErasure struct {
 	// Unsearched says where nodes may have further matches, such as in hints. EventsErased covers those too.
 	Unsearched []Waiting
 	// Warnings name what the query probably does not mean. Without matches, they are the likely causes.
+	// The slice is nil only if the node runs release 0.6.
 	Warnings []ErasureWarning
 }
 

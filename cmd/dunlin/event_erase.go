@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -25,9 +26,14 @@ Each member searches its own disk, so all must be up. The command shows the coun
 some examples, and asks before it deletes; a script needs --yes. It deletes nothing if
 more than --max-matches events match. An interrupted command can be repeated.
 
+It refuses a query that probably matches more than you mean: a matcher that the selector
+ignores, a value that is empty or matches the empty text, and a filter without its parser.
+Write =~".+" for any value, and !~".+" for a missing label. Line filters also find text
+that JSON has escaped. If nothing matches, the last line names a likely cause.
+
 No node logs, lists or stores the query. To keep it out of the shell's history and the
-list of processes too, leave it out or give -, and type or pipe it in. Examples have
-their streams and lines only on a terminal, or with --show-text.
+list of processes too, leave it out or give -, and type or pipe it in. Examples and
+warnings quote events and the query only on a terminal, or with --show-text.
 
 A delete hides the events at once, but files may keep them indefinitely. With --wait,
 the command returns when no member's files hold a match that was written before the
@@ -73,7 +79,7 @@ func newEventErase() *cobra.Command {
 	flags.StringVar(&f.Tenant, "tenant", "", "the `TENANT` whose pushed lines the query sees: their X-Scope-OrgID")
 	flags.IntVar(&f.MaxMatches, "max-matches", eventerase.DefaultMaxMatches, fmt.Sprintf("refuse a query that matches more events; at most %d", eventerase.HighestMaxMatches))
 	f.consent.Add(cmd, "the count and the examples")
-	flags.BoolVar(&f.ShowText, "show-text", false, "print the examples' streams and lines, and the reason for a syntax error, also to a pipe or a file")
+	flags.BoolVar(&f.ShowText, "show-text", false, "let examples, warnings and syntax errors quote events and the query, also to a pipe or a file")
 	flags.BoolVar(&f.Wait, "wait", false, "wait until the events are gone from all disks")
 	return cmd
 }
@@ -97,7 +103,14 @@ func (f *eventEraseFlags) run(cmd *cobra.Command, args []string) (err error) {
 	return f.nodes.with(cmd, func(c *client.Client) error {
 		erasure := eventerase.Erasure{
 			Options: f.Options, Cluster: c, Messages: cmd.ErrOrStderr(),
-			Confirm: func(question string) error { return f.confirm(cmd, c, question) },
+			Confirm: func(preview, question string) error {
+				return f.consent.Approve(cmd, consent.Deletion{
+					Target:   f.nodes.target(cmd.Context(), c),
+					Loss:     consent.Linef("%s", strings.TrimSuffix(preview, "\n")),
+					Question: question,
+					NeedsYes: &usageError{errors.New("nothing was deleted: standard input is no terminal, so the command needs --yes")},
+				})
+			},
 			Await: func(ctx context.Context, ask func() ([]client.Waiting, error)) error {
 				return awaitErasure(ctx, cmd, ask)
 			},
@@ -106,8 +119,20 @@ func (f *eventEraseFlags) run(cmd *cobra.Command, args []string) (err error) {
 		if err != nil {
 			return err
 		}
-		return f.output.print(cmd, result, result.Print)
+		report := func() error { return f.report(cmd, result) }
+		if f.DryRun {
+			return f.consent.Approve(cmd, consent.Deletion{Target: f.nodes.target(cmd.Context(), c), Report: report})
+		}
+		return report()
 	})
+}
+
+func (f *eventEraseFlags) report(cmd *cobra.Command, result *eventerase.Result) error {
+	err := f.output.print(cmd, result, result.Print)
+	if f.output.json() {
+		fmt.Fprint(cmd.ErrOrStderr(), result.Caution())
+	}
+	return err
 }
 
 func (f *eventEraseFlags) check(cmd *cobra.Command) error {
@@ -142,12 +167,4 @@ func (f *eventEraseFlags) readTimes(cmd *cobra.Command) (err error) {
 		return fmt.Errorf("%s is %s, which is not before %s, %s", since, client.FormatTime(f.From), until, client.FormatTime(f.To))
 	}
 	return nil
-}
-
-func (f *eventEraseFlags) confirm(cmd *cobra.Command, c *client.Client, question string) error {
-	return f.consent.Approve(cmd, consent.Deletion{
-		Target:   f.nodes.target(cmd.Context(), c),
-		Question: question,
-		NeedsYes: &usageError{errors.New("nothing was deleted: standard input is no terminal, so the command needs --yes")},
-	})
 }

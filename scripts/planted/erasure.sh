@@ -80,3 +80,15 @@ plant 'erasure by a query: a tail skips an old tombstone' \
 plant 'erasure by a query: bounds lose their nanoseconds' \
   --test ./internal/test/sim TestEraseMatchesLikeAQuery \
   --edit survey/internal/eventscan/visitor.go 's/!v.times.Has(k.Partition, m.ID)/false/'
+
+plant 'erasure by a query: the routes accept a query that matches too much' \
+  --test ./httpapi TestErasureRefusesWideQueries \
+  --edit httpapi/erasure.go 's/(causes.CheckErasure(program)); ok/(causes.CheckErasure(program)); ok \&\& false/'
+
+plant 'erasure by a query: members overlook escaped text' \
+  --test ./survey/internal/eventscan TestScanTellsMatchesFromOldVersions \
+  --edit survey/internal/eventscan/scan.go '/program.PrepareErasure()/d'
+
+plant 'erasure by a query: a member that misses escapes is trusted' \
+  --test ./survey TestMemberThatMissesEscapes \
+  --edit survey/matches_escapes.go 's/case !page.DecodesEscapes:/case !page.DecodesEscapes \&\& false:/'

@@ -21,8 +21,9 @@ const (
 	DoubtNoStreamLabel = "NotAStreamLabel"
 )
 
-// maxDecodings is enough for a JSON line in a container's JSON record, in a line that quotes this record.
-const maxDecodings = 3
+// maxDecodings is enough for a JSON line in a container's JSON record, in a line that quotes this record,
+// as it is stored beside its metadata.
+const maxDecodings = 4
 
 // erasureState is a runner's memory for an erasure.
 type erasureState struct {

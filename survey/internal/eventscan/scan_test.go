@@ -61,6 +61,7 @@ func TestScanTellsMatchesFromOldVersions(t *testing.T) {
 		"another text":     {fragments: [][]byte{written(10, `"hunter3"`)}},
 		"a match":          {fragments: [][]byte{leak}, written: 10},
 		"an escape":        {fragments: [][]byte{written(10, `"hunter\u0032"`)}, written: 10},
+		"a nested escape":  {fragments: [][]byte{written(10, `"{\"a\":\"hunter\\u0032\"}"`)}, written: 10},
 		"a retry":          {fragments: [][]byte{leak, written(20, `"hunter2"`)}, written: 20},
 		"a late arrival":   {fragments: [][]byte{version(record.Live(10, 0, 0), 30, `"hunter2"`)}, written: 10},
 		"before 1970":      {fragments: [][]byte{version(record.Live(-5, 0, 0), 30, `"hunter2"`)}, shadow: record.NoShadow, written: 1},

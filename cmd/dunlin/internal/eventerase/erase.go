@@ -45,8 +45,8 @@ type Erasure struct {
 	Options
 	Cluster  Cluster
 	Messages io.Writer
-	// Confirm returns nil if the user agrees.
-	Confirm func(question string) error
+	// Confirm shows a preview, and returns nil if the user agrees.
+	Confirm func(preview, question string) error
 	// Await repeats ask until nothing waits, also while nodes fail.
 	Await func(ctx context.Context, ask func() ([]client.Waiting, error)) error
 
@@ -69,8 +69,7 @@ func (e *Erasure) Run(ctx context.Context) (*Result, error) {
 	if e.DryRun {
 		return result, nil
 	}
-	fmt.Fprint(e.Messages, result.preview())
-	if err := e.Confirm(e.question(result.Matches)); err != nil {
+	if err := e.Confirm(result.preview(), e.question(result.Matches)); err != nil {
 		return nil, err
 	}
 	e.deleted = map[eventKey]bool{}

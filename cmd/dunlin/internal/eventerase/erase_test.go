@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -79,7 +80,11 @@ func TestRun(t *testing.T) {
 		var out strings.Builder
 		cluster := &script{searches: strings.Split(c.searches, ","), misses: c.misses}
 		c.Query, c.MaxMatches = `{token="hunter2"}`, 3
-		e := Erasure{Options: c.Options, Cluster: cluster, Messages: &out, Confirm: func(string) error { return c.answer }, Await: askOnce}
+		confirm := func(preview, _ string) error {
+			out.WriteString(preview)
+			return c.answer
+		}
+		e := Erasure{Options: c.Options, Cluster: cluster, Messages: &out, Confirm: confirm, Await: askOnce}
 		result, err := e.Run(t.Context())
 		if err == nil {
 			err = errors.Join(result.Print(&out), json.NewEncoder(&out).Encode(result))
@@ -90,6 +95,30 @@ func TestRun(t *testing.T) {
 		}
 		if strings.Contains(printed, "hunter2") != c.ShowText || strings.Contains(printed, "\x1b") {
 			t.Errorf("%s: the output is %q", name, printed)
+		}
+	}
+}
+
+// TestLastLineOfAMistake has a node that sends no warnings, as in release 0.6.
+func TestLastLineOfAMistake(t *testing.T) {
+	for _, o := range []Options{{}, {Wait: true}, {DryRun: true}, {ShowText: true}} {
+		o.Query, o.MaxMatches = `{stream="s"} | hunter2="42"`, 3
+		var out strings.Builder
+		cluster := &script{searches: []string{"", ""}}
+		e := Erasure{Options: o, Cluster: cluster, Messages: &out, Confirm: func(_, _ string) error { return nil }, Await: askOnce}
+		result, err := e.Run(t.Context())
+		if err != nil || result.Print(&out) != nil {
+			t.Fatal(err)
+		}
+		lines := strings.Split(strings.TrimSpace(out.String()), "\n")
+		if last := lines[len(lines)-1]; !strings.HasPrefix(last, "WARNING: nothing matched") || !strings.Contains(last, "| json") {
+			t.Errorf("%+v: the last line is %q", o, last)
+		}
+		if strings.Contains(out.String(), "No hidden copies") || strings.Contains(out.String(), "hunter2") != o.ShowText {
+			t.Errorf("%+v: the output is %s", o, &out)
+		}
+		if slices.Contains(cluster.calls, "check") != o.Wait {
+			t.Errorf("%+v: the calls are %q", o, cluster.calls)
 		}
 	}
 }
@@ -116,6 +145,8 @@ func TestCheckQuery(t *testing.T) {
 		"{a=\"b\"} |~``":                         "every line",
 		`{a="b"} |~ "hunter2|"`:                  "every line",
 		`{a="b"} |~ "(?i)"`:                      "every line",
+		`{hunter2!="hunter2"}`:                   "ignores this matcher",
+		`{a="b"} | json | hunter2=""`:            "at line 1, column 18: the value is empty",
 		`{a="b"} |~ "^$"`:                        "<nil>",
 		`{a="b"} |= "hunter2" or ""`:             "every line",
 		`{a="b"}` + strings.Repeat(" ", 100<<10): "longer",

@@ -72,14 +72,28 @@ func (o *Options) CheckQuery() error {
 	return err
 }
 
-// warnings returns the node's warnings, or else those that the query's text shows, since a node of release
-// 0.6 sends none.
+// ownWarnings stands in for a node of release 0.6, which sends none.
+func (o *Options) ownWarnings(found bool) (warnings []client.ErasureWarning) {
+	query, err := logql.NewestRules.ParseFor(o.Tenant, o.Query)
+	if err != nil {
+		return nil
+	}
+	program := query.Programs()[0]
+	for _, w := range causes.ErasureWarnings(program, causes.Result{Found: found, Tenant: o.Tenant}) {
+		warnings = append(warnings, client.ErasureWarning(w))
+	}
+	if program.MayMissEscapes() {
+		const outdated = "The node runs release 0.6, which may miss the text where JSON has escaped it. Repeat the command after the upgrade."
+		warnings = append(warnings, client.ErasureWarning{Text: outdated, Redacted: outdated})
+	}
+	return warnings
+}
+
+// warnings returns the plan's warnings in the wording that ShowText allows.
 func (o *Options) warnings(plan client.EventErasure) (texts []string) {
 	warnings := plan.Warnings
-	if query, err := logql.NewestRules.ParseFor(o.Tenant, o.Query); err == nil && len(warnings) == 0 {
-		for _, w := range causes.ErasureWarnings(query.Programs()[0], causes.Result{Found: len(plan.Matches) > 0, Tenant: o.Tenant}) {
-			warnings = append(warnings, client.ErasureWarning(w))
-		}
+	if warnings == nil {
+		warnings = o.ownWarnings(len(plan.Matches) > 0)
 	}
 	for _, w := range warnings {
 		wording := w.Redacted

@@ -187,7 +187,7 @@ func (r *Result) Caution() string {
 	if !r.LikelyMistake {
 		return ""
 	}
-	return fmt.Sprintf("WARNING: nothing matched, so the events that you mean may still be stored. The query is probably mistaken: %s\n", text.Plain(r.Warnings[0]))
+	return fmt.Sprintf("WARNING: nothing matched, so the events that you mean may still be stored. A likely cause: %s\n", text.Plain(r.Warnings[0]))
 }
 
 // Print writes the result as text.

@@ -155,7 +155,7 @@ func (s *sample) remedy(u use, q quoting) string {
 	keys := s.byName[name].Path
 	field := q.clip(strings.Join(keys, "."))
 	switch {
-	case u.origin != fromPath && field == name:
+	case u.origin != fromPath && strings.Join(keys, ".") == name:
 		return fmt.Sprintf(" A similar label is %s.", field)
 	case u.origin != fromPath:
 		return fmt.Sprintf(" The field %q has the label %s.", field, q.clip(name))

@@ -82,12 +82,10 @@ func partsOf(program *logql.Program) (*syntax.Selector, []*syntax.Suffix, error)
 		return nil, nil, err
 	}
 	operand := tree.First
-	suffixes := operand.Suffixes
-	for operand.Group != nil {
+	for operand.Group != nil { // the planner refuses a stage after a parenthesis
 		operand = operand.Group.First
-		suffixes = slices.Concat(operand.Suffixes, suffixes)
 	}
-	return operand.Selector, suffixes, nil
+	return operand.Selector, operand.Suffixes, nil
 }
 
 func refusal(at syntax.Token, message string) error { return syntax.Errorf(at.Pos, "%s", message) }
