@@ -41,11 +41,13 @@ func (k *Surveyor) MatchesErased(ctx context.Context, d DeletedMatches) ([]Waiti
 			return nil, err
 		}
 	}
+	if slices.ContainsFunc(outdated, func(w Waiting) bool { return w.Why != whyNoEscapes }) {
+		return outdated, nil // a second question would wait for the silent member again
+	}
 	waiting, err := k.askWaiting(ctx, question{DeletedMatches: &d})
 	if err != nil {
 		return nil, err
 	}
-	outdated = slices.DeleteFunc(outdated, func(w Waiting) bool { return slices.Contains(waiting, w) })
 	return append(waiting, outdated...), nil
 }
 

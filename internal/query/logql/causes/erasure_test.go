@@ -48,6 +48,7 @@ func TestCheckErasureRefuses(t *testing.T) {
 			named + `|= ""`, named + `|= "a" or ""`, named + `|~ "a|"`, named + `|~ "(?i)"`, named + `|~ "^"`, named + `|~ ".+"`,
 			named + "|~ `\\b\\b`", named + `| decolorize |= ""`,
 		},
+		onlySpaces:      {named + `|= " "`, named + `|~ "a" or "  "`},
 		unexpanded:      {`{app="a", pod!="$KEEP"}`, `{app="a", pod!~"${KEEP}.*"}`, named + `!= "$KEEP"`, named + `| json | user!="$keep"`},
 		literalWildcard: {`{stream=~".+", stream!="keep/*"}`, `{app="a", pod!="keep-.*"}`, `{app="a", pod!~"keep-*"}`, named + `| json | user!="a.+"`},
 		absentLabel: {
@@ -74,7 +75,7 @@ func TestCheckErasureAccepts(t *testing.T) {
 		`{stream=~".+"}`, `{namespace=~".+", namespace!="prod"}`, `{namespace=~".+", stream!="stderr"}`, `{stream=~".+"} | stream!="stderr"`,
 		`{namespace=~".+", type!="audit"}`, `{stream=~".+", type!="audit"}`, `{app="a", pod=~".+"}`, `{app="a", pod!~".+"}`,
 		`{stream="s", type!~".+"}`, named + `| json | user=~".+"`, named + `| json | user!~".+"`, `{stream=~"shop/(a)?.*"}`,
-		named + `!= "\x24KEEP"`, `{app="a", pod!~"[$]KEEP"}`, `{app="a", pod!~"keep-.*"}`, `{app="a", pod!~"keep-[*]"}`,
+		named + `|~ "[ ]"`, named + `!= "\x24KEEP"`, `{app="a", pod!~"[$]KEEP"}`, `{app="a", pod!~"keep-.*"}`, `{app="a", pod!~"keep-[*]"}`,
 		named + `| json | user!="ada"`, named + `| json | line_format "{{.msg}}" != "keep"`, pushed + `| msg=~".+" | line_format "{{.msg}}" != "keep"`,
 		pushed + `| user=~".+" | user!="ada"`, pushed + `| user!~".+" or user!="ada"`,
 

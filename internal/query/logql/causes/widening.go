@@ -28,6 +28,7 @@ const (
 	emptyPart = `the regular expression has an empty group or alternative, or a wildcard with nothing beside it, as after an unset variable. ` +
 		`Give the missing text. For an optional part, write (text)?, and for any text, a single .*`
 	openLineFilter = `a filter of the query matches every line, as an empty text or an empty alternative does: give the text, or remove the filter`
+	onlySpaces     = `the text of this line filter has only spaces, as after unset variables. Give the text. For a space itself, write |~ "[ ]"`
 	unexpanded     = `the value begins with a variable that the shell has not replaced, so the filter spares nothing. ` +
 		`Give the value. For a dollar sign, write \x24 in double quotes, or [$] in a regular expression`
 	literalWildcard = `the * or .+ in this value is no wildcard, so the comparison spares less than it seems to. ` +
@@ -170,6 +171,8 @@ func checkLineFilter(f *syntax.LineFilter, blank bool) error {
 		case negated: // an empty text only makes such a filter spare more
 		case matchesAnyLine(patternOf(f.Operator, &l.String, false)):
 			return refusal(l.String, openLineFilter)
+		case strings.Trim(valueOf(&l.String), " ") == "":
+			return refusal(l.String, onlySpaces)
 		case isRegexp(f.Operator) && hasEmptyPart(valueOf(&l.String)):
 			return refusal(l.String, emptyPart)
 		}
