@@ -57,6 +57,9 @@ func newResult(plan client.EventErasure, o *Options) *Result {
 		Remarks: o.remarks(len(plan.Matches)), DryRun: o.DryRun, NotCovered: notCovered,
 	}
 	r.Warnings = o.warnings(plan)
+	if !o.ShowText && slices.ContainsFunc(plan.Warnings, func(w client.ErasureWarning) bool { return w.Text != w.Redacted }) {
+		r.Remarks = append(r.Remarks, "Warnings leave out names and values: --show-text adds them.")
+	}
 	r.LikelyMistake = r.Matches == 0 && len(r.Warnings) > 0
 	if !o.From.IsZero() {
 		r.From = client.FormatTime(o.From)
