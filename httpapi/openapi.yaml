@@ -398,6 +398,9 @@ paths:
         Then send the matches to `/v1/erasure/delete`, and poll `/v1/erasure/check`.
 
         It needs `write` and `read` on every stream that the selector may match. No node logs, lists or stores the query, and no error quotes it.
+
+        A query that probably matches more than it is meant to gets 400, with the reason `wide_erasure` and the deliberate spelling. Any page can show such a mistake, so read all pages before the first delete.
+        Line filters also find text that JSON has escaped.
       parameters: [{$ref: "#/components/parameters/tenant"}]
       requestBody:
         required: true
@@ -419,7 +422,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [matches, unsearched, next]
+                required: [matches, unsearched, next, warnings]
                 properties:
                   matches:
                     type: array
@@ -444,6 +447,15 @@ paths:
                         node: {type: string}
                         why: {type: string}
                   next: {type: [string, "null"]}
+                  warnings:
+                    type: array
+                    description: on the last page, what the query probably does not mean, and the likely causes if no page had a match
+                    items:
+                      type: object
+                      required: [text, redacted]
+                      properties:
+                        text: {type: string, description: may quote the query and events}
+                        redacted: {type: string, description: quotes neither}
         default: {$ref: "#/components/responses/Problem"}
   /v1/erasure/delete:
     post:

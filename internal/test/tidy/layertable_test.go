@@ -62,6 +62,7 @@ var layers = [][]string{
 		"internal/measure/schedwait: waits for a processor",
 		"internal/query/logql/syntax",
 		"internal/query/logql/logfmt",
+		"internal/query/logql/pattern",
 		"internal/query/labelset: Loki's labels as streams",
 	},
 	2: {
