@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/internal/conc/elastic"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/storage/internal/logfile"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
@@ -86,7 +87,7 @@ type Store struct {
 	editor    pack.Writer // belongs to the holder of editLock
 	describer describer   // likewise
 
-	mu       sync.Mutex // guards the fields below, and some of each source
+	mu       panics.Mutex // guards the fields below, and some of each source
 	lastID   uint32
 	open     *source   // the keyed generation that takes writes; nil until one needs it
 	written  time.Time // when rows were last written
