@@ -328,7 +328,8 @@ log:
   # --log-format, DUNLIN_LOG_FORMAT
   format: "text"
 
-  # File for the audit log: failed logins, denied requests, and changes to users, schema and topology.
+  # File for the audit log: failed logins, denied requests, deletes of streams, and changes to users,
+  # schema and topology.
   # If empty, these go to the main log, regardless of log.level.
   # --log-audit-file, DUNLIN_LOG_AUDIT_FILE
   audit_file: ""

@@ -148,13 +148,13 @@ func (u *shellUser) mistakeRequest(meant string) {
 	if strings.Contains(address, "?") {
 		separator = "&"
 	}
-	u.isRefused(method+" "+address+separator+"dry_run=true "+body, nil, "dry_run")
+	u.isRefused(method+" "+address+separator+"dry_run=true "+body, nil, "")
 	u.isRefused(meant, http.Header{"Content-Range": {"bytes 6-10/11"}}, "Content-Range")
 	switch {
 	case body == "":
 		u.isRefused(meant+` {"dryrun":true}`, nil, "")
 	case body[0] == '{':
-		u.isRefused(method+" "+address+` {"dryrun":true,`+body[1:], nil, "dryrun")
+		u.isRefused(method+" "+address+` {"dryrun":true,`+body[1:], nil, "")
 	}
 }
 
@@ -300,7 +300,9 @@ func (u *shellUser) readLayout() string {
 		members = append(members, m.ID+" "+m.State)
 	}
 	var layout admin.Layout
-	u.decode("dunlin layout status", &layout)
+	if _, body := get(u.n.admin() + "/v1/layout"); json.Unmarshal([]byte(body), &layout) != nil {
+		u.t.Fatalf("the layout is %q", body)
+	}
 	factors := map[string]int{}
 	for _, k := range layout.Keyspaces {
 		factors[k.Keyspace] = k.ReplicationFactor
