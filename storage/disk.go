@@ -26,6 +26,9 @@ const (
 	// A reserve that grows is a tenth of the stores, up to 5 % of the volume.
 	reserveStoreShare  = 10
 	reserveVolumeShare = 20
+
+	// sealMargin is what a seal on a full disk leaves free, for the manifests and the node's own records.
+	sealMargin = 4 << 20
 )
 
 // DiskFullError refuses a write because too little of the disk is free.
@@ -69,7 +72,13 @@ func (e *Engine) reserve(volume uint64) uint64 {
 
 // storedBytes is the size of the stores that a reserve follows, given the row store's metrics.
 func (e *Engine) storedBytes(rows *pebble.Metrics) uint64 {
-	return rows.DiskSpaceUsage() + e.logs.Bytes() + e.hints.Metrics().DiskSpaceUsage()
+	return e.rowStoreBytes(rows) + e.hints.Metrics().DiskSpaceUsage()
+}
+
+// rowStoreBytes is the disk space of the row store, given its metrics. Those have only the lengths of
+// logs, and lack the kept ones.
+func (e *Engine) rowStoreBytes(m *pebble.Metrics) uint64 {
+	return m.DiskSpaceUsage() - m.WAL.PhysicalSize - m.WAL.ObsoletePhysicalSize + e.logs.AllBytes()
 }
 
 // deleteReserve is how many bytes must be free for a delete, which is a write to the log too. Deletes
@@ -179,6 +188,19 @@ func (g *diskGuard) checkFreeing() error {
 // that was accepted just above its own limit would use up the room for freeing its rows.
 func (g *diskGuard) checkReclaiming() error {
 	if s := g.look(); s != nil && s.free < g.engine.deleteReserve(s.reserve)/2 {
+		return g.refusal(s)
+	}
+	return nil
+}
+
+// checkSealing is check for a small seal, which may use nearly all that is free. So what was written
+// since the last measurement counts too.
+func (g *diskGuard) checkSealing() error {
+	s := g.look()
+	if s == nil || s.free >= g.engine.deleteReserve(s.reserve)/2 {
+		return nil
+	}
+	if s.free < sealMargin+uint64(g.written.Load()) {
 		return g.refusal(s)
 	}
 	return nil

@@ -74,6 +74,7 @@ type reclaimer struct {
 	pending [2]spanSet // of rowStore and hintStore
 	unknown [2]bool    // the store may have garbage anywhere
 	logs    bool       // there were deletions since logs were last released
+	newFull bool       // the disk has become full since then
 
 	// The fields below belong to run.
 	deferred [2]spanSet // regions that are worth a compaction once the store is idle
@@ -135,6 +136,9 @@ func (r *reclaimer) deleted(store int, spans ...Span) {
 
 // diskFilled has all garbage looked for at once: any garbage is worth it now, also that of overwrites.
 func (r *reclaimer) diskFilled() {
+	r.mu.Lock()
+	r.newFull = true
+	r.mu.Unlock()
 	r.searchAll()
 	conc.Signal(r.filled)
 }
@@ -336,21 +340,23 @@ func (r *reclaimer) compact(store int, found garbage, run func() error) error {
 	return nil
 }
 
-// releaseLogs gives back the space of the row store's logs if deletions have not freed enough
-// without it. Pebble keeps several logs for reuse, which on a small volume may be all that
+// releaseLogs gives back the space of the row store's logs if the disk is still full after a sweep.
+// Pebble keeps several logs for reuse, which on a small volume may be all that
 // stands between the node and its reserve.
 func (r *reclaimer) releaseLogs(ctx context.Context) error {
 	e := r.engine
 	full := r.policy() == reclaimFull
 	r.mu.Lock()
-	deleted := r.logs
-	r.logs = false
+	deleted, newFull := r.logs, r.newFull
+	r.logs, r.newFull = false, false
 	r.mu.Unlock()
-	if !full || !deleted || e.stopped() != nil {
+	// This begins new logs. A disk that refuses deletes may have no room for those, and they would not cure it.
+	due := deleted || (newFull && e.disk.checkFreeing() == nil)
+	if !full || !due || e.stopped() != nil {
 		return nil
 	}
 	m := e.rows.Metrics()
-	logs := m.WAL.PhysicalSize + m.WAL.ObsoletePhysicalSize + e.logs.Bytes()
+	logs := e.logs.AllBytes()
 	if s := e.disk.look(); s == nil || s.free < m.WAL.Size || logs < e.memory.memtable/2 {
 		return nil
 	}

@@ -25,6 +25,7 @@ type sizedFile struct {
 }
 
 func (f sizedFile) Size() int64 { return f.size }
+func (f sizedFile) Sys() any    { return nil }
 
 func (v describedVolume) GetDiskUsage(string) (vfs.DiskUsage, error) { return v.usage, nil }
 func (v describedVolume) List(string) ([]string, error)              { return []string{"000001.sst"}, nil }

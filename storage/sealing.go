@@ -82,7 +82,7 @@ func (e *Engine) openRuns(options *pebble.Options) (err error) {
 		Worker:   e.writingWorker,
 
 		Logs: e.logs, Charge: e.allowance.reserve, Damaged: e.noteDamagedRow, Flushed: e.noteFlushedLog,
-		NoRoomToFree: e.disk.checkReclaiming, EvictionWorker: e.newWorker,
+		NoRoomToFree: e.disk.checkReclaiming, NoRoomToSeal: e.disk.checkSealing, EvictionWorker: e.newWorker,
 	})
 	if err != nil {
 		return corrupted("storage: find sealed runs", err)
@@ -150,7 +150,7 @@ func (e *Engine) startRuns() error {
 	counter("sealed_rows_total", "Rows written to a sealed run for the first time.", func(s runs.Stats) int64 { return s.SealedRows })
 	counter("unlogged_rows_total", "Rows of windowed tables that went through the memtable, at a higher cost, because both buffers were full, or a batch was too large or had too many windows.",
 		func(s runs.Stats) int64 { return s.UnloggedRows })
-	set.GaugeFunc("kept_log_bytes", "Bytes of flushed write-ahead logs that are kept for their unsealed rows, or for reuse.",
+	set.GaugeFunc("kept_log_bytes", "Disk space of flushed write-ahead logs that are kept for their unsealed rows, or for reuse.",
 		func() float64 { return float64(e.logs.Bytes()) })
 	counter("merged_rows_total", "Rows rewritten by merges of sealed runs.", func(s runs.Stats) int64 { return s.MergedRows })
 	counter("run_written_bytes_total", "Compressed bytes written to sealed runs, by seals and merges.", func(s runs.Stats) int64 { return s.PackedBytes })

@@ -2,10 +2,14 @@ package storage
 
 import (
 	"context"
+	"errors"
+	"io/fs"
+	"path/filepath"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
@@ -14,6 +18,8 @@ import (
 // deletions cover. So the bytes of a dropped window count at once, whenever its files go.
 //
 // Unsealed rows count too. Nobody knows their final size, which may be a tenth of the present one.
+//
+// Whole files count by their allocated blocks, as in the volume's free space.
 //
 // A range deletion counts only a moment after it has reached a file. flush has that done first.
 func (e *Engine) TransientBytes(ctx context.Context, flush bool) (uint64, error) {
@@ -26,18 +32,53 @@ func (e *Engine) TransientBytes(ctx context.Context, flush bool) (uint64, error)
 			return 0, corrupted("storage: flush for an estimate", err)
 		}
 	}
-	pieces, err := e.runs.PieceBytes()
-	if err != nil {
-		return 0, corrupted("storage: size of unfinished runs", err)
-	}
+	// Bytes are first garbage in a live file, then in a file that is not live, and then free. They are
+	// measured in that order, so bytes that move on meanwhile count twice, and are never missed.
 	_, spans := e.runs.Footprint(runs.Span{})
-	replaced, err := e.bytesInFiles(spans)
+	total, err := e.bytesInFiles(spans)
 	if err != nil {
 		return 0, corrupted("storage: size of unsealed rows", err)
 	}
 	rows := e.rows.Metrics()
-	stored := e.storedBytes(rows)
-	return stored - min(stored, readableBytes(rows)) + replaced + pieces, nil
+	total += rows.Table.Local.LiveSize - min(rows.Table.Local.LiveSize, readableBytes(rows))
+	for _, s := range e.stores() {
+		size, err := e.transientFileBytes(s)
+		if err != nil {
+			return 0, corrupted("storage: size of logs and temporary files", err)
+		}
+		total += size
+	}
+	return total, nil
+}
+
+// transientFileBytes adds up the allocated blocks of all files of a store but those with lasting data. So
+// no kind of log or temporary file can be forgotten.
+func (e *Engine) transientFileBytes(s store) (total uint64, err error) {
+	dir := filepath.Join(e.cfg.Dir, s.name)
+	names, err := e.env.FS.List(dir)
+	if err != nil {
+		return 0, err
+	}
+	var lasting map[uint64]bool
+	if s.name != hintsDir {
+		if lasting, err = liveTableNumbers(s.db); err != nil {
+			return 0, err
+		}
+	}
+	for _, name := range names {
+		if number, ok := tableNumber(name); ok && lasting[number] {
+			continue
+		}
+		info, err := e.env.FS.Stat(filepath.Join(dir, name))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // deleted or installed meanwhile
+		}
+		if err != nil {
+			return 0, err
+		}
+		total += uint64(logfile.Allocated(info))
+	}
+	return total, nil
 }
 
 // readableBytes estimates the readable part of a store's table files.

@@ -50,12 +50,13 @@ func TestDroppedWindowIsTransientAtOnce(t *testing.T) {
 
 func TestRowsAreTransientUntilTheirSeal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := fillLogged(t, testConfig(), vfs.NewMem())
+		disk := &volume{vfs.NewMem(), gib}
+		e := fillLogged(t, testConfig(), disk)
 		defer e.Close()
 		lasting := func() int {
 			transient, err := e.TransientBytes(t.Context(), false)
 			succeed(t, err)
-			return int(e.storedBytes(e.rows.Metrics())) - int(transient)
+			return int(disk.used("")) - int(transient)
 		}
 		rowBytes := evictedRows * len(sealedText(0))
 		if got := lasting(); got > rowBytes/2 {

@@ -200,25 +200,37 @@ func (e *Engine) files(s store) (map[string]bool, error) {
 	if err != nil {
 		return nil, err
 	}
-	levels, err := s.db.SSTables() // after the list: what is new there is in use by now, or will be
+	used, err := liveTableNumbers(s.db) // after the list: what is new there is in use by now, or will be
 	if err != nil {
 		return nil, err
 	}
+	found := map[string]bool{}
+	for _, name := range names {
+		number, isTable := tableNumber(name)
+		if isLog(name) || runs.IsPiece(name) || (isTable && !used[number]) {
+			found[name] = true
+		}
+	}
+	return found, nil
+}
+
+// liveTableNumbers returns the numbers of the table files that a store's present version uses.
+func liveTableNumbers(db *pebble.DB) (map[uint64]bool, error) {
+	levels, err := db.SSTables()
 	used := map[uint64]bool{}
 	for _, level := range levels {
 		for i := range level {
 			used[uint64(level[i].BackingSSTNum)] = true
 		}
 	}
-	found := map[string]bool{}
-	for _, name := range names {
-		number, table := strings.CutSuffix(name, ".sst")
-		n, err := strconv.ParseUint(number, 10, 64)
-		if isLog(name) || runs.IsPiece(name) || table && err == nil && !used[n] {
-			found[name] = true
-		}
-	}
-	return found, nil
+	return used, err
+}
+
+// tableNumber returns the number in the name of a table file.
+func tableNumber(name string) (_ uint64, isTable bool) {
+	digits, isTable := strings.CutSuffix(name, ".sst")
+	number, err := strconv.ParseUint(digits, 10, 64)
+	return number, isTable && err == nil
 }
 
 // freshLogs is a file system that makes logs anew while anybody asks for it, where it would write

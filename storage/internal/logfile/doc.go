@@ -16,5 +16,5 @@
 //   - In a log whose number can be guessed, only the first chunk of a block proves a sync. No use of the file
 //     has ever had payload there.
 //
-// The package starts no goroutine, and writes to no log.
+// The package starts no goroutine, and writes nothing of its own to a log.
 package logfile

@@ -28,13 +28,17 @@ type Keeper struct {
 	discarded uint64           // see Discard
 	floors    []uint64         // all logs from each of these on are held
 	open      map[uint64]int   // how often each of these is open
-	abandoned map[uint64]int64 // the size of each log that Pebble has given up
+	abandoned map[uint64]int64 // the disk space of each log that Pebble has given up
+	inUse     map[uint64]bool  // the logs of this process that Pebble writes, has not flushed, or has queued for recycling
 }
 
 // NewKeeper wraps Pebble's file system for the store in a directory. Logs are read through disk.
 // All logs are held until ReleaseFrom(0).
 func NewKeeper(below, disk vfs.FS, dir string) *Keeper {
-	return &Keeper{FS: below, disk: disk, dir: dir, floors: []uint64{0}, open: map[uint64]int{}, abandoned: map[uint64]int64{}}
+	return &Keeper{
+		FS: below, disk: disk, dir: dir, floors: []uint64{0},
+		open: map[uint64]int{}, abandoned: map[uint64]int64{}, inUse: map[uint64]bool{},
+	}
 }
 
 // Name returns the name of a log's file.
@@ -56,20 +60,26 @@ func (k *Keeper) Unwrap() vfs.FS { return k.FS }
 
 // Create is vfs.FS's.
 func (k *Keeper) Create(path string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if k.numberOf(path) == 0 {
+		return k.FS.Create(path, category)
+	}
 	k.noteNew(path)
-	return k.FS.Create(path, category)
+	return growing(k.FS.Create(path, category))
 }
 
 // ReuseForWrite is vfs.FS's.
 func (k *Keeper) ReuseForWrite(before, path string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	k.noteNew(path)
-	if !k.abandon(before) {
+	if k.numberOf(path) == 0 {
 		return k.FS.ReuseForWrite(before, path, category)
 	}
-	if spare, ok := k.takeSpare(); ok {
-		return k.FS.ReuseForWrite(k.path(spare), path, category)
+	k.noteNew(path)
+	if !k.abandon(before) {
+		return growing(k.FS.ReuseForWrite(before, path, category))
 	}
-	return k.FS.Create(path, category)
+	if spare, ok := k.takeSpare(); ok {
+		return growing(k.FS.ReuseForWrite(k.path(spare), path, category))
+	}
+	return growing(k.FS.Create(path, category))
 }
 
 // Remove is vfs.FS's.
@@ -82,12 +92,10 @@ func (k *Keeper) Remove(path string) error {
 
 func (k *Keeper) noteNew(path string) {
 	number := k.numberOf(path)
-	if number == 0 {
-		return
-	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.newest = number
+	k.inUse[number] = true
 	if k.oldest == 0 {
 		k.oldest = number
 	}
@@ -99,17 +107,24 @@ func (k *Keeper) abandon(path string) bool {
 	if number == 0 {
 		return false
 	}
-	var size int64
-	if info, err := k.FS.Stat(path); err == nil { // the size is only for statistics
-		size = info.Size()
-	}
+	size := k.allocated(number)
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	delete(k.inUse, number)
 	if !k.isHeld(number) {
 		return false
 	}
 	k.abandoned[number] = size
 	return true
+}
+
+// allocated returns the disk space of a log, or 0 if that cannot be measured: it is only an estimate.
+func (k *Keeper) allocated(number uint64) int64 {
+	info, err := k.FS.Stat(k.path(number))
+	if err != nil {
+		return 0
+	}
+	return Allocated(info)
 }
 
 // isHeld needs mu.
@@ -182,12 +197,24 @@ func (k *Keeper) Abandoned(number uint64) bool {
 	return abandoned
 }
 
-// Bytes returns the size of the logs that Pebble does not count any more.
+// Bytes returns the disk space of the logs that Pebble has given up. It does no I/O.
 func (k *Keeper) Bytes() (total uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, size := range k.abandoned {
 		total += uint64(size)
+	}
+	return total
+}
+
+// AllBytes is Bytes with the few logs that Pebble uses, which it measures.
+func (k *Keeper) AllBytes() uint64 {
+	k.mu.Lock()
+	inUse := slices.Sorted(maps.Keys(k.inUse))
+	k.mu.Unlock()
+	total := k.Bytes()
+	for _, number := range inUse {
+		total += uint64(k.allocated(number))
 	}
 	return total
 }

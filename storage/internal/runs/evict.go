@@ -41,8 +41,13 @@ func (s *Store) runEvictor(ctx context.Context) {
 
 // tend evicts a buffer if one is due, and frees what nobody needs. It returns when to look again.
 func (s *Store) tend(ctx context.Context) (recheck time.Duration, err error) {
-	if full := s.env.DiskFull() != nil; s.full.Swap(full) != full {
+	full := s.env.DiskFull() != nil
+	if s.full.Swap(full) != full {
 		conc.Signal(s.wake)
+	}
+	room := s.env.Room()
+	if !full { // a full disk has its own rule: see forFullDisk
+		s.sealIfRoomIsShort(room)
 	}
 	if g, ok := s.nextEviction(); ok {
 		err = s.evict(ctx, g) // which wakes the evictor again
@@ -53,6 +58,9 @@ func (s *Store) tend(ctx context.Context) (recheck time.Duration, err error) {
 	if spares == 0 {
 		s.replaceSpare(nil)
 		recheck = conc.Forever
+	}
+	if !s.hasRoomForSpares(room) {
+		spares = 0
 	}
 	return recheck, cmp.Or(err, s.env.Logs.Tidy(spares))
 }

@@ -1,10 +1,5 @@
 package runs
 
-import (
-	"errors"
-	"io/fs"
-)
-
 // Footprint divides the keys of a logical span by whether their bytes will stay on the disk. Transient
 // keys are those of generations, whose rows a seal compresses, and those that a running merge has copied.
 func (s *Store) Footprint(span Span) (lasting, transient []PhysicalSpan) {
@@ -33,26 +28,4 @@ func (s *source) stored(logical Span) []PhysicalSpan {
 		return nil
 	}
 	return []PhysicalSpan{packs, s.synopses(logical)}
-}
-
-// PieceBytes returns the size of the files that jobs have yet to install.
-func (s *Store) PieceBytes() (total uint64, err error) {
-	names, err := s.env.FS.List(s.env.Dir)
-	if err != nil {
-		return 0, err
-	}
-	for _, name := range names {
-		if !IsPiece(name) {
-			continue
-		}
-		info, err := s.env.FS.Stat(s.env.FS.PathJoin(s.env.Dir, name))
-		if errors.Is(err, fs.ErrNotExist) {
-			continue // installed meanwhile
-		}
-		if err != nil {
-			return 0, err
-		}
-		total += uint64(info.Size())
-	}
-	return total, nil
 }

@@ -19,7 +19,7 @@ func TestFootprintCountsNoRowTwice(t *testing.T) {
 		s.write(pebble.NoSync, func(b *Batch) { must(t, b.Merge(rowKey(1, 1, row, 0), fragment(1, 1, value), 1)) })
 	}
 	must(t, s.db.Flush())
-	var most, pieces uint64
+	var most uint64
 	s.writing = func() {
 		var total uint64
 		lasting, _ := s.Footprint(Span{})
@@ -28,15 +28,13 @@ func TestFootprintCountsNoRowTwice(t *testing.T) {
 			must(t, err)
 			total += size
 		}
-		open, err := s.PieceBytes()
-		must(t, err)
-		most, pieces = max(most, total), max(pieces, open)
+		most = max(most, total)
 	}
 	s.drain(true)
 	if share := float64(most) / (rows * rowBytes); share < 0.9 || share > 1.2 {
 		t.Errorf("the lasting bytes were up to %.2f times those of the rows", share)
 	}
-	if merged := s.Stats().MergedRows; merged < rows/2 || pieces == 0 {
-		t.Errorf("%d rows were merged, in pieces of up to %d bytes", merged, pieces)
+	if merged := s.Stats().MergedRows; merged < rows/2 {
+		t.Errorf("%d rows were merged", merged)
 	}
 }

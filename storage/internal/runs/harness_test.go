@@ -80,7 +80,7 @@ func openStore(t testing.TB, fs vfs.FS, marks *atomic.Uint64) *testStore {
 		Barrier: new(Barrier), Arrival: marks.Load, Stopped: func() error { return nil }, DiskFull: func() error { return s.full },
 		Reader: options.MakeReaderOptions(), Merger: options.Merger,
 		Wrote: func(int) { s.writing() }, Room: func() int64 { return 1 << 40 },
-		Logs: logs, Charge: s.charge, NoRoomToFree: func() error { return nil },
+		Logs: logs, Charge: s.charge, NoRoomToFree: func() error { return nil }, NoRoomToSeal: func() error { return nil },
 	})
 	must(t, err)
 	must(t, s.removeTemps())

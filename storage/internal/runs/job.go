@@ -91,10 +91,13 @@ func (j *job) run(ctx context.Context) error {
 	return err
 }
 
+// isSmallSeal reports whether a full disk permits the job: it writes about a buffer at most, and frees logs.
+func (j *job) isSmallSeal() bool { return len(j.inputs) == 1 && j.inputs[0].kind == logged }
+
 // diskFull returns an error while the job must not take more space.
 func (j *job) diskFull() error {
-	if len(j.inputs) == 1 && j.inputs[0].kind == logged {
-		return j.store.env.NoRoomToFree()
+	if j.isSmallSeal() {
+		return j.store.env.NoRoomToSeal()
 	}
 	return j.store.env.DiskFull()
 }

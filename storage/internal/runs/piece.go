@@ -168,6 +168,11 @@ func (p *piece) writePack(last, encoded []byte, fast bool) error {
 		return err
 	}
 	p.worker.DidBlock()
+	if p.job.isSmallSeal() { // it may have less room than a piece, and nobody knows how well its rows compress
+		if err := p.job.diskFull(); err != nil {
+			return err
+		}
+	}
 	return p.appendPack(last, encoded, fast && p.job.interim)
 }
 

@@ -44,8 +44,11 @@ type Env struct {
 	Stopped func() error
 	// DiskFull returns an error while jobs must not take more space.
 	DiskFull func() error
-	// NoRoomToFree is DiskFull for work that frees more than it writes.
+	// NoRoomToFree is DiskFull for an eviction, which leads to a seal, but begins with a flush and a new log.
 	NoRoomToFree func() error
+	// NoRoomToSeal is DiskFull for the seal of one logged generation, which frees more than it writes.
+	// It allows for the bytes that Wrote has just heard of.
+	NoRoomToSeal func() error
 	// Room returns how many bytes can be written before the disk is full.
 	Room func() int64
 	// Wrote hears of the bytes that jobs write.
