@@ -15,21 +15,41 @@ func (n *Node) newUndo() *undo.Policy {
 	return undo.New(undo.Env{
 		Window: n.cfg.UndoWindow, MaxSkew: n.cfg.Clock.MaxSkew, Catalog: n.catalog,
 		Now: n.wall.Now, Median: n.fitness.Median, Passed: n.fitness.Passed,
-		Shortfall: n.engine.DiskShortfall, Disk: n.disk, Disks: n.survey.Disks, Examine: n.Examine, Coordinator: n.coordinator,
+		FullVolume: n.fullVolume, TransientBytes: n.engine.TransientBytes, TableBytes: n.tableBytes,
+		Disks: n.survey.Disks, Examine: n.Examine, Coordinator: n.coordinator,
 		Panics: n.panics, Logger: n.log,
 	})
 }
 
-// disk reports what this node stores of some tables.
-func (n *Node) disk(tables []uint32) (survey.Disk, error) {
-	stats, err := n.engine.Stats(tables)
+// fullVolume is undo.Env.FullVolume.
+func (n *Node) fullVolume() undo.Volume {
 	// With no space at all, this node could not drop a table. Ending an undo for it would free nothing.
-	full := n.engine.DiskShortfall() > 0 && n.space.Check() == nil
-	disk := survey.Disk{Bytes: map[uint32]uint64{}, Full: full, Undelivered: n.undelivered()}
-	for id, t := range stats.Tables {
-		disk.Bytes[id] = t.Bytes + t.Unflushed
+	if n.engine.DiskShortfall() == 0 || n.space.Check() != nil {
+		return undo.Volume{}
 	}
-	return disk, err
+	usage, _ := n.engine.DiskUsage() // a disk that cannot be measured is not full
+	return undo.Volume{Free: usage.Free, Reserve: usage.Reserve}
+}
+
+// tableBytes estimates what this node stores of some tables.
+func (n *Node) tableBytes(tables []uint32) (map[uint32]uint64, error) {
+	stats, err := n.engine.Stats(tables)
+	bytes := map[uint32]uint64{}
+	for id, t := range stats.Tables {
+		bytes[id] = t.Bytes + t.Unflushed
+	}
+	return bytes, err
+}
+
+// disk answers a member's survey of some tables.
+func (n *Node) disk(tables []uint32) (survey.Disk, error) {
+	bytes, err := n.tableBytes(tables)
+	if err != nil {
+		return survey.Disk{}, err
+	}
+	full, err := n.undo.WouldGiveWay(tables)
+	short := n.fullVolume() != undo.Volume{}
+	return survey.Disk{Bytes: bytes, Full: full, Short: short, Undelivered: n.undelivered()}, err
 }
 
 // undelivered is survey.Disk.Undelivered.

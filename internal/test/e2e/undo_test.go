@@ -40,7 +40,7 @@ CONSISTENCY quorum;
 INSERT INTO shop.orders (id, ship_to) VALUES (1, {city: 'Cork'}) USING TIMESTAMP 1234;`
 
 // TestUndo: mistakes are undone through other nodes than those that made them, also after a crash
-// of all, and give way when a disk is full.
+// of all, and on a full disk that the table's bytes cannot cure.
 func TestUndo(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it restarts a cluster")
@@ -93,7 +93,7 @@ func TestUndo(t *testing.T) {
 	full.kill()
 	full.args = append(full.args, "--storage-disk-reserve", "1000TiB")
 	full.start()
-	await(t, readyDeadline, "the truncated table to give way", func() bool { return strings.Contains(full.log.String(), "can no longer be undropped") })
-	a.table(0, "nothing to undrop", "offline")
-	a.cql(0, "TRUNCATE dunlin.kv", "cannot be undone: the disk of node")
+	await(t, readyDeadline, "the disk to be full", func() bool { return strings.Contains(full.log.String(), "the disk is full") })
+	a.cql(0, "TRUNCATE dunlin.kv", "can be undone")
+	a.table(0, "shop.orders", "offline")
 }

@@ -35,8 +35,11 @@ func (s *cqlStory) mergeFinding() string {
 func TestMergeNeedsRoomAndHoldsItsTables(t *testing.T) {
 	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
-		const written, rowBytes, small = 40, 150_000, 2
-		s := newCQLStory(t, 3, 3, everyday.with(func(c *node.Config) { c.UndoWindow = 2 * time.Minute }))
+		const written, rowBytes, small = 40, 210_000, 2
+		s := newCQLStory(t, 3, 3, everyday.with(func(c *node.Config) {
+			c.UndoWindow = 2 * time.Minute
+			withSmallReserve(c)
+		}))
 		defer s.end()
 		s.clean()
 		for i := range written {
@@ -66,7 +69,7 @@ func TestMergeNeedsRoomAndHoldsItsTables(t *testing.T) {
 		if err != nil || first.Next == "" || s.mergeFinding() != api.SeverityNote {
 			t.Fatalf("the first step: %+v, %v", first, err)
 		}
-		disk.Fill(true)
+		disk.FillUpTo(shortFree)
 		time.Sleep(15 * time.Second)
 		_, err = s.mergeStep(0, "ks.a", api.MergeOptions{After: first.Next})
 		if err == nil || !strings.Contains(err.Error(), "To finish the merge") || !strings.Contains(err.Error(), "dunlin table forget") {
@@ -85,9 +88,11 @@ func TestMergeNeedsRoomAndHoldsItsTables(t *testing.T) {
 		if s.mergeFinding() != "" || time.Until(done.Until) > 16*time.Minute {
 			t.Errorf("the merge has finished, and its table is still held until %s", done.Until)
 		}
-		disk.Fill(true)
-		time.Sleep(5 * time.Second)
-		s.kept()
+		disk.FillUpTo(shortFree)
+		time.Sleep(lastingShortage)
+		if s.node(0).View().Table(id) != nil {
+			t.Error("the merged table has not given way to the full disk")
+		}
 	})
 }
 

@@ -61,12 +61,12 @@ func TestNoFreeByte(t *testing.T) {
 // A node without a free byte cannot drop a table, so a TRUNCATE must not give up the undo for it.
 func TestNoFreeByteEndsNoUndo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newCQLStory(t, 3, 3, everyday)
+		s := newCQLStory(t, 3, 1, everyday.with(withSmallReserve))
 		defer s.end()
 		s.clean()
-		s.insertRows("ks.b", wire.All, 0, 10)
+		s.fillTable(s.on(2, "b"), smallReserve*3/2)
 		s.c.machines[2].disk.FillUpTo(1)
-		time.Sleep(10 * time.Second)
+		time.Sleep(11 * time.Minute) // after which any shortage is lasting
 		s.run("TRUNCATE ks.b")
 		s.c.machines[2].disk.Fill(false)
 		time.Sleep(time.Minute)

@@ -294,39 +294,6 @@ func TestUndoWindowOfASingleNode(t *testing.T) {
 	})
 }
 
-// TestUndoGivesWayToAFullDisk, but only for tables that are on it, and never for a restore.
-func TestUndoGivesWayToAFullDisk(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newCQLStory(t, 3, 1, everyday)
-		defer s.end()
-		s.clean()
-		const full = 2
-		s.run("CREATE TABLE ks.elsewhere (p text, c int, PRIMARY KEY (p, c))")
-		s.run("CREATE TABLE ks.live (p text, c int, PRIMARY KEY (p, c))")
-		for _, p := range []part{s.on(full, "live"), s.on(full, "a"), s.on(full, "b"), s.on(0, "elsewhere")} {
-			s.run("INSERT INTO ks.%s (p, c) VALUES ('%s', 1)", p.table, p.partition)
-		}
-		a := s.node(0).View().TableNamed("ks", "a")
-		s.define(0, schema.CreateOffline(a.Renamed("ks", "restored"), "backup", time.Now()))
-		s.warns(0, "DROP TABLE ks.a", "can be undone")
-		time.Sleep(5 * time.Second)
-		s.kept("ks.a", "ks.restored")
-		s.c.machines[full].disk.Fill(true)
-		time.Sleep(3 * time.Second)
-		s.kept("ks.restored")
-		s.warns(0, "TRUNCATE ks.b", fmt.Sprintf("cannot be undone: the disk of node %s is full", s.node(full).Self()))
-		s.warns(0, "DROP TABLE ks.elsewhere", "can be undone")
-		time.Sleep(30 * time.Second)
-		s.kept("ks.elsewhere", "ks.restored")
-		if keys, _ := s.onDisk(a, full); keys > 0 {
-			t.Errorf("%d keys are left", keys)
-		}
-		if _, err := s.tryUndrop(0, "ks.elsewhere", api.UndropOptions{As: "ks.live", Replace: true}); err == nil || !strings.Contains(err.Error(), "is full") {
-			t.Errorf("replacing a table that could not be kept: %v", err)
-		}
-	})
-}
-
 // awaitErased waits until a stream is reported as erased, and checks that no file has its events.
 func (s *cqlStory) awaitErased(at int64, secrets [][]byte) {
 	s.t.Helper()

@@ -2,7 +2,7 @@
 // and deletes them. Package schema has the changes of the catalog that it proposes.
 //
 // A kept table is deleted only if a client forgets it, if two clocks and most voters say that its
-// window has ended (Expire), or if it fills a member's disk (Relieve). Once a merge of the table has
+// window has ended (Expire), or if that cures a lasting shortage of a member's disk (Relieve). Once a merge of the table has
 // begun, and until a merge has finished, only a client can delete it.
 //
 // A merge copies a truncated table's rows into the table that has its name, in steps that a client

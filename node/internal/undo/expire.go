@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -72,61 +71,4 @@ func (p *Policy) resume(ctx context.Context) error {
 		return fmt.Errorf("begin the undo windows again, after a recovery or a node restore: %w", err)
 	}
 	return nil
-}
-
-// Relieve ends the undo windows of tables that fill this node's disk; it is a job.
-//
-// Here one node's word does delete rows everywhere. It is limited to rows that a client has
-// asked to delete and has not begun to merge, to tables that take room on this disk, and to as many as writes need.
-func (p *Policy) Relieve(ctx context.Context) (idle bool, err error) {
-	tables := expendable(p.env.Catalog.View())
-	if len(tables) == 0 || time.Since(p.relieved) < reclaimPause {
-		return true, nil
-	}
-	shortfall := p.env.Shortfall()
-	if shortfall == 0 {
-		return true, nil
-	}
-	ids := tableIDs(tables)
-	slices.Reverse(ids)
-	disk, err := p.env.Disk(ids)
-	if err != nil {
-		return true, err
-	}
-	ids = toFree(ids, disk.Bytes, shortfall)
-	if len(ids) == 0 {
-		return true, nil
-	}
-	_, err = p.env.Catalog.Define(ctx, schema.GiveUp(ids...))
-	if errors.As(err, new(*schema.NotFoundError)) {
-		return true, nil // another node was first, or an undrop or a merge
-	}
-	if err != nil {
-		return true, fmt.Errorf("%w, and dropped tables could not give way: %w", diskfault.ErrFull, err)
-	}
-	p.relieved = time.Now()
-	for _, t := range tables {
-		if slices.Contains(ids, t.ID) {
-			p.env.Logger.WarnContext(diskfault.Symptom(), "the disk is full: a dropped or truncated table gives way, and can no longer be undropped",
-				"table", t.ClientName(), "id", t.ID, "bytes", disk.Bytes[t.ID])
-		}
-	}
-	return true, nil
-}
-
-// toFree chooses tables that free enough bytes together, or all that free any. It prefers those
-// that come first, and spares each that the others make up for.
-func toFree(ids []uint32, bytes map[uint32]uint64, enough uint64) (chosen []uint32) {
-	var sum uint64
-	for _, id := range ids {
-		sum += bytes[id]
-	}
-	for _, id := range slices.Backward(ids) {
-		if bytes[id] == 0 || sum-bytes[id] >= enough {
-			sum -= bytes[id]
-			continue
-		}
-		chosen = append(chosen, id)
-	}
-	return chosen
 }

@@ -1,22 +1,11 @@
 package undo
 
 import (
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/dunlindb/dunlin/schema"
 )
-
-func TestToFree(t *testing.T) {
-	oldestFirst := []uint32{1, 2, 3, 4}
-	bytes := map[uint32]uint64{1: 1, 2: 0, 3: 100, 4: 100}
-	for enough, want := range map[uint64][]uint32{1: {1}, 50: {3}, 101: {3, 1}, 150: {4, 3}, 1000: {4, 3, 1}} {
-		if got := toFree(oldestFirst, bytes, enough); !slices.Equal(got, want) {
-			t.Errorf("for %d bytes: %v, want %v", enough, got, want)
-		}
-	}
-}
 
 func TestOneClockEndsNoWindow(t *testing.T) {
 	since := time.Unix(1e9, 0)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator"
@@ -21,8 +22,6 @@ const (
 	// diskPatience is how long a DROP waits for members to say whether their disks are full. One
 	// that is slower has the table give way by itself.
 	diskPatience = 250 * time.Millisecond
-	// reclaimPause is the time that a full disk gets to show what was freed, before more gives way.
-	reclaimPause = 10 * time.Second
 )
 
 // Catalog is this node's catalog: *catalog.Catalog.
@@ -45,10 +44,13 @@ type Env struct {
 	Median func() time.Time // by most members' clocks
 	Passed func() time.Time // by this node's clock and a peer's; zero: not known
 
-	Shortfall func() uint64 // the bytes that this node's disk lacks for writes
-	Disk      func(tables []uint32) (survey.Disk, error)
-	Disks     func(ctx context.Context, tables []uint32) (map[ring.NodeID]*survey.Disk, error)
-	Examine   func(ctx context.Context) (*doctor.Snapshot, error)
+	// These three measure this node's disk.
+	FullVolume     func() Volume // the zero value unless the disk is full
+	TransientBytes func(ctx context.Context, flush bool) (uint64, error)
+	TableBytes     func(tables []uint32) (map[uint32]uint64, error)
+
+	Disks   func(ctx context.Context, tables []uint32) (map[ring.NodeID]*survey.Disk, error)
+	Examine func(ctx context.Context) (*doctor.Snapshot, error)
 
 	Coordinator *coordinator.Coordinator
 	Panics      *panics.Guard
@@ -59,12 +61,17 @@ type Env struct {
 type Policy struct {
 	env Env
 
-	seen     map[window]time.Time // when this process first saw each window; it belongs to Expire
-	relieved time.Time            // when tables last gave way; it belongs to Relieve
+	seen      map[window]time.Time     // when this process first saw each window; it belongs to Expire
+	shortage  atomic.Pointer[shortage] // of this node's disk; only Relieve replaces it
+	explained time.Time                // shortage.since, when keeping was last explained; it belongs to Relieve
 }
 
 // New makes a Policy.
-func New(env Env) *Policy { return &Policy{env: env} }
+func New(env Env) *Policy {
+	p := &Policy{env: env}
+	p.shortage.Store(new(shortage))
+	return p
+}
 
 // For says how long some tables are kept if they are removed now; no tables: they are not known.
 // If they are not kept, whyNot says why, unless the setting has turned undo off.
@@ -75,7 +82,7 @@ func (p *Policy) For(ctx context.Context, tables []uint32) (_ schema.Undo, whyNo
 	if p.env.Catalog.FeatureLevel() < schema.FeatureOfflineTables {
 		return schema.Undo{}, `that needs all members to run this release ("dunlin status" shows the feature level)`
 	}
-	if id, full := p.fullDisk(ctx, tables); full {
+	if id, full := p.findDisk(ctx, tables, endsUndo); full {
 		return schema.Undo{}, fmt.Sprintf("the disk of node %s is full, so the rows are deleted at once", id)
 	}
 	return p.undoFor(p.env.Window), ""
@@ -87,14 +94,21 @@ func (p *Policy) undoFor(window time.Duration) schema.Undo {
 	return schema.Undo{Now: p.env.Median(), Window: window, Mergeable: p.env.Catalog.FeatureLevel() >= schema.FeatureMerges}
 }
 
-// fullDisk finds a member whose disk is full and has rows of some tables; without tables, any
-// whose disk is full.
-func (p *Policy) fullDisk(ctx context.Context, tables []uint32) (_ ring.NodeID, found bool) {
+// endsUndo is true if a member would give up the tables at once: see WouldGiveWay. A member of release 0.6
+// or earlier does that whenever its disk is full.
+func endsUndo(d *survey.Disk) bool { return d.Full }
+
+// mayEndUndo is also true of a shortage that is not known to last.
+func mayEndUndo(d *survey.Disk) bool { return d.Full || d.Short }
+
+// findDisk finds a member whose disk is in some state and has rows of some tables; without tables,
+// any whose disk is in that state.
+func (p *Policy) findDisk(ctx context.Context, tables []uint32, inState func(*survey.Disk) bool) (_ ring.NodeID, found bool) {
 	ctx, cancel := context.WithTimeout(ctx, diskPatience)
 	defer cancel()
 	disks, _ := p.env.Disks(ctx, tables) // it fails only on a node that is no member
 	for id, disk := range disks {
-		if disk == nil || !disk.Full { // a full disk ends the undo, so a silent member must not count as full
+		if disk == nil || !inState(disk) { // a full disk ends the undo, so a silent member must not count as full
 			continue
 		}
 		if len(tables) == 0 || slices.ContainsFunc(tables, func(table uint32) bool { return disk.Bytes[table] > 0 }) {

@@ -169,7 +169,8 @@ func (p *Policy) planUndrop(ctx context.Context, v *schema.View, t *schema.Table
 	}
 	u.to.Replaces = u.holder.ID
 	if options.Replace {
-		if id, full := p.fullDisk(ctx, []uint32{u.holder.ID}); full {
+		// A refusal deletes nothing, so it need not wait for the shortage to last.
+		if id, full := p.findDisk(ctx, []uint32{u.holder.ID}, mayEndUndo); full {
 			return u, fmt.Errorf("the disk of node %s is full, so the present rows of %s could not be kept, and nothing was changed: undrop under another name with --as",
 				id, u.holder.FullName())
 		}

@@ -1,0 +1,22 @@
+# shellcheck shell=bash
+# What a node does about a disk that fills, before it gives up an undo.
+
+plant 'shortage: a passing shortage ends the undo' \
+  --test ./internal/test/sim TestRemovalOnAFullDisk \
+  --edit node/internal/undo/shortage.go 's/lastingAfter = time.Minute/lastingAfter = time.Second/'
+
+plant 'shortage: tables give way that cannot cure it' \
+  --test ./node/internal/undo TestWhenTablesGiveWay \
+  --edit node/internal/undo/shortage.go 's/if sum < enough {/if false {/'
+
+plant 'shortage: all tables give way to a snapshot' \
+  --test ./node/internal/undo TestWhenTablesGiveWay \
+  --edit node/internal/undo/shortage.go 's/ || s.reliefFailed() {/ {/'
+
+plant 'shortage: preallocated blocks pass for lasting data' \
+  --test ./storage TestNoLogPassesForLastingData \
+  --edit storage/transient.go 's/uint64(logfile.Allocated(info))/uint64(min(info.Size(), logfile.Allocated(info)))/'
+
+plant 'shortage: logs wait for their seal until the disk is full' \
+  --test ./storage TestShrinkingDiskStartsASealEarly \
+  --edit storage/internal/runs/room.go 's/^const roomPerUnsealed = 4$/const roomPerUnsealed = 0/'
