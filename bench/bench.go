@@ -110,7 +110,7 @@ func Run(ctx context.Context, cfg Config, target Target, progress Progress) (Res
 	}
 	workers := r.drive(ctx, progress)
 	took := time.Since(r.start)
-	after, err := cfg.CPU(ctx)
+	after, err := cfg.CPU(context.WithoutCancel(ctx)) // a run that was stopped has a result too
 	if err != nil {
 		return Result{}, err
 	}
@@ -242,12 +242,10 @@ func (w *worker) record(ctx context.Context, into *recording, due time.Time, eve
 		return
 	}
 	w.run.done.Add(1)
-	if err != nil {
-		events = 0
-	}
-	into.add(time.Since(due), events)
-	if err != nil {
+	if err != nil { // quick refusals would make a failing cluster look fast
 		into.failed++
 		w.errors[w.run.target.Kind(err)]++
+		return
 	}
+	into.add(time.Since(due), events)
 }

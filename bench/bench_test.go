@@ -125,6 +125,9 @@ func TestErrorsAreCountedByKind(t *testing.T) {
 		if res.Errors["refused"] != res.Writes.Failed || res.Writes.Failed < 190 || res.Writes.Events != 0 {
 			t.Errorf("errors %v, failed %d, events %d", res.Errors, res.Writes.Failed, res.Writes.Events)
 		}
+		if w := res.Writes; w.Operations != w.Failed || w.OperationsPerSecond != 0 || w.Latency.Max != 0 || !res.InVain() {
+			t.Errorf("failed writes count as work: %+v", w)
+		}
 		var text bytes.Buffer
 		if err := res.Print(&text); err != nil || !strings.Contains(text.String(), "× refused") {
 			t.Errorf("report: %v\n%s", err, text.String())

@@ -13,8 +13,9 @@ import (
 // Nodes is a Target: nodes of Dunlin, over HTTP.
 type Nodes struct {
 	client *client.Client
-	denied atomic.Pointer[client.Problem] // the first: it says what helps, and stands for all
-	Login  client.Login
+	// The first of each: it says what helps, and stands for all.
+	denied, invalid atomic.Pointer[client.Problem]
+	Login           client.Login
 	// The levels at which events are written and read; empty: the nodes' own default.
 	WriteLevel, ReadLevel string
 	// ShareRequests lets concurrent writes of one event each share requests: see client.Batching.
@@ -83,9 +84,14 @@ func (n *Nodes) Get(ctx context.Context, stream, id string) error {
 
 // Kind names an error's kind.
 func (n *Nodes) Kind(err error) string {
-	if p, ok := errors.AsType[*client.Problem](err); ok && p.Denied() {
+	p, ok := errors.AsType[*client.Problem](err)
+	switch {
+	case ok && p.Denied():
 		n.denied.CompareAndSwap(nil, p)
 		return n.denied.Load().Error()
+	case ok && p.Status == http.StatusBadRequest:
+		n.invalid.CompareAndSwap(nil, p)
+		return n.invalid.Load().Error()
 	}
 	return client.Kind(err)
 }

@@ -5,9 +5,12 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/dunlindb/dunlin/client"
 )
 
 // TestWritesShareRequestsOnlyOnDemand: the server responds only once it has a shared request, or a
@@ -46,5 +49,12 @@ func TestWritesShareRequestsOnlyOnDemand(t *testing.T) {
 		if shared.Load() != share {
 			t.Errorf("ShareRequests is %v, and %d of %d events were sent alone", share, singles.Load(), clients)
 		}
+	}
+}
+
+func TestAnInvalidRequestKeepsItsExplanation(t *testing.T) {
+	const detail = "level 5 asks for more replicas than the keyspace has"
+	if kind := new(Nodes).Kind(&client.Problem{Status: http.StatusBadRequest, Detail: detail}); !strings.Contains(kind, detail) {
+		t.Errorf("the report says only %q", kind)
 	}
 }

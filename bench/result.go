@@ -13,7 +13,7 @@ import (
 
 // recording is what one worker saw of one kind of operation.
 type recording struct {
-	latency latency.Histogram
+	latency latency.Histogram // of the operations that have succeeded
 	events  int64
 	failed  int64
 }
@@ -65,7 +65,8 @@ func (r *Result) InVain() bool {
 	return true
 }
 
-// Operations sums up one kind of operation.
+// Operations sums up one kind of operation. Failed operations count in Operations and Failed, and
+// not in the rates and latencies.
 type Operations struct {
 	Operations          int64   `json:"operations"`
 	Failed              int64   `json:"failed"`
@@ -122,7 +123,7 @@ func (r *recording) summary(seconds float64, openLoop bool) *Operations {
 		h = h.Corrected()
 	}
 	return &Operations{
-		Operations: count, Failed: r.failed, Events: r.events,
+		Operations: count + r.failed, Failed: r.failed, Events: r.events,
 		OperationsPerSecond: float64(count) / seconds,
 		EventsPerSecond:     float64(r.events) / seconds,
 		Latency:             Latency(h.Percentiles()),

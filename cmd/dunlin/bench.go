@@ -12,7 +12,25 @@ import (
 
 	"github.com/dunlindb/dunlin/bench"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/measure/headroom"
 )
+
+const benchHelp = `Generate load and measure what clients see. "write" appends events, "read" reads the
+newest --limit events of a stream, "get" reads one event by id, and "mixed" alternates
+writes and reads. Reads find the events that were written with the same --streams.
+
+With --rate the load is an open loop, and latency counts from when an operation was
+due. Without it, each client sends its next request when it has a response, and
+latency is corrected for coordinated omission. Errors are counted by kind. Requests
+are not retried unless --attempts is above 1. Rates and latencies leave out failed
+requests.
+
+Under a size limit, a load that writes stops before its events would push real data out.
+It reads the disks from an admin port, which on a protected cluster needs an
+administrator's login. The events stay until "dunlin stream erase --prefix bench/".
+
+"dunlin bench soak" is a load that also checks its writes.`
 
 func newBenchCommand() *cobra.Command {
 	cfg := bench.DefaultConfig()
@@ -20,19 +38,11 @@ func newBenchCommand() *cobra.Command {
 	var output outputFlag
 	var target benchTarget
 	var ports []string
+	var ignoreSizeLimit bool
 	cmd := &cobra.Command{
 		Use:   "bench write|read|get|mixed",
 		Short: "Generate load and measure throughput and latency",
-		Long: `Generate load and measure what clients see. "write" appends events, "read" reads the
-newest --limit events of a stream, "get" reads one event by id, and "mixed" alternates
-writes and reads. Reads find the events that were written with the same --streams.
-
-With --rate the load is an open loop, and latency counts from when an operation was
-due. Without it, each client sends its next request when it has a response, and
-latency is corrected for coordinated omission. Errors are counted by kind. Requests
-are not retried unless --attempts is above 1.
-
-"dunlin bench soak" is a load that also checks its writes.`,
+		Long:  benchHelp,
 		Example: `  dunlin bench write --batch 100 --duration 10s
   dunlin bench get --admin http://127.0.0.1:7483,http://127.0.0.2:7483,http://127.0.0.3:7483
   dunlin bench mixed --rate 2000 --clients 32 --node 127.0.0.1,127.0.0.2`,
@@ -46,21 +56,22 @@ are not retried unless --attempts is above 1.
 			if target.ShareRequests && cfg.Batch > 1 {
 				return &usageError{errors.New("--share-requests applies only to writes of one event: omit it, or --batch")}
 			}
+			if err := target.checkLevels(); err != nil {
+				return &usageError{err}
+			}
 			if err := target.connect(&nodes, ports, cfg.Clients); err != nil {
 				return &usageError{err}
 			}
 			if len(ports) > 0 {
 				cfg.CPU = target.CPU
 			}
-			result, err := bench.Run(cmd.Context(), cfg, &target, benchProgress(cfg.Duration))
-			if err != nil {
-				return err
+			writes := cfg.Mode == bench.Write || cfg.Mode == bench.Mixed
+			if writes && !ignoreSizeLimit {
+				if err := target.guardSizeLimit(cmd, ports); err != nil {
+					return wrap("bench", err)
+				}
 			}
-			err = output.print(cmd, result, result.Print)
-			if err == nil && result.InVain() {
-				err = errors.New("bench: every operation failed")
-			}
-			return err
+			return target.run(cmd, cfg, &output)
 		},
 	}
 	nodes.add(cmd)
@@ -76,7 +87,8 @@ are not retried unless --attempts is above 1.
 	f.Var((*sizeFlag)(&cfg.ValueSize), "value-size", "size of an event's data, such as 256 or 4K")
 	f.IntVar(&cfg.Streams, "streams", cfg.Streams, "number of streams to spread events over")
 	f.IntVar(&cfg.ReadLimit, "limit", cfg.ReadLimit, "events per read request")
-	f.StringSliceVar(&ports, "admin", nil, "admin `URLS` of all nodes, with commas, to measure their CPU time")
+	f.StringSliceVar(&ports, "admin", nil, "admin `URLS` of all nodes, with commas, to measure their CPU time and the room under a size limit")
+	f.BoolVar(&ignoreSizeLimit, "ignore-size-limit", false, "write although a size limit may then delete real data")
 	f.Uint64Var(&cfg.Seed, "seed", cfg.Seed, "random seed for streams and data")
 	f.IntVar(&target.attempts, "attempts", 1, "attempts per request, each on the next node; 1 reports every failure")
 	cmd.AddCommand(newSoakCommand())
@@ -87,7 +99,21 @@ are not retried unless --attempts is above 1.
 type benchTarget struct {
 	bench.Nodes
 	ports    []*client.Admin
+	urls     []string
 	attempts int
+	guard    *headroom.Guard // nil permits every write
+}
+
+// checkLevels refuses a misspelled level, with which every request of the run would fail.
+func (t *benchTarget) checkLevels() error {
+	if _, err := quorum.ParseLevel(t.WriteLevel); err != nil {
+		return fmt.Errorf("--w: %w", err)
+	}
+	serial := t.ReadLevel == "serial" || t.ReadLevel == "local_serial"
+	if _, err := quorum.ParseLevel(t.ReadLevel); err != nil && !serial {
+		return fmt.Errorf("--r: %w", err)
+	}
+	return nil
 }
 
 func (t *benchTarget) connect(nodes *httpFlag, ports []string, clients int) (err error) {
@@ -101,11 +127,33 @@ func (t *benchTarget) connect(nodes *httpFlag, ports []string, clients int) (err
 		}
 		t.ports = append(t.ports, port)
 	}
-	urls, err := nodes.urls(t.Login)
-	if err != nil {
+	if t.urls, err = nodes.urls(t.Login); err != nil {
 		return err
 	}
-	return t.Connect(urls, clients, t.attempts, newRandom())
+	return t.Connect(t.urls, clients, t.attempts, newRandom())
+}
+
+// run prints the result also if the guard has stopped the load.
+func (t *benchTarget) run(cmd *cobra.Command, cfg bench.Config, output *outputFlag) error {
+	var result bench.Result
+	var failed error
+	stopped := t.guard.Run(cmd.Context(), func(ctx context.Context) error {
+		result, failed = bench.Run(ctx, cfg, t, benchProgress(cfg.Duration))
+		return nil
+	})
+	if failed != nil {
+		return errors.Join(failed, stopped)
+	}
+	if err := output.print(cmd, result, result.Print); err != nil {
+		return err
+	}
+	switch {
+	case stopped != nil:
+		return reportedError{fmt.Errorf("bench: stopped after %.1f s: %w", result.Seconds, stopped)}
+	case result.InVain():
+		return errors.New("bench: every operation failed")
+	}
+	return nil
 }
 
 // CPU adds up what the nodes whose admin ports are known have taken.

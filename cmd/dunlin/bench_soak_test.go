@@ -15,6 +15,8 @@ func TestBenchCommandLines(t *testing.T) {
 		"bench --clients 0 get":                    "bench: clients is 0",
 		"bench --share-requests mixed --clients 0": "bench: clients is 0",
 		"bench":                                  "write|read|get|mixed",
+		"bench write --w QUORUM":                 "use any, one, two, three, quorum",
+		"bench read --r most":                    "--r: ",
 		"bench --rate 0 soak":                    "--rate is 0",
 		"bench soak --duration 1.5s":             "whole seconds",
 		"bench soak --r any":                     "only for writes",

@@ -47,7 +47,7 @@ plant 'soak: writers wait for a silent node' \
 
 plant 'soak: a size limit needs no flag' \
   --test ./internal/test/e2e TestSoakCommand \
-  --edit internal/measure/soak/cluster.go 's/|| r.cfg.IgnoreSizeLimit {/|| true {/'
+  --edit internal/measure/soak/cluster.go 's/if r.cfg.IgnoreSizeLimit {/if true {/'
 
 plant 'soak: writes in doubt hide a count that is too high' \
   --test ./internal/measure/soak TestCountsOfAnInterruptedRunAreExact \

@@ -12,6 +12,7 @@ import (
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/measure/headroom"
 	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
@@ -136,11 +137,25 @@ func (r *run) adopt(c *cluster) {
 	})
 }
 
-func (r *run) checkSizeLimit() error {
-	limit := r.cluster.Load().events.SizeLimit
-	if limit == nil || r.cfg.IgnoreSizeLimit {
+// guardSizeLimit refuses a load for which a size limit leaves no room.
+func (r *run) guardSizeLimit(ctx context.Context) (err error) {
+	if r.cfg.IgnoreSizeLimit {
 		return nil
 	}
-	return badFlag("dunlin.events has a size limit of %d%%, so this load could push real events out for good: "+
-		"use another cluster, or give --ignore-size-limit", limit.MaxDiskPercent)
+	cfg := headroom.Config{
+		Nodes:     r.cfg.Nodes,
+		Transport: r.cfg.Transport,
+		Cleanup:   `To remove the data of a run: dunlin bench soak --cleanup, with the run's --ledger`,
+	}
+	for _, port := range r.cfg.Admins {
+		cfg.Admins = append(cfg.Admins, port)
+	}
+	r.guard, err = headroom.New(ctx, cfg)
+	if errors.As(err, new(*headroom.Stop)) {
+		return FlagError(err.Error())
+	}
+	if notice := r.guard.Notice(); notice != "" {
+		r.cfg.Log.Print(notice)
+	}
+	return err
 }

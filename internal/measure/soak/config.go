@@ -11,6 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/measure/headroom"
 )
 
 // Config is one start of the command.
@@ -35,6 +36,7 @@ type Config struct {
 
 // Admin is the part of *client.Admin that a run needs.
 type Admin interface {
+	headroom.Admin
 	Status(context.Context) (json.RawMessage, error)
 	StreamRetention(context.Context) (client.StreamRetention, error)
 }

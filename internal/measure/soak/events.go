@@ -41,10 +41,15 @@ func (r *run) appendBatches(ctx context.Context, writer int64, samples chan<- in
 	next := view(r, func(l *ledger) int64 { return l.Next[writer] })
 	for batch := next; batch < p.batches(); batch += p.Clients {
 		first := batch * p.Batch
+		bytes := 0
 		for i := range p.Batch {
 			events[i] = p.event(first + i)
+			bytes += len(events[i].Data)
 		}
 		if err := conc.Sleep(ctx, time.Until(r.due(first))); err != nil {
+			return err
+		}
+		if err := r.guard.Admit(len(events), bytes); err != nil {
 			return err
 		}
 		err := r.operate(ctx, appends, r.due(first), func() error {

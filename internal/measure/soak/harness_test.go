@@ -122,6 +122,10 @@ func (a adminPort) Status(ctx context.Context) (json.RawMessage, error) {
 	return a.call(ctx, http.MethodGet, "/v1/status", "")
 }
 
+func (a adminPort) ClusterStatus(ctx context.Context) (json.RawMessage, error) {
+	return a.call(ctx, http.MethodGet, "/v1/status?members=all", "")
+}
+
 func (a adminPort) StreamRetention(ctx context.Context) (client.StreamRetention, error) {
 	return nodehttp.Decode[client.StreamRetention](a.call(ctx, http.MethodGet, "/v1/stream-retention", ""))
 }

@@ -25,7 +25,7 @@ const (
 // prepare says what the load will do, and brings the ledger and the group up to date.
 func (r *run) prepare(ctx context.Context) error {
 	r.introduce()
-	if err := r.checkSizeLimit(); err != nil {
+	if err := r.guardSizeLimit(ctx); err != nil {
 		return err
 	}
 	if !r.ledger.Watermark.IsZero() {
@@ -73,12 +73,14 @@ func (r *run) load(ctx context.Context) error {
 	}
 	r.origin = time.Now().Add(-l.Elapsed)
 	samples := make(chan int64, sampleReaders)
-	err := alongside(ctx,
-		func(ctx context.Context) error { return r.appendEvents(ctx, samples) },
-		func(ctx context.Context) error { return r.readSamples(ctx, samples) },
-		r.writeKeys, r.followCounts, r.consume, r.followWatermark,
-		r.watchCluster, r.keepCheckpoints, r.progress(r.loadProgress()),
-	)
+	err := r.guard.Run(ctx, func(ctx context.Context) error {
+		return alongside(ctx,
+			func(ctx context.Context) error { return r.appendEvents(ctx, samples) },
+			func(ctx context.Context) error { return r.readSamples(ctx, samples) },
+			r.writeKeys, r.followCounts, r.consume, r.followWatermark,
+			r.watchCluster, r.keepCheckpoints, r.progress(r.loadProgress()),
+		)
+	})
 	r.origin = time.Time{}
 	l.Writing = false
 	l.Consuming = false
@@ -113,14 +115,9 @@ func (r *run) recordTime() {
 	}
 }
 
-// watchCluster notes cutoffs before they can move back, and ends the load if somebody sets a size limit.
+// watchCluster notes cutoffs before they can move back.
 func (r *run) watchCluster(ctx context.Context) error {
-	return every(ctx, refreshPause, func() error {
-		if err := r.refresh(ctx, forever); err != nil {
-			return err
-		}
-		return r.checkSizeLimit()
-	})
+	return every(ctx, refreshPause, func() error { return r.refresh(ctx, forever) })
 }
 
 func (r *run) loadProgress() func(*ledger) string {

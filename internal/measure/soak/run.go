@@ -14,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/measure/headroom"
 )
 
 // forever is the patience of the load, which waits out every outage.
@@ -40,6 +41,7 @@ type run struct {
 	// attempt that has timed out and arrives late therefore cannot undo a key's next version.
 	client  *client.Client
 	cluster atomic.Pointer[cluster]
+	guard   *headroom.Guard // nil with --ignore-size-limit
 	// origin is when the load would have begun without interruptions; zero unless the load is running.
 	origin time.Time
 	// handover is when the lease of a killed command has ended. To wait for that is no outage.

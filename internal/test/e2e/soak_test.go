@@ -118,7 +118,7 @@ func TestSoakCommand(t *testing.T) {
 	s.refused(s.start(nodes), 4, "administrator's login")
 	s.env = append(s.env, "DUNLIN_USER="+n.login.User, "DUNLIN_PASSWORD="+n.login.Password)
 	s.refused(s.start(nodes, "--w", "two"), 2, "replication factor 1")
-	if code, out := cli(t, "table", "set", "dunlin.events", "--max-disk", "99%", "--min-retention", "3d", "--data-dir", n.dir); code != 0 {
+	if code, out := cli(t, "table", "set", "dunlin.events", "--max-disk", "1%", "--min-retention", "3d", "--yes", "--data-dir", n.dir); code != 0 {
 		t.Fatal(out)
 	}
 	s.refused(s.start(nodes, "--duration", "1s"), 2, "--ignore-size-limit")

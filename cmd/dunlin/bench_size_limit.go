@@ -1,0 +1,61 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/measure/headroom"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
+)
+
+// guardSizeLimit refuses a load for which a size limit leaves no room, and has the guard watch any other.
+func (t *benchTarget) guardSizeLimit(cmd *cobra.Command, ports []string) error {
+	transport, err := nodehttp.Login(t.Login).Transport()
+	if err != nil {
+		return err
+	}
+	cfg := headroom.Config{Nodes: t.urls, Transport: transport, Cleanup: "To remove the events of all runs: dunlin stream erase --prefix bench/"}
+	if len(ports) == 0 {
+		ports = adminPortsBeside(t.urls, t.Login)
+	}
+	for _, url := range ports {
+		// A port that cannot take the login is of no use. Without a size limit, none is needed.
+		if port, err := client.NewAdmin(url, t.Login, ""); err == nil {
+			cfg.Admins = append(cfg.Admins, port)
+		}
+	}
+	if t.guard, err = headroom.New(cmd.Context(), cfg); err != nil {
+		return err
+	}
+	if notice := t.guard.Notice(); notice != "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), notice)
+	}
+	return nil
+}
+
+// adminPortsBeside returns the admin ports of the nodes whose HTTP ports have default numbers.
+func adminPortsBeside(urls []string, login client.Login) (ports []string) {
+	for _, url := range urls {
+		a, err := parseAddress(url, defaultAdminPort, login)
+		if err == nil && !slices.Contains(urls, a.url()) {
+			ports = append(ports, a.url())
+		}
+	}
+	return ports
+}
+
+// Append writes a batch, unless the guard refuses it.
+func (t *benchTarget) Append(ctx context.Context, stream string, data [][]byte) (int, error) {
+	bytes := 0
+	for _, d := range data {
+		bytes += len(d)
+	}
+	if err := t.guard.Admit(len(data), bytes); err != nil {
+		return 0, err
+	}
+	return t.Nodes.Append(ctx, stream, data)
+}
