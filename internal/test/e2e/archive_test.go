@@ -140,12 +140,14 @@ func TestArchiveOutlastsAnOlderDisk(t *testing.T) {
 	askedBy(t, shorten...).answer("y", 0, "Deleted the events")
 }
 
-// checkReleaseArchive searches the release's backups, and makes them an archive, which the release must refuse.
+// checkReleaseArchive searches the release's backups, and makes them an archive, which releases up to 0.5 must refuse.
 func (r *releaseCluster) checkReleaseArchive(restored *node) {
 	search := []string{"query", `{stream=~".+"}`, "--since", "2000-01-01", "--limit", "0"}
 	want := resultOf(r.t, append(search, "--node", restored.host)...)
 	succeed(r.t, "backup", "prune", r.features.backup, "--keep", "0", "--keep-events", "36500d")
-	if out, err := exec.Command(r.release, "backup", "prune", r.features.backup, "--keep", "0").CombinedOutput(); !strings.Contains(string(out), "use a newer release") {
+	out, err := exec.Command(r.release, "backup", "prune", r.features.backup, "--keep", "0").CombinedOutput()
+	refused := strings.Contains(string(out), "use a newer release")
+	if knowsArchives := r.archive != nil; (knowsArchives && err != nil) || (!knowsArchives && !refused) {
 		r.t.Errorf("the release prunes an archive: %v: %s", err, out)
 	}
 	if got := resultOf(r.t, append(search, "--archive", r.features.backup, "--allow-gaps")...); got != want || got == "" {

@@ -189,6 +189,8 @@ func (r *releaseCluster) checkStored(while string, through ...*node) {
 		if r.features != nil {
 			r.checkStoredFeatures(where, n)
 		}
+		r.checkLogged(where, n)
+		r.checkSizeLimit(where, n)
 		c := connect(r.t, 4, n)
 		r.events.check(r.t, c, where, "all", "kept/0", "kept/1", "kept/2", "kept/3")
 		for _, ev := range r.deleted {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,6 +21,8 @@ import (
 //
 //   - with the release's client, which must keep working against upgraded nodes;
 //   - with this tree's client, which must keep the release's interface, and work against its nodes.
+//
+// From 0.6 on, the release's program in Go runs too, with the release's client.
 
 // releaseProgram appends to its stream throughout the upgrade, tails the stream, and consumes it.
 type releaseProgram struct {
@@ -49,12 +52,19 @@ func (r *releaseCluster) startPrograms() *releasePrograms {
 	if *clientsDir == "" {
 		r.t.Fatal("the release has clients, so -clients must name where this tree's clients are installed")
 	}
+	commands := map[string][]string{}
 	for version, dir := range map[string]string{"release": filepath.Join(*releaseDir, "bin", "clients"), "tree": *clientsDir} {
 		for _, language := range []string{"python", "node"} {
-			p := r.startProgram(language+"-"+version, r.programCommand(language, dir))
-			ps.all = append(ps.all, p)
-			ps.writers.Go(func() { p.appendUntil(ps.stop) })
+			commands[language+"-"+version] = r.programCommand(language, dir)
 		}
+	}
+	if r.releaseHasSizeLimits() {
+		commands["go-release"] = []string{r.buildGoProgram(), "0", "0"}
+	}
+	for name, command := range commands {
+		p := r.startProgram(name, command)
+		ps.all = append(ps.all, p)
+		ps.writers.Go(func() { p.appendUntil(ps.stop) })
 	}
 	r.t.Cleanup(ps.stopWriters)
 	return ps
@@ -70,6 +80,15 @@ func (r *releaseCluster) programCommand(language, dir string) []string {
 	program := filepath.Join(dir, "node", "program-"+filepath.Base(*releaseDir)+".mjs")
 	r.must(os.WriteFile(program, []byte(contents(filepath.Join(sources, "program.mjs"))), 0o600))
 	return []string{"node", program, "0", "0"}
+}
+
+func (r *releaseCluster) buildGoProgram() (program string) {
+	program = filepath.Join(r.t.TempDir(), "program")
+	build := exec.Command("go", "build", "-C", *releaseDir, "-buildvcs=false", "-ldflags", "-w", "-o", program, "./internal/test/e2e/clients")
+	if out, err := build.CombinedOutput(); err != nil {
+		r.t.Fatalf("build the release's program: %v\n%s", err, out)
+	}
+	return program
 }
 
 func (r *releaseCluster) startProgram(name string, command []string) *releaseProgram {

@@ -42,6 +42,9 @@ type releaseCluster struct {
 	features *storedFeatures // nil for 0.2, which has none of them
 	policies *storedPolicies // nil before 0.4
 	lines    *storedLines    // nil before 0.5
+	archive  *storedArchive  // nil before 0.6
+
+	loggedStreams int // that appendLogged has written
 
 	mu     sync.Mutex        // guards the fields below
 	values map[string]string // by key; empty: deleted
@@ -53,8 +56,9 @@ type releaseCluster struct {
 // From 0.3 on it also holds sealed runs, counters, indexes, Paxos state and offline tables, and
 // the release's backup of it must restore. From 0.4 on it also holds a consumer group, retention
 // rules, a user's limit and the sums of runs. From 0.5 on it also holds synopses, pushed lines and
-// dead letters, and programs in Python and Node use it throughout. No write fails, nothing is lost or
-// comes back, and the feature level, with the features that need it, waits for the last node.
+// dead letters, and programs in Python and Node use it throughout. From 0.6 on it also has narrow windows,
+// a size limit, unsealed rows in its logs, an archive, and a program in Go. No write fails, nothing is lost
+// or comes back, and the feature level, with the features that need it, waits for the last node.
 func TestUpgradeFromRelease(t *testing.T) {
 	if *releaseDir == "" {
 		t.Skip("make compat runs it")
@@ -73,7 +77,7 @@ func TestUpgradeFromRelease(t *testing.T) {
 	r.storeOnlyAsHints()
 	held := r.awaitCountedHints()
 	for _, n := range r.nodes[:4] {
-		r.restart(n, binary)
+		r.switchOver(n, binary, n == r.nodes[1])
 	}
 	if kept := r.countedHints(); kept != held {
 		t.Fatalf("the release held %d counted hints, and %d are left after the upgrade", held, kept)
@@ -83,7 +87,7 @@ func TestUpgradeFromRelease(t *testing.T) {
 	t.Log("it returns on the release, and is sent the hints; another node goes back to the release")
 	r.start(last, r.release)
 	await(t, upgradePatience, "the hints to be replayed", func() bool { return r.countedHints() == 0 })
-	r.restart(r.nodes[2], r.release)
+	r.switchOver(r.nodes[2], r.release, false)
 	r.checkStored("both versions run", last, first)
 	r.checkPolicies("both versions run", first)
 	r.checkLines("both versions run", last, first)
@@ -127,6 +131,7 @@ func TestUpgradeFromRelease(t *testing.T) {
 	r.checkFeatures("after the upgrade", last)
 	r.undropNext("after the upgrade", last)
 	r.checkReleaseBackup()
+	r.checkExtract(last)
 	r.awaitRetention()
 	r.buildSynopses(last)
 	r.stop(first)
@@ -140,6 +145,9 @@ func (r *releaseCluster) storeAll() {
 	r.storeData()
 	if r.releaseHasPolicies() {
 		r.setRules() // early, because their cutoff takes up to a minute
+	}
+	if r.releaseHasSizeLimits() {
+		r.storeArchive()
 	}
 	if r.releaseHasSynopses() {
 		r.storeLines() // before the release seals its events, and backs them up
@@ -180,6 +188,7 @@ func foundRelease(t *testing.T) *releaseCluster {
 		values:  map[string]string{},
 	}
 	r.nodes[0].args = append(r.nodes[0].args, "--replication-factor", "5")
+	r.nodes[0].args = append(r.nodes[0].args, r.narrowWindows()...)
 	for _, n := range r.nodes {
 		n.program = r.release
 		n.env = []string{"TRUST_CLOCK=1"} // see scripts/compat/check.sh
