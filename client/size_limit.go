@@ -12,6 +12,9 @@ type SizeLimit struct {
 	KeptSeconds int64 `json:"kept_seconds,omitempty"`
 	// Obstacle says why no more windows are dropped although a disk is over the limit. In a status, that is the node's own disk.
 	Obstacle string `json:"obstacle,omitempty"`
+	// Stopped says that the last drop freed too little space, as on a volume with snapshots. In a status, that is
+	// the node's own disk, and in a plan any member's. The stop ends when the space returns, or the limit is set again.
+	Stopped bool `json:"stopped,omitempty"`
 }
 
 // SizeLimitPlan is what a size limit would delete with the disks as they are now. Sizes are estimates.

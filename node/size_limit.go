@@ -19,5 +19,6 @@ func (n *Node) newSizeLimiter() *sizelimit.Limiter {
 func (n *Node) retentionReport() doctor.Retention {
 	report := n.expirer.Report()
 	report.OverLimit = n.sizeLimiter.Obstacles()
+	report.LimitStopped = n.sizeLimiter.Stopped()
 	return report
 }

@@ -27,7 +27,7 @@ const (
 	movedBytes     = 40 // more, of a table that was in another keyspace or is a copy of dunlin.kv
 	indexBytes     = 80
 	ruleBytes      = 70
-	sizeLimitBytes = 130
+	sizeLimitBytes = 155
 	typeBytes      = 64 // of one that has parts
 )
 

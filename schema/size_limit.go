@@ -21,6 +21,15 @@ type SizeLimit struct {
 	Floor uint32 `json:"floor,omitempty"`
 	// Pinned keeps the table's cutoff from moving back below Floor, until the settings change.
 	Pinned bool `json:"pinned,omitempty"`
+	// Repeats counts how often the same settings were given again, which ends the stop after a drop that
+	// freed no space. It needs no feature level: a release that does not know it has no such stop.
+	Repeats uint32 `json:"repeats,omitempty"`
+}
+
+// SetSince reports whether an operator has set the limit since it had an earlier value, also to the same settings.
+func (l SizeLimit) SetSince(earlier SizeLimit) bool {
+	turnedOff := l.Floor == 0 && earlier.Floor > 0
+	return turnedOff || l.Percent != earlier.Percent || l.MinRetention != earlier.MinRetention || l.Repeats != earlier.Repeats
 }
 
 // IsSet reports whether there is a limit, in force or suspended.
@@ -76,7 +85,7 @@ func (t *Table) setSizeLimit(change Settings, before *Table) error {
 		return err
 	}
 	was, period := before.SizeLimit, t.RetentionPeriod()
-	// A repetition is no change. ALTER TABLE repeats the period with every option, and a deployment
+	// A repetition moves no cutoff back. ALTER TABLE repeats the period with every option, and a deployment
 	// script repeats its command with every run.
 	changed := limit.Percent != was.Percent || limit.MinRetention != was.MinRetention || period != before.RetentionPeriod()
 	resumed := was.Suspended && !limit.Suspended
@@ -86,6 +95,10 @@ func (t *Table) setSizeLimit(change Settings, before *Table) error {
 	}
 	if changed {
 		limit.Pinned = false
+	}
+	given := change.MaxDiskPercent != nil || change.MinRetention != nil
+	if given && limit.IsSet() && !limit.SetSince(was) {
+		limit.Repeats++
 	}
 	t.SizeLimit = limit
 	return nil

@@ -407,6 +407,18 @@ groups:
           description: "{{ $labels.instance }} is over the size limit of {{ $labels.keyspace }}.{{ $labels.table }}, and no window can be dropped for it."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindiskoverlimit
 
+      - alert: DunlinSizeLimitStopped
+        expr: |
+          (dunlin_retention_size_limit_stopped == 1)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A size limit has stopped, because dropping windows freed too little space.
+          description: "{{ $labels.instance }} drops no more windows of {{ $labels.keyspace }}.{{ $labels.table }}. Snapshots of its volume probably keep the dropped files."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinsizelimitstopped
+
       - alert: DunlinTombstoneGCBlocked
         expr: |
           max by (cluster_name, cluster_id) (

@@ -636,6 +636,23 @@ tests:
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindiskoverlimit
       - {alertname: DunlinDiskOverLimit, eval_time: 21m}
 
+  - name: DunlinSizeLimitStopped
+    interval: 1m
+    input_series:
+      - *a-n1
+      - {series: 'dunlin_retention_size_limit_stopped{namespace="a",instance="n1",keyspace="ks",table="month"}', values: 0x4 1x4 0x9}
+    alert_rule_test:
+      - {alertname: DunlinSizeLimitStopped, eval_time: 6m}
+      - alertname: DunlinSizeLimitStopped
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1, keyspace: ks, table: month}
+            exp_annotations:
+              summary: A size limit has stopped, because dropping windows freed too little space.
+              description: "n1 drops no more windows of ks.month. Snapshots of its volume probably keep the dropped files."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinsizelimitstopped
+      - {alertname: DunlinSizeLimitStopped, eval_time: 11m}
+
   - name: DunlinTombstoneGCBlocked
     interval: 1m
     input_series:

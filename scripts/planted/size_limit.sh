@@ -36,3 +36,23 @@ plant 'size limit: a merge counts its rows twice' \
 plant 'size limit: a write fails while its coordinator drops windows' \
   --test ./catalog TestCatchUpWaitsForItsOwnAdoption \
   --edit catalog/learn.go 's/if version.After(c.durable.Load().at())/if true/'
+
+plant 'size limit: logs cost windows, in a life' \
+  --test ./internal/test/sim/life TestSizeLimitIgnoresWhatDoesNotLast \
+  --edit node/internal/sizelimit/measure.go 's/deleted+transient/deleted+0*transient/'
+
+plant 'size limit: a temporary file costs windows, in a life' \
+  --test ./internal/test/sim/life TestSizeLimitIgnoresWhatDoesNotLast \
+  --edit node/internal/sizelimit/history.go 's/uint64(arrived)/0*uint64(arrived)/'
+
+plant 'size limit: drops go on although they free nothing' \
+  --test ./node/internal/sizelimit TestEffect \
+  --edit node/internal/sizelimit/effect.go 's/if measurable && !d.Returned/if false \&\& !d.Returned/'
+
+plant 'size limit: a restart ends the stop' \
+  --test ./internal/test/sim TestSizeLimitStopsForASnapshot \
+  --edit node/internal/sizelimit/effect_store.go 's/if found {/if found \&\& false {/'
+
+plant 'size limit: windows go although the nodes stay in their reserve' \
+  --test ./node/internal/sizelimit TestDecide \
+  --edit node/internal/sizelimit/decide.go 's/ && needed < l.Total+droppable//'

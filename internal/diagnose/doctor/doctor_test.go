@@ -289,6 +289,8 @@ func (f fact) applyToNode(s *Snapshot) bool {
 		r.Retention = Retention{Overdue: f.duration(2), LastError: f.rest(3)}
 	case "over-limit": // OBSTACLE
 		r.Retention.OverLimit = map[uint32]string{schema.EventsTable: f.rest(2)}
+	case "limit-stopped":
+		r.Retention.LimitStopped = true
 	case "crashed": // AGE CAUSE
 		r.Crash = &Crash{Age: f.duration(2), Cause: f.rest(3), File: r.DataDir + "/crash.log"}
 	case "panicked": // AGE COUNT CAUSE

@@ -19,6 +19,8 @@ type Retention struct {
 	LastError string             `json:"last_error,omitempty"`
 	// OverLimit has the ids of the tables whose size limits its disk exceeds, and why it still does.
 	OverLimit map[uint32]string `json:"over_limit,omitempty"`
+	// LimitStopped says that the last drop of a size limit freed too little space on its disk.
+	LimitStopped bool `json:"limit_stopped,omitempty"`
 }
 
 func (e *exam) checkRetention() {

@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/schema"
 )
 
-// checkSizeLimits warns only of a suspended limit. A limit that does its work leaves the cluster
+// checkSizeLimits warns only of a suspended or stopped limit. A limit that does its work leaves the cluster
 // healthy, and checkDisks warns of a disk that fills all the same.
 func (e *exam) checkSizeLimits() {
 	for _, t := range e.View.OnlineTables() {
@@ -24,6 +24,7 @@ func (e *exam) checkSizeLimits() {
 		}
 		if t.SizeLimit.InForce() {
 			e.checkShortened(t.Table)
+			e.checkStopped(t.Table)
 			e.checkOverLimit(t.Table)
 		}
 	}
@@ -42,8 +43,24 @@ func (e *exam) checkShortened(t *schema.Table) {
 	})
 }
 
+func (e *exam) checkStopped(t *schema.Table) {
+	stopped := e.where(func(m *Member) bool { return m.Report != nil && m.Report.Retention.LimitStopped })
+	if len(stopped) == 0 {
+		return
+	}
+	e.add(client.Finding{
+		Check: "size-limit", Severity: client.SeverityWarning, Nodes: ids(stopped),
+		Summary: fmt.Sprintf("The size limit of %s has stopped on %s", t.FullName(), units.Count(len(stopped), "node", "nodes")),
+		Detail: "Its last drop freed too little space, so no more windows go for those disks, and they can fill. " +
+			"Probably snapshots of the volume, or hard links, keep the dropped files. Delete them: the limit continues when the space returns.",
+		Fixes: []client.Fix{e.anywhere("If another program has taken the space instead, set the limit again", SizeLimitCommand(t))},
+	})
+}
+
 func (e *exam) checkOverLimit(t *schema.Table) {
-	over := e.where(func(m *Member) bool { return m.Report != nil && m.Report.Retention.OverLimit[t.ID] != "" })
+	over := e.where(func(m *Member) bool {
+		return m.Report != nil && m.Report.Retention.OverLimit[t.ID] != "" && !m.Report.Retention.LimitStopped
+	})
 	if len(over) == 0 {
 		return
 	}

@@ -36,7 +36,7 @@ func runCQL(t *testing.T, n *node, statements string) {
 
 const createShop = "CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3};"
 
-var needsSetup = regexp.MustCompile(`^dunlin_(group_.*|retention_((kept|period|minimum)_seconds|disk_over_limit))$`)
+var needsSetup = regexp.MustCompile(`^dunlin_(group_.*|retention_((kept|period|minimum)_seconds|disk_over_limit|size_limit_stopped))$`)
 
 // exportSizeLimitMetrics gives the events a size limit that no usable disk exceeds.
 func exportSizeLimitMetrics(t *testing.T, nodes ...*node) {

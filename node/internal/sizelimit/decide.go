@@ -18,6 +18,18 @@ type disk struct {
 	Reserve uint64         `json:"reserve"`
 	// Windows has the tables with limits, and the size of each of their windows.
 	Windows map[uint32]map[uint32]uint64 `json:"windows,omitempty"`
+
+	// Checks says that the member checks the effect of drops. Release 0.6 sends none of the fields from here on.
+	Checks bool `json:"checks,omitempty"`
+	// Working is the space that the member needs beyond Used and its reserve, such as for its logs.
+	Working uint64 `json:"working,omitempty"`
+	// Step is how much the member's last drop allows the next one to take.
+	Step uint64 `json:"step,omitempty"`
+	// Withheld says that the space of the last drop is missing. Used is then 0, so that the member is no
+	// witness for a proposer of any release. Stopped and Proven are those of its effect.
+	Withheld bool `json:"withheld,omitempty"`
+	Stopped  bool `json:"stopped,omitempty"`
+	Proven   bool `json:"proven,omitempty"`
 }
 
 func (d *disk) allowed(percent int) uint64 { return d.Total / 100 * uint64(percent) }
@@ -48,6 +60,7 @@ type plan struct {
 	drops     []window // in the order in which they are to go
 	loads     []*load  // in the order of the situation's disks
 	witnesses int      // how many members must need a drop
+	stopped   bool     // drops have freed no space on that many members
 }
 
 // load is a disk without the windows that a plan has dropped so far.
@@ -67,6 +80,7 @@ func decide(s situation) *plan {
 	for _, d := range s.disks {
 		p.loads = append(p.loads, s.loadOf(d))
 	}
+	p.stopped = p.witnessed(func(l *load) bool { return l.Withheld })
 	limits := map[int]bool{}
 	for _, t := range s.tables {
 		if t.SizeLimit.InForce() {
@@ -134,7 +148,7 @@ func (p *plan) liable(tables []*schema.Table, percent int) (ids []uint32) {
 // decide how much is deleted.
 func (p *plan) relieve(percent int, tables []uint32, candidates []window) (left []window) {
 	for _, w := range candidates {
-		gains := func(l *load) bool { return l.droppable[w.table.ID] > 0 && l.needsDrop(percent, tables) }
+		gains := func(l *load) bool { return p.trusts(l) && l.droppable[w.table.ID] > 0 && l.needsDrop(percent, tables) }
 		if slices.Contains(tables, w.table.ID) && p.witnessed(gains) {
 			p.drop(w)
 		} else {
@@ -143,6 +157,10 @@ func (p *plan) relieve(percent int, tables []uint32, candidates []window) (left 
 	}
 	return left
 }
+
+// trusts reports whether a drop can be expected to free space on a disk. Once drops have failed on
+// enough members, the others get no trial of their own: their volumes are probably set up alike.
+func (p *plan) trusts(l *load) bool { return !p.stopped || l.Proven }
 
 // witnessed reports whether something holds for enough members.
 func (p *plan) witnessed(holds func(*load) bool) bool {
@@ -159,7 +177,7 @@ func (p *plan) witnessed(holds func(*load) bool) bool {
 //
 // They are if dropping their old windows brings the disk under the limit. They also are while they
 // exceed the limit by themselves: a table whose minimum period takes 82% must not grow to 100%.
-// Otherwise something else has taken the space, and the windows would be lost in vain.
+// Otherwise something else has taken the space, and they pay only to keep writes going.
 func (l *load) needsDrop(percent int, tables []uint32) bool {
 	var stored, droppable uint64
 	for _, id := range tables {
@@ -167,7 +185,15 @@ func (l *load) needsDrop(percent int, tables []uint32) bool {
 		droppable += l.droppable[id]
 	}
 	curable := l.Used <= l.allowed(percent)+droppable
-	return l.over(percent) && (curable || stored > l.allowed(percent))
+	return l.over(percent) && (curable || stored > l.allowed(percent) || l.needsRoom(droppable))
+}
+
+// needsRoom reports whether the disk is in or near its reserve, and some bytes would keep it out. Half
+// a reserve is left for the writes until the next step. A member that does not check the effect of
+// drops never needs room, because nothing would stop those drops if snapshots kept their space.
+func (l *load) needsRoom(droppable uint64) bool {
+	needed := l.Used + l.Working + l.Reserve
+	return l.Checks && needed+l.Reserve/2 > l.Total && needed < l.Total+droppable
 }
 
 func (p *plan) drop(w window) {
@@ -180,9 +206,24 @@ func (p *plan) drop(w window) {
 	}
 }
 
-// nextStep is the first half of the drops. The disks are measured again before the rest goes,
-// because a window may free more than its estimate, such as its entries in secondary indexes.
-func (p *plan) nextStep() []window { return p.drops[:(len(p.drops)+1)/2] }
+// nextStep is the drops that go before the disks are measured again. It ends with the window that
+// reaches the step which enough members allow, so the first step is the least that can be measured.
+// It is at most half of the plan, because a window may free more than its estimate, such as its
+// entries in secondary indexes.
+func (p *plan) nextStep() []window {
+	half := p.drops[:(len(p.drops)+1)/2]
+	taken := map[*load]uint64{}
+	reached := func(l *load) bool { return taken[l] >= max(measurableMin, l.Step) }
+	for i, w := range half {
+		for _, l := range p.loads {
+			taken[l] += l.Windows[w.table.ID][w.number]
+		}
+		if p.witnessed(reached) {
+			return half[:i+1]
+		}
+	}
+	return half
+}
 
 // cutoffs returns the first window of each table that stays after some drops.
 func cutoffs(drops []window) map[uint32]uint32 {

@@ -33,7 +33,11 @@ func (l line) value(key, otherwise string) string {
 	return otherwise
 }
 
+// number reads an integer, which the suffix K multiplies by 1,024.
 func (l line) number(text string) int {
+	if digits, found := strings.CutSuffix(text, "K"); found {
+		return l.number(digits) << 10
+	}
 	n, err := strconv.Atoi(text)
 	if err != nil {
 		l.t.Fatal(err)
@@ -58,6 +62,9 @@ func (l line) table(id uint32) *schema.Table {
 
 func (l line) disk(tables []*schema.Table) disk {
 	d := disk{Total: uint64(l.number(l.value("total", "100"))), Used: uint64(l.number(l.value("other", "0"))), Windows: map[uint32]map[uint32]uint64{}}
+	d.Reserve, d.Working = uint64(l.number(l.value("reserve", "0"))), uint64(l.number(l.value("working", "0")))
+	d.Checks, d.Proven = l.value("release", "") != "0.6", l.value("proven", "") != ""
+	d.Step = uint64(l.number(l.value("step", "0")))
 	for _, t := range tables {
 		sizes := strings.FieldsFunc(l.value(t.Name, ""), func(r rune) bool { return r == ',' })
 		d.Windows[t.ID] = map[uint32]uint64{}
@@ -65,6 +72,9 @@ func (l line) disk(tables []*schema.Table) disk {
 			d.Windows[t.ID][windowAt(t, now)-uint32(len(sizes)-1-i)] = uint64(l.number(size))
 			d.Used += uint64(l.number(size))
 		}
+	}
+	if l.value("stopped", "") != "" {
+		d.Used, d.Withheld, d.Stopped = 0, true, true
 	}
 	return d
 }

@@ -61,6 +61,8 @@ type Limiter struct {
 	obstacles atomic.Pointer[map[uint32]string]
 
 	samples samples
+	history history
+	effect  storedEffect
 	flushed schema.Version // at which the store was last flushed for a measurement
 }
 
@@ -88,29 +90,19 @@ func (l *Limiter) Step(ctx context.Context) (idle bool, err error) {
 	obstacles := map[uint32]string{}
 	defer l.obstacles.Store(&obstacles)
 	tables := limited(&doc.Schema)
-	if len(tables) == 0 {
-		return true, nil
-	}
-	cleanedUp := l.env.CleanedUp(v)
-	own, err := l.sample(ctx, v, tables)
+	own, confirmed, err := l.assess(ctx, v, tables)
 	if err != nil {
-		return true, fmt.Errorf("measure the disk for a size limit: %w", err)
+		return true, err
 	}
-	confirmed := own
-	if !cleanedUp { // adding a node is the cure for full disks, and must not cost windows
-		confirmed.Used = 0
-	}
-	confirmed.Used = l.samples.confirm(confirmed)
-	l.report.Store(&report{confirmed, time.Now()})
 
 	passed := l.env.Passed()
-	paused := pause(doc, passed)
+	paused := cmp.Or(confirmed.withheldBecause(), pause(doc, passed))
 	var exceeded []*schema.Table
 	for _, t := range tables {
 		if !own.over(t.SizeLimit.Percent) || len(own.Windows[t.ID]) == 0 {
 			continue
 		}
-		obstacles[t.ID] = cmp.Or(paused, "the disks are being measured again")
+		obstacles[t.ID] = cmp.Or(paused, obstacleMeasuring)
 		if confirmed.over(t.SizeLimit.Percent) {
 			exceeded = append(exceeded, t)
 		}
@@ -128,6 +120,45 @@ func (l *Limiter) Step(ctx context.Context) (idle bool, err error) {
 		}
 	}
 	return true, err
+}
+
+// assess measures this node's disk, checks the effect of the last drop, and publishes the report that
+// the members decide by. It stores what the next check needs before the report can justify a drop.
+func (l *Limiter) assess(ctx context.Context, v *schema.View, tables []*schema.Table) (own, confirmed disk, err error) {
+	meta := l.env.Store.Meta()
+	if err := l.effect.load(meta); err != nil {
+		return own, confirmed, err
+	}
+	if len(tables) == 0 {
+		l.history, l.effect.effect = nil, effect{}
+		l.report.Store(&report{})
+		return own, confirmed, l.effect.save(meta)
+	}
+	cleanedUp := l.env.CleanedUp(v)
+	m, err := l.sample(ctx, v, tables)
+	if err != nil {
+		return own, confirmed, fmt.Errorf("measure the disk for a size limit: %w", err)
+	}
+	l.history = l.history.with(m)
+	wasStopped := l.effect.Stopped
+	l.effect.observe(l.history, tables)
+	if l.effect.Stopped && !wasStopped {
+		l.env.Logger.Warn("retention: the size limit has stopped, because its last drop freed too little space: delete snapshots of the volume, or set the limit again",
+			"dropped_bytes", l.effect.Last.Bytes)
+	}
+	if !m.exhausted { // a log that cannot be written ends the node
+		if err := l.effect.save(meta); err != nil {
+			return own, confirmed, err
+		}
+	}
+	confirmed = m.disk
+	if !cleanedUp { // adding a node is the cure for full disks, and must not cost windows
+		confirmed.Used = 0
+	}
+	confirmed.Used = l.history.lasting(l.samples.confirm(confirmed))
+	confirmed = l.effect.qualify(confirmed, l.history)
+	l.report.Store(&report{confirmed, time.Now()})
+	return m.disk, confirmed, nil
 }
 
 // reports returns the members' confirmed measurements. A member that is behind the view may still

@@ -11,6 +11,10 @@ import (
 // snapshot, and Pebble notices a deletion late.
 const samplesNeeded = 3
 
+// workingSpaceMax limits the transient space that windows make room for. A small node's logs need no
+// more, and a large node's reserve covers the rest. So hints and long scans cost few windows.
+const workingSpaceMax = 256 << 20
+
 // samples has the used bytes of the last measurements at one catalog version.
 type samples struct {
 	version schema.Version
@@ -33,47 +37,56 @@ func (s *samples) confirm(d disk) (used uint64) {
 
 // sample measures this node's disk for some tables. Each stage costs more than the one before, and
 // is left out if the disk is under all limits by then.
-func (l *Limiter) sample(ctx context.Context, v *schema.View, tables []*schema.Table) (disk, error) {
-	d, err := l.measureVolume(v)
-	exceeded := func(t *schema.Table) bool { return d.over(t.SizeLimit.Percent) }
+func (l *Limiter) sample(ctx context.Context, v *schema.View, tables []*schema.Table) (measurement, error) {
+	m, err := l.measureVolume(v)
+	exceeded := func(t *schema.Table) bool { return m.over(t.SizeLimit.Percent) }
 	if err != nil || !slices.ContainsFunc(tables, exceeded) {
-		return d, err
+		return m, err
 	}
 	// Only a new catalog version removes windows, tables or ranges.
 	flush := l.flushed != v.Version && l.env.CleanedUp(v)
 	if flush {
 		l.flushed = v.Version
 	}
-	d, err = l.measureUse(ctx, v, flush)
+	m, err = l.measureUse(ctx, v, flush)
 	if err != nil || !slices.ContainsFunc(tables, exceeded) {
-		return d, err
+		return m, err
 	}
-	d.Windows, err = l.measureWindows(idsOf(tables))
-	return d, err
+	m.Windows, err = l.measureWindows(idsOf(tables))
+	return m, err
 }
 
 // measureVolume counts all bytes that are not free.
-func (l *Limiter) measureVolume(v *schema.View) (disk, error) {
+func (l *Limiter) measureVolume(v *schema.View) (measurement, error) {
+	stores, err := l.env.Store.Stats(nil)
+	if err != nil {
+		return measurement{}, err
+	}
 	volume, err := l.env.Store.DiskUsage()
-	return disk{Version: v.Version, Total: volume.Total, Used: volume.Total - min(volume.Total, volume.Free), Reserve: volume.Reserve}, err
+	return measurement{
+		disk:      disk{Version: v.Version, Total: volume.Total, Used: volume.Total - min(volume.Total, volume.Free), Reserve: volume.Reserve, Checks: true},
+		room:      int64(volume.Free + stores.Bytes),
+		exhausted: volume.Free < volume.DeleteReserve/2,
+	}, err
 }
 
 // measureUse leaves out the space that comes back without another drop.
 //
 // Bytes are first deleted, then transient, and then free. They are measured in that order, so bytes
 // that move on meanwhile are left out twice, and never count as used.
-func (l *Limiter) measureUse(ctx context.Context, v *schema.View, flush bool) (disk, error) {
+func (l *Limiter) measureUse(ctx context.Context, v *schema.View, flush bool) (measurement, error) {
 	deleted, err := l.measureDeleted(v)
 	if err != nil {
-		return disk{}, err
+		return measurement{}, err
 	}
 	transient, err := l.env.Store.TransientBytes(ctx, flush)
 	if err != nil {
-		return disk{}, err
+		return measurement{}, err
 	}
-	d, err := l.measureVolume(v)
-	d.Used -= min(d.Used, deleted+transient)
-	return d, err
+	m, err := l.measureVolume(v)
+	m.Used -= min(m.Used, deleted+transient)
+	m.transient, m.deleted = transient, deleted
+	return m, err
 }
 
 // measureDeleted adds up what files have of dropped windows, and of the tables that are kept for

@@ -9,6 +9,24 @@ import (
 	"github.com/dunlindb/dunlin/schema"
 )
 
+const (
+	obstacleMeasuring = "the disks are being measured again"
+	obstacleWaiting   = "the space of the last drop has not returned yet"
+	obstacleStopped   = "the limit has stopped, because its last drop freed too little space, probably because of snapshots of the volume: " +
+		"delete them, or set the limit again to try another small step"
+)
+
+// withheldBecause says why a member's disk justifies no drop whatever its use; it is empty if it may.
+func (d *disk) withheldBecause() string {
+	switch {
+	case d.Stopped:
+		return obstacleStopped
+	case d.Withheld:
+		return obstacleWaiting
+	}
+	return ""
+}
+
 // pause says why no limit may drop anything now; it is empty if they may. A move, a restore and a
 // merge take space for a while, and bring old rows. Tables share the disks, so each pauses all limits.
 func pause(d *document.Document, passed time.Time) string {
@@ -43,6 +61,10 @@ func (p *plan) obstacle(t *schema.Table) string {
 		return "the limit is suspended"
 	case !slices.ContainsFunc(p.loads, hasOldRows):
 		return "all remaining windows are within the minimum period"
+	case slices.ContainsFunc(p.loads, func(l *load) bool { return l.Stopped }):
+		return obstacleStopped
+	case slices.ContainsFunc(p.loads, func(l *load) bool { return l.Withheld }):
+		return obstacleWaiting
 	case !p.witnessed(hasOldRows):
 		return "only one node with old rows of the table is known to be over the limit, and two must be"
 	}

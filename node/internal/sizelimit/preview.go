@@ -12,6 +12,7 @@ import (
 
 // Preview works out what a table's limit would drop if a document had the next schema. It goes by this
 // node's clock, and lists the windows even during a pause, so that it does not show too little.
+// So it does during a stop, which setting the limit ends.
 func (l *Limiter) Preview(ctx context.Context, doc *document.Document, next schema.Schema, table uint32) (*client.SizeLimitPlan, error) {
 	v := l.env.Catalog.View()
 	s := situation{tables: limited(&next), members: v.Ring.Members(), passed: l.env.Now()}
@@ -34,6 +35,10 @@ func (l *Limiter) Preview(ctx context.Context, doc *document.Document, next sche
 	shown.SizeLimit = describe(t, s.passed)
 	shown.WindowSeconds = int64(t.Window.Duration().Seconds())
 	shown.Obstacle = p.obstacle(t)
+	shown.Stopped = slices.ContainsFunc(s.disks, func(d disk) bool { return d.Stopped })
+	if shown.Stopped && len(p.drops) > 0 {
+		shown.Obstacle = obstacleStopped
+	}
 	p.listDrops(shown, t)
 	if len(shown.Windows) == 0 {
 		return shown, nil
@@ -66,10 +71,12 @@ func (p *plan) listDrops(to *client.SizeLimitPlan, t *schema.Table) {
 }
 
 func (l *Limiter) respondToPreview(ctx context.Context, tables []uint32) ([]byte, error) {
-	d, err := l.measureUse(ctx, l.env.Catalog.View(), true)
+	m, err := l.measureUse(ctx, l.env.Catalog.View(), true)
 	if err != nil {
 		return nil, err
 	}
+	d := m.disk
+	d.Working, d.Stopped = min(m.transient, workingSpaceMax), l.Stopped()
 	if d.Windows, err = l.measureWindows(tables); err != nil {
 		return nil, err
 	}

@@ -17,8 +17,12 @@ func (l *Limiter) Status(t *schema.Table) *client.SizeLimit {
 	}
 	status := describe(t, l.env.Now())
 	status.Obstacle = l.Obstacles()[t.ID]
+	status.Stopped = l.Stopped()
 	return &status
 }
+
+// Stopped reports whether this node's disk justifies no more drops, because the last one freed too little space on it.
+func (l *Limiter) Stopped() bool { return l.report.Load().Stopped }
 
 // Obstacles has the ids of the tables whose limits this node's disk exceeds, and why it still does.
 // The map is shared, and must not be changed.
@@ -43,6 +47,8 @@ var (
 		"The period that a table's size limit never deletes.")
 	overDesc = describeGauge("disk_over_limit",
 		"1 while this node stores rows of the table and its disk is over the table's size limit, else 0.")
+	stoppedDesc = describeGauge("size_limit_stopped",
+		"1 while the size limit is stopped on this node, because its last drop freed too little space, as on a volume with snapshots; else 0.")
 )
 
 func describeGauge(name, help string) *prometheus.Desc {
@@ -54,7 +60,7 @@ type collector struct{ limiter *Limiter }
 
 // Describe implements prometheus.Collector.
 func (collector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{keptDesc, periodDesc, minimumDesc, overDesc} {
+	for _, d := range []*prometheus.Desc{keptDesc, periodDesc, minimumDesc, overDesc, stoppedDesc} {
 		to <- d
 	}
 }
@@ -71,12 +77,15 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 		if t.RetentionPeriod() > 0 {
 			period = t.RetentionPeriod().Duration().Seconds()
 		}
-		values := map[*prometheus.Desc]float64{keptDesc: period, periodDesc: period, minimumDesc: float64(status.MinRetentionSeconds), overDesc: 0}
+		values := map[*prometheus.Desc]float64{keptDesc: period, periodDesc: period, minimumDesc: float64(status.MinRetentionSeconds), overDesc: 0, stoppedDesc: 0}
 		if status.KeptSeconds > 0 {
 			values[keptDesc] = float64(status.KeptSeconds)
 		}
 		if status.Obstacle != "" {
 			values[overDesc] = 1
+		}
+		if status.Stopped {
+			values[stoppedDesc] = 1
 		}
 		for desc, value := range values {
 			to <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, t.Keyspace, t.Name)

@@ -82,7 +82,7 @@ func journalActions() []action {
 func (w *world) sideStep() {
 	w.stepAside(6, sideActions())
 	w.aside(func() { w.stepAside(12, journalActions()) })
-	w.aside(func() { w.stepAside(300, []action{{"squeeze disks under a size limit", 1, (*world).squeezeDisks}}) })
+	w.aside(func() { w.stepAside(300, sizeLimitActions()) })
 }
 
 func (w *world) stepAside(odds int, actions []action) {

@@ -39,7 +39,8 @@
 //   - a node that was stopped cleanly starts without the end of a log (logs.go);
 //   - an offline table is gone before its merge has copied all rows;
 //   - an event outlasts its retention rule's pass;
-//   - a size limit drops a window of its minimum period, or drops any for one disk (size_limit.go);
+//   - a size limit drops a window of its minimum period, or drops any for one disk, or while the
+//     disks' lasting use is under the limit (size_limit.go);
 //   - a full node keeps a deleted stream, or an erased stream is still in a file;
 //   - the cluster does not heal within the time and the work that heal.go states.
 //

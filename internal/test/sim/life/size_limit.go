@@ -13,7 +13,60 @@ const (
 	// squeezedCapacity leaves a disk that is half full far from its reserve.
 	squeezedCapacity = 2_000_000_000
 	squeezeTime      = time.Minute
+
+	// While disks are only seemingly over a limit, another program has a temporary file for this time.
+	// It comes when the nodes have measured for long enough to drop windows.
+	temporaryFrom, temporaryUntil = 50 * time.Second, 80 * time.Second
+	temporaryExcess               = 16 << 10
 )
+
+func sizeLimitActions() []action {
+	return []action{
+		{"squeeze disks under a size limit", 2, (*world).squeezeDisks},
+		{"bring disks close to a size limit", 1, (*world).approachSizeLimit},
+	}
+}
+
+// halfDiskLimit is a limit of 50%. No retention period is shorter than a window, so the operator can still set any.
+func halfDiskLimit(t *table) client.TableSettings {
+	return client.TableSettings{MaxDisk: "50%", MinRetention: fmt.Sprintf("%dh", t.window/time.Hour)}
+}
+
+// approachSizeLimit has all disks exceed a limit only by what does not last: first by some of their logs,
+// and then by a temporary file. The model goes on expecting all windows.
+func (w *world) approachSizeLimit() {
+	w.approach(oneOf(w.draw, eventsTable, readingsTable), oneOf[uint64](w.draw, 1<<10, 64<<10, 1<<30))
+}
+
+// approach takes no other step meanwhile, so that the lasting use is known. It goes by the sizes of the
+// files, and by no figure of a node.
+func (w *world) approach(name string, excessMax uint64) {
+	t := w.table(name)
+	if w.filling || w.outage() || t.window == 0 {
+		return
+	}
+	w.setTable(t, halfDiskLimit(t))
+	for elapsed := time.Duration(0); elapsed < temporaryUntil; elapsed += time.Second {
+		for _, m := range w.members() {
+			disk := w.cluster.Disk(m.index)
+			logs := disk.UsedBy("/data/rows", ".log")
+			excess := min(excessMax, logs*3/4)
+			if elapsed >= temporaryFrom {
+				excess = logs + temporaryExcess
+			}
+			disk.Limit(squeezedCapacity)
+			disk.Occupy(squeezedCapacity/2 + excess - disk.Used())
+		}
+		time.Sleep(time.Second)
+	}
+	w.vacateDisks()
+	t.age(w.now())
+	if m := w.connectedNode(); m != nil {
+		w.checkCutoffs(w.status(m))
+	}
+	w.endSizeLimit(t)
+	w.happened("disks close to a size limit")
+}
 
 // squeezeDisks gives a table a size limit for a while, and has another program take some disks just
 // over that limit. Whatever else happens meanwhile, the minimum period must stay. If only one disk of
@@ -27,8 +80,7 @@ func (w *world) squeeze(name string, disks int, excess uint64) {
 	if w.filling || t.window == 0 {
 		return
 	}
-	// No retention period is shorter than a window, so the operator can still set any.
-	limit := client.TableSettings{MaxDisk: "50%", MinRetention: fmt.Sprintf("%dh", t.window/time.Hour)}
+	limit := halfDiskLimit(t)
 	squeezed := w.occupyDisks(name, limit, disks, excess)
 	w.filling = true
 	w.setTable(t, limit)

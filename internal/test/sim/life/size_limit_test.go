@@ -50,3 +50,26 @@ func TestSizeLimitOvertakesAGroup(t *testing.T) {
 		})
 	})
 }
+
+// TestSizeLimitIgnoresWhatDoesNotLast: logs and a temporary file cost no window, although a lasting excess then does.
+func TestSizeLimitIgnoresWhatDoesNotLast(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the cluster must run for minutes")
+	}
+	report := simulate(t, Options{Seed: 1}, func(o Options) Report {
+		w := newWorld(o)
+		return w.live(func() {
+			for range 100 {
+				w.appendLines()
+			}
+			time.Sleep(6 * time.Minute)
+			w.approach(eventsTable, 1<<10)
+			w.approach(eventsTable, 1<<30)
+			w.readEverything()
+			w.squeeze(eventsTable, 3, 16<<10)
+			time.Sleep(squeezeTime)
+			w.tend()
+		})
+	})
+	expectHappened(t, report, "disks close to a size limit", "retention by size")
+}

@@ -1,0 +1,77 @@
+package sizelimit
+
+import "slices"
+
+// historyLength is how many measurements in a row must find other programs' data before it counts.
+// The node knows which of its own files are temporary, but only time tells that of the others.
+const historyLength = 9
+
+// measurement is a disk with the figures that only its own node needs.
+type measurement struct {
+	disk
+	// room is the free bytes and those of the stores together. The node's own writes and deletions leave
+	// it unchanged. It shrinks when other data grows, and when a deleted file's space does not return.
+	room int64
+	// transient is the part of the stores that is not in Used, without deleted rows.
+	transient uint64
+	// deleted is what the stores have of dropped windows and tables.
+	deleted uint64
+	// exhausted says that so little is free that the node does not even store a new catalog version.
+	exhausted bool
+}
+
+// history has the last measurements, the oldest first.
+type history []measurement
+
+func (h history) with(m measurement) history {
+	return append(h[max(0, len(h)-historyLength+1):], m)
+}
+
+// recent is the last samplesNeeded measurements, or all if there are fewer.
+func (h history) recent() history { return h[max(0, len(h)-samplesNeeded):] }
+
+// sorted returns one figure of all measurements, in ascending order.
+func (h history) sorted(figure func(measurement) int64) (values []int64) {
+	for _, m := range h {
+		values = append(values, figure(m))
+	}
+	slices.Sort(values)
+	return values
+}
+
+func roomOf(m measurement) int64      { return m.room }
+func usedOf(m measurement) int64      { return int64(m.Used) }
+func transientOf(m measurement) int64 { return int64(m.transient) }
+func uncountedOf(m measurement) int64 { return int64(m.transient + m.deleted) }
+
+// median of the recent measurements. A measurement is not atomic, so a single one may be off by a file.
+func (h history) median(figure func(measurement) int64) int64 {
+	values := h.recent().sorted(figure)
+	return values[len(values)/2]
+}
+
+// lasting subtracts from some used bytes the other data that has arrived during the history. It is 0
+// until the history is complete.
+func (h history) lasting(used uint64) uint64 {
+	if len(h) < historyLength {
+		return 0
+	}
+	arrived := slices.Max(h.sorted(roomOf)) - slices.Max(h.recent().sorted(roomOf))
+	return used - min(used, uint64(arrived))
+}
+
+// drift is how much room other programs take from one measurement to the next, if they do so steadily.
+func (h history) drift() int64 {
+	if len(h) < historyLength {
+		return 0
+	}
+	var taken []int64
+	for i := 1; i < len(h); i++ {
+		taken = append(taken, h[i-1].room-h[i].room)
+	}
+	slices.Sort(taken)
+	return max(0, taken[len(taken)/2])
+}
+
+// workingSpace is the transient space that the node has needed throughout, such as its open logs.
+func (h history) workingSpace() uint64 { return uint64(h.sorted(transientOf)[0]) }
