@@ -26,7 +26,7 @@ type disk struct {
 	// Step is how much the member's last drop allows the next one to take.
 	Step uint64 `json:"step,omitempty"`
 	// Withheld says that the space of the last drop is missing. Used is then 0, so that the member is no
-	// witness for a proposer of any release. Stopped and Proven are those of its effect.
+	// witness for a proposer of any release. Stopped and Proven are from its effect.
 	Withheld bool `json:"withheld,omitempty"`
 	Stopped  bool `json:"stopped,omitempty"`
 	Proven   bool `json:"proven,omitempty"`

@@ -2,6 +2,7 @@ package sizelimit
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -26,8 +27,8 @@ type effect struct {
 	Next *baseline `json:"next,omitempty"`
 	// Last is the drop that is being followed, if any.
 	Last *followedDrop `json:"last,omitempty"`
-	// Stopped says that the space of Last has stayed away.
-	Stopped bool `json:"stopped,omitempty"`
+	// Stop is nil unless the space of Last has stayed away.
+	Stop *stop `json:"stop,omitempty"`
 	// Proven says that the last drop that was checked has freed its space.
 	Proven bool `json:"proven,omitempty"`
 }
@@ -56,6 +57,12 @@ type followedDrop struct {
 	age     int // since Before
 	quiet   int // since windows last went
 	missing int // in a row that have missed the space
+}
+
+// stop is the room of a disk on which the limit has stopped.
+type stop struct {
+	Room   int64 `json:"room"`   // when it stopped
+	Lowest int64 `json:"lowest"` // the least that has lasted since
 }
 
 // observe takes in a history's newest measurement, which is of a catalog with these limited tables.
@@ -154,24 +161,41 @@ func (e *effect) check(h history) {
 		return
 	}
 	expected := d.Before.Room - d.Before.Drift*int64(d.age)
+	room := h.median(roomOf)
 	measurable := d.Bytes >= measurableMin
-	if measurable && !d.Returned && expected-h.median(roomOf) > d.Bytes/2 {
+	if measurable && !d.Returned && expected-room > d.Bytes/2 {
 		d.missing++
 		e.Proven = false
-		if d.missing >= stopAfter {
+		if e.Stop == nil && d.missing >= stopAfter {
 			// From now on, only more room ends the stop, and time does not.
 			d.Before.Room, d.Before.Drift = expected, 0
-			e.Stopped = true
+			e.Stop = &stop{Room: room, Lowest: room}
+		}
+		if e.Stop != nil && e.Stop.regained(h, d) {
+			e.Last, e.Stop = nil, nil
 		}
 		return
 	}
-	d.missing, e.Stopped = 0, false
+	d.missing, e.Stop = 0, nil
 	if measurable && d.kept(h) < d.Bytes/2 {
 		d.Returned, e.Proven = true, true
 	}
 	if d.quiet > followFor {
 		e.Last = nil
 	}
+}
+
+// regained takes in a history, and reports whether the missing space has returned although other data
+// has grown since the stop. A return to the room of the stop only means that such data has gone again.
+func (s *stop) regained(h history, d *followedDrop) bool {
+	if len(h) < historyLength {
+		return false
+	}
+	rooms := h.sorted(roomOf)
+	s.Lowest = min(s.Lowest, slices.Max(rooms))
+	missing, gained := d.Before.Room-s.Room, slices.Min(rooms)-s.Lowest
+	change := h.median(roomOf) - s.Room
+	return gained > max(missing-d.Bytes/4, d.Bytes/2) && max(change, -change) > d.Bytes/2
 }
 
 // kept estimates how much of a drop the stores have yet to delete.
@@ -189,7 +213,7 @@ func (e *effect) passed() bool {
 }
 
 // withholds reports whether the disk must justify no drop, because the space of the last one is missing.
-func (e *effect) withholds() bool { return e.Stopped || (e.Last != nil && e.Last.missing > 0) }
+func (e *effect) withholds() bool { return e.Stop != nil || (e.Last != nil && e.Last.missing > 0) }
 
 // stepBytes is how much the next step may drop: twice what the last one has freed, and what has been
 // written since. It is 0 unless a drop has just passed its check.
@@ -207,7 +231,7 @@ func (e *effect) qualify(d disk, h history) disk {
 	working := h.workingSpace()
 	working -= min(working, uint64(e.Last.kept(h)))
 	d.Working, d.Step = min(working, workingSpaceMax), e.stepBytes(h)
-	d.Withheld, d.Stopped, d.Proven = e.withholds(), e.Stopped, e.Proven
+	d.Withheld, d.Stopped, d.Proven = e.withholds(), e.Stop != nil, e.Proven
 	if d.Withheld {
 		d.Used = 0
 	}

@@ -16,6 +16,8 @@ type measurement struct {
 	transient uint64
 	// deleted is what the stores have of dropped windows and tables.
 	deleted uint64
+	// full says that the node refuses writes.
+	full bool
 	// exhausted says that so little is free that the node does not even store a new catalog version.
 	exhausted bool
 }
@@ -73,5 +75,11 @@ func (h history) drift() int64 {
 	return max(0, taken[len(taken)/2])
 }
 
-// workingSpace is the transient space that the node has needed throughout, such as its open logs.
-func (h history) workingSpace() uint64 { return uint64(h.sorted(transientOf)[0]) }
+// workingSpace is the transient space that the node has needed throughout, such as its open logs. A node
+// that refuses writes frees what it can at once, so the recent measurements are enough then.
+func (h history) workingSpace() uint64 {
+	if !slices.ContainsFunc(h.recent(), func(m measurement) bool { return !m.full }) {
+		h = h.recent()
+	}
+	return uint64(h.sorted(transientOf)[0])
+}

@@ -140,9 +140,9 @@ func (l *Limiter) assess(ctx context.Context, v *schema.View, tables []*schema.T
 		return own, confirmed, fmt.Errorf("measure the disk for a size limit: %w", err)
 	}
 	l.history = l.history.with(m)
-	wasStopped := l.effect.Stopped
+	wasStopped := l.effect.Stop != nil
 	l.effect.observe(l.history, tables)
-	if l.effect.Stopped && !wasStopped {
+	if l.effect.Stop != nil && !wasStopped {
 		l.env.Logger.Warn("retention: the size limit has stopped, because its last drop freed too little space: delete snapshots of the volume, or set the limit again",
 			"dropped_bytes", l.effect.Last.Bytes)
 	}

@@ -66,6 +66,7 @@ func (l *Limiter) measureVolume(v *schema.View) (measurement, error) {
 	return measurement{
 		disk:      disk{Version: v.Version, Total: volume.Total, Used: volume.Total - min(volume.Total, volume.Free), Reserve: volume.Reserve, Checks: true},
 		room:      int64(volume.Free + stores.Bytes),
+		full:      volume.Full,
 		exhausted: volume.Free < volume.DeleteReserve/2,
 	}, err
 }
