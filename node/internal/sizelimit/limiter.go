@@ -38,6 +38,8 @@ type Env struct {
 	Self    ring.NodeID
 	Catalog *catalog.Catalog
 	Store   *storage.Engine
+	FS      storage.FS
+	DataDir string
 	Groups  *groupstore.Store
 	// CleanedUp reports whether this node has removed the ranges that it does not hold in a view.
 	CleanedUp func(*schema.View) bool

@@ -58,14 +58,14 @@ func (l *Limiter) sample(ctx context.Context, v *schema.View, tables []*schema.T
 
 // measureVolume counts all bytes that are not free.
 func (l *Limiter) measureVolume(v *schema.View) (measurement, error) {
-	stores, err := l.env.Store.Stats(nil)
+	stores, err := storeBytes(l.env.FS, l.env.DataDir)
 	if err != nil {
 		return measurement{}, err
 	}
 	volume, err := l.env.Store.DiskUsage()
 	return measurement{
 		disk:      disk{Version: v.Version, Total: volume.Total, Used: volume.Total - min(volume.Total, volume.Free), Reserve: volume.Reserve, Checks: true},
-		room:      int64(volume.Free + stores.Bytes),
+		room:      int64(volume.Free + stores),
 		full:      volume.Full,
 		exhausted: volume.Free < volume.DeleteReserve/2,
 	}, err

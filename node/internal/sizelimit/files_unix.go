@@ -1,0 +1,19 @@
+//go:build unix
+
+package sizelimit
+
+import (
+	"io/fs"
+	"syscall"
+)
+
+// statBlock is the unit of st_blocks, whatever the file system's block size.
+const statBlock = 512
+
+// allocated returns the disk space of a file. A file system in memory has only lengths.
+func allocated(info fs.FileInfo) int64 {
+	if stat, ok := info.Sys().(*syscall.Stat_t); ok {
+		return stat.Blocks * statBlock
+	}
+	return info.Size()
+}
