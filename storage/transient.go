@@ -8,8 +8,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/dunlindb/dunlin/internal/measure/blocks"
 	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/storage/internal/logfile"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
@@ -76,7 +76,7 @@ func (e *Engine) transientFileBytes(s store) (total uint64, err error) {
 		if err != nil {
 			return 0, err
 		}
-		total += uint64(logfile.Allocated(info))
+		total += uint64(blocks.Allocated(info))
 	}
 	return total, nil
 }

@@ -30,6 +30,7 @@ var layers = [][]string{
 		"internal/diagnose/diskfault: marks on errors and log lines",
 		"internal/diagnose/oldtext: refusals without a reason code",
 		"internal/conc: sleeping, signals, back-off and rates",
+		"internal/measure/blocks: the disk space of a file",
 	},
 	1: {
 		"internal/format/synopsis: trigram filters and columns of packs",
@@ -147,6 +148,7 @@ var layers = [][]string{
 		"internal/query/loki: the parameters and encodings of Loki's API",
 		"internal/backup/source: a node's side of a backup",
 		"internal/backup/target: a node's side of a restore",
+		"internal/measure/headroom: stops a load below a size limit",
 	},
 	8: {
 		"httpapi",

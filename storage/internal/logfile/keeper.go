@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/dunlindb/dunlin/internal/measure/blocks"
 )
 
 // Keeper is a file system that keeps the logs of one store for as long as rows are read from them.
@@ -124,7 +126,7 @@ func (k *Keeper) allocated(number uint64) int64 {
 	if err != nil {
 		return 0
 	}
-	return Allocated(info)
+	return blocks.Allocated(info)
 }
 
 // isHeld needs mu.

@@ -1,6 +1,6 @@
 //go:build !unix
 
-package logfile
+package blocks
 
 import "io/fs"
 
