@@ -89,6 +89,9 @@ paths:
                     description: With authentication on, only for a request with valid credentials.
                     required: [name, id]
                     properties: {name: {type: string}, id: {type: string}}
+                  size_limit:
+                    type: boolean
+                    description: Whether any table has a size limit in force, so that writes can cost old rows. Present when `cluster` is.
   /v1/streams/{stream}/events:
     parameters: [{$ref: "#/components/parameters/stream"}]
     post:

@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/httpapi/internal/describe"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 // route is one method of one path. Its handler returns an error instead of
@@ -68,18 +69,27 @@ func (a *API) routes() []route {
 }
 
 // getRoot is for whoever tries the port, and for health checks of balancers and shippers. It names the
-// cluster for the preview of a deletion, but a protected cluster tells only its users.
+// cluster for the preview of a deletion, and tells a benchmark whether a size limit could delete rows for its
+// load. A protected cluster tells only its users.
 func (a *API) getRoot(w *answer, r *http.Request) error {
 	root := struct {
-		Service string         `json:"service"`
-		Version string         `json:"version"`
-		API     string         `json:"api"`
-		Cluster client.Cluster `json:"cluster,omitzero"`
+		Service   string         `json:"service"`
+		Version   string         `json:"version"`
+		API       string         `json:"api"`
+		Cluster   client.Cluster `json:"cluster,omitzero"`
+		SizeLimit *bool          `json:"size_limit,omitempty"`
 	}{Service: "dunlin", Version: a.cfg.Version, API: "/v1/openapi.yaml"}
 	if a.env.Cluster != nil && a.isUser(w, r) {
 		root.Cluster = a.env.Cluster()
+		if v := a.env.View(); v != nil {
+			root.SizeLimit = new(hasSizeLimit(v))
+		}
 	}
 	return w.json(http.StatusOK, root)
+}
+
+func hasSizeLimit(v *schema.View) bool {
+	return slices.ContainsFunc(v.OnlineTables(), func(t *schema.TableView) bool { return t.SizeLimit.InForce() })
 }
 
 // isUser logs in on a route that needs no login. A request without credentials is no failed login there.

@@ -86,7 +86,7 @@ func newSoakCommand() *cobra.Command {
 	f.BoolVar(&s.check, "check", false, "generate no load, and check the ledger's writes")
 	f.BoolVar(&s.cleanup, "cleanup", false, "delete the run's streams, keys and group, and then the ledger; on a terminal it asks")
 	s.consent.Add(cmd, "what --cleanup would delete")
-	f.BoolVar(&s.cfg.IgnoreSizeLimit, "ignore-size-limit", false, "write although dunlin.events has a size limit, which may then delete real events")
+	f.BoolVar(&s.cfg.IgnoreSizeLimit, "ignore-size-limit", false, "write although a size limit may then delete real data")
 	f.DurationVar(&s.cfg.Patience, "patience", 5*time.Minute, "how long a check or a cleanup waits for a cluster without service")
 	f.DurationVar(&s.cfg.Progress, "progress", 10*time.Second, "time between progress lines; 0 prints none")
 	return cmd
