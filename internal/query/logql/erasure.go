@@ -19,6 +19,10 @@ const (
 	DoubtNoParser = "ParserMissing"
 	// DoubtNoStreamLabel is a matcher that has passed an event because its label is not one of the stream.
 	DoubtNoStreamLabel = "NotAStreamLabel"
+	// DoubtPushedLabel is a comparison that has passed an event because a selector on names hides its pushed labels.
+	DoubtPushedLabel = "PushedLabelHidden"
+	// DoubtShadowedType is a comparison that has read an event's type, while a field of that name has the excluded value.
+	DoubtShadowedType = "TypeShadowed"
 )
 
 // maxDecodings is enough for a JSON line in a container's JSON record, in a line that quotes this record,
@@ -37,6 +41,9 @@ type erasureState struct {
 // A positive filter then finds more, and a negated one spares more. It must be called before the program is used.
 func (p *Program) PrepareErasure() {
 	p.erases = true
+	for i := range p.typeMatchers {
+		p.watchType(&p.typeMatchers[i])
+	}
 	parsed := false
 	for i, s := range p.stages {
 		switch s.(type) {
@@ -128,6 +135,9 @@ func (p *Program) watch(s stage, parsed bool) stage {
 	var parts []stage
 	switch s := s.(type) {
 	case *matcher:
+		if s.slot == typeSlot {
+			p.watchType(s)
+		}
 		if s.slot >= fixedSlots && s.slot != p.details && s.matches(nil) {
 			return &watchedFilter{matcher: s, parsed: parsed}
 		}
@@ -140,6 +150,12 @@ func (p *Program) watch(s stage, parsed bool) stage {
 		parts[i] = p.watch(part, parsed)
 	}
 	return s
+}
+
+func (p *Program) watchType(m *matcher) {
+	if !p.onLabels && m.negated && !m.asksForAbsence() {
+		p.excludedTypes = append(p.excludedTypes, m)
+	}
 }
 
 func (f *watchedFilter) run(r *Runner) bool {
@@ -175,7 +191,26 @@ func (r *Runner) Doubt(stream, typ, data []byte) string {
 			return DoubtNoStreamLabel
 		}
 	}
+	var hidden []labelset.RawLabel
+	if !p.onLabels {
+		hidden, _ = labelset.AppendLabels(nil, stream)
+	}
+	excludesHidden := func(m *matcher, label string) bool {
+		value := labelset.Value(hidden, label)
+		return value != nil && !m.matches(value)
+	}
+	for _, m := range p.excludedTypes {
+		if excludesHidden(m, "type") {
+			return DoubtPushedLabel
+		}
+		if wouldSpare(m, "type"+extractedSuffix) {
+			return DoubtShadowedType
+		}
+	}
 	for _, f := range r.erasure.unjudged {
+		if excludesHidden(f.matcher, p.names[f.slot]) {
+			return DoubtPushedLabel
+		}
 		if (!f.parsed && !f.asksForAbsence()) || wouldSpare(f.matcher, p.names[f.slot]) {
 			return DoubtNoParser
 		}

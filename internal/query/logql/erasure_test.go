@@ -74,7 +74,13 @@ func TestDoubt(t *testing.T) {
 		{shop + `| user!="ada" | json`, json, "", DoubtNoParser},
 		{`{namespace="shop", user!="ada"}`, "text", "ada", DoubtNoStreamLabel},
 		{`{namespace="shop", user!="ada"}`, json, "", DoubtNoStreamLabel},
+		{`{stream=~".+"} | json | namespace!="shop"`, json, "", DoubtPushedLabel},
+		{`{stream=~".+"} | json | type!="audit"`, `{"type":"audit"}`, "", DoubtShadowedType},
+		{`{stream=~".+", type!~"audit|bill"}`, `type=audit`, "", DoubtShadowedType},
 
+		{`{stream=~".+"} | json | namespace!="prod"`, json, "", ""},
+		{`{stream=~".+"} | type!="audit"`, `{"type":"click"}`, "", ""},
+		{`{stream=~".+"} | type!~".+"`, `{"type":"audit"}`, "", ""},
 		{shop + `| user!="ada"`, "text", "bob", ""},
 		{shop + `| namespace!="dev"`, json, "", ""},
 		{shop + `| json | user!="bob"`, json, "", ""},

@@ -61,6 +61,8 @@ type Program struct {
 	formatted bool // a stage changes the line
 	needsData bool
 	erases    bool // see PrepareErasure
+	// excludedTypes are the negated comparisons of the event's type, for Runner.Doubt.
+	excludedTypes []*matcher
 	// allFields says that the result has the parsed fields without a slot too, and allPushed says
 	// the same of pushed labels and metadata.
 	allFields, allPushed bool

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dunlindb/dunlin/internal/query/labelset"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 	"github.com/dunlindb/dunlin/internal/query/logql/syntax"
 )
@@ -58,7 +59,11 @@ func erasureWarnings(program *logql.Program, result *Result, q quoting) []string
 	r := review{rules: program.Rules(), result: result, quoting: q, keepsRepeats: true, samples: map[string]*sample{}}
 	scans := r.check(program.Text())
 	_, suffixes, err := partsOf(program)
-	if err != nil || !result.empty() {
+	if err != nil {
+		return r.warnings
+	}
+	if !result.empty() {
+		r.checkExclusions(scans[0])
 		return r.warnings
 	}
 	for _, l := range scans[0].literals {
@@ -75,6 +80,35 @@ func erasureWarnings(program *logql.Program, result *Result, q quoting) []string
 		}
 	}
 	return r.warnings
+}
+
+// checkExclusions warns of a negated comparison whose label no sampled event has, as after a typing error.
+func (r *review) checkExclusions(s *scan) {
+	comparisons := slices.Clone(s.matchers)
+	for _, u := range s.uses {
+		if u.place == inFilter && (u.origin == fromAnyField || u.origin == fromPushed) {
+			comparisons = append(comparisons, u.comparison)
+		}
+	}
+	for _, c := range comparisons {
+		label := c.Name.Value
+		if c.String == nil || isEventLabel(label) || strings.HasPrefix(label, "__") || !holdsFor(c, "") || !holdsFor(c, "any value") {
+			continue
+		}
+		if events := r.sampleFor(s, use{}); events != nil && len(events.events) > 0 && !events.hasAnywhere(label) {
+			r.warn(fmt.Sprintf("In a sample of %s, none has the label %s, so its comparison may spare nothing. Check its spelling.",
+				countEvents(int64(len(events.events))), r.clip(label)))
+		}
+	}
+}
+
+// hasAnywhere reports whether an event has a label as a field, as metadata, or in its stream's name.
+func (s *sample) hasAnywhere(label string) bool {
+	_, isField := s.byName[label]
+	return isField || label == "detected_level" || slices.ContainsFunc(s.events, func(e Event) bool {
+		pushed, _ := labelset.AppendLabels(nil, e.Stream)
+		return labelset.Value(pushed, label) != nil
+	})
 }
 
 // innerAnchor is an unescaped $ before a letter or a digit, as in a password.

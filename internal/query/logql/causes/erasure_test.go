@@ -49,8 +49,8 @@ func TestCheckErasureRefuses(t *testing.T) {
 			named + "|~ `\\b\\b`", named + `| decolorize |= ""`,
 		},
 		onlySpaces:      {named + `|= " "`, named + `|~ "a" or "  "`},
-		unexpanded:      {`{app="a", pod!="$KEEP"}`, `{app="a", pod!~"${KEEP}.*"}`, named + `!= "$KEEP"`, named + `| json | user!="$keep"`},
-		literalWildcard: {`{stream=~".+", stream!="keep/*"}`, `{app="a", pod!="keep-.*"}`, `{app="a", pod!~"keep-*"}`, named + `| json | user!="a.+"`},
+		unexpanded:      {`{app="a", pod!="$KEEP"}`, `{app="a", pod!~"${KEEP}.*"}`, named + `!= "$KEEP"`, named + `| json | user!="$keep"`, `{app="a", pod!="team-$KEEP"}`},
+		literalWildcard: {`{stream=~".+", stream!="keep/*"}`, `{app="a", pod!="keep-.*"}`, `{app="a", pod!~"keep-*"}`, named + `| json | user!="a.+"`, `{app="a", pod!="a|b"}`},
 		absentLabel: {
 			named + `| user!="ada"`, named + `| user!~"a|b"`, named + `| user!~".+"`, named + `| user!="ada" | json`, named + `| json a | user!="ada"`,
 			named + `| logfmt a | user!="ada"`, named + `| pattern "<a> <_>" | user!="ada"`, named + `| regexp "(?P<a>.)" | user!="ada"`,
@@ -126,6 +126,25 @@ func TestErasureWarnings(t *testing.T) {
 		}
 		if strings.Contains(strings.ToLower(first.Redacted), "hunter2") {
 			t.Errorf("%s: the redacted warning is %q", query, first.Redacted)
+		}
+	}
+}
+
+func TestErasureWarnsOfAnExclusionThatSparesNothing(t *testing.T) {
+	labelSet, _ := labelset.Name("", []labelset.Label{{Name: "app", Value: "a"}, {Name: "namespace", Value: "dev"}})
+	events := []Event{{Stream: []byte("s"), Data: []byte(`{"user":"bob"}`)}, {Stream: []byte(labelSet), Data: []byte(`{"user":"bob"}`)}}
+	for query, warns := range map[string]bool{
+		named + `| json | login!="ada"`: true,
+		`{app="a", namspace!="prod"}`:   true,
+		named + `| json | user!="ada"`:  false,
+		named + `| json | login!~".+"`:  false,
+		`{app="a", namespace!="prod"}`:  false,
+		pushed + `| json | user!="ada"`: false,
+	} {
+		result, _ := run(query, logql.NewestRules, "", events)
+		got := ErasureWarnings(programOf(t, query), result)
+		if says := len(got) > 0 && strings.Contains(got[0].Redacted, "may spare nothing"); says != warns {
+			t.Errorf("%s: %+v", query, got)
 		}
 	}
 }

@@ -29,10 +29,10 @@ const (
 		`Give the missing text. For an optional part, write (text)?, and for any text, a single .*`
 	openLineFilter = `a filter of the query matches every line, as an empty text or an empty alternative does: give the text, or remove the filter`
 	onlySpaces     = `the text of this line filter has only spaces, as after unset variables. Give the text. For a space itself, write |~ "[ ]"`
-	unexpanded     = `the value begins with a variable that the shell has not replaced, so the filter spares nothing. ` +
+	unexpanded     = `the value has a variable that the shell has not replaced, so the filter spares nothing. ` +
 		`Give the value. For a dollar sign, write \x24 in double quotes, or [$] in a regular expression`
-	literalWildcard = `the * or .+ in this value is no wildcard, so the comparison spares less than it seems to. ` +
-		`For a prefix, write !~"keep-.*". For the character itself, write !~"keep-[*]"`
+	literalWildcard = `the *, .+ or | in this value is a plain character, so the comparison spares less than it seems to. ` +
+		`For a prefix, write !~"keep-.*", and for several values, !~"ada|bob". For the character itself, write !~"keep-[*]"`
 	absentLabel = `no stage gives this label a value, so the filter passes every event. ` +
 		`Put the label's parser before the filter, as in | json | user!="ada", and do not drop the label`
 	blankLine = `line_format has used a label that no stage gives a value, so this filter passes every event. ` +
@@ -44,6 +44,10 @@ var doubts = map[string]string{
 		`To spare the events without the label, write | user=~".+" | user!="ada". To erase them too, write | user!~".+" or user!="ada"`,
 	logql.DoubtNoStreamLabel: `a matcher of the selector spares nothing, because its label is structured metadata or a field of the line, and no label of the stream. ` +
 		`Move the matcher behind the selector, as in | user!="ada" for metadata, or | json | user!="ada" for a field. To spare the streams without the label, add user=~".+" to the selector`,
+	logql.DoubtPushedLabel: `a comparison spares nothing, because its label is a pushed label, which a selector on stream or type does not see. ` +
+		`Select by labels, as in {namespace=~".+", namespace!="prod"}`,
+	logql.DoubtShadowedType: `type is the event's own type, so the comparison does not spare an event whose field type has that value. ` +
+		`For the field, write | json | type_extracted!="audit". For the event's type, name those to erase, as in | type=~"click|view", or | type!~".+" for none`,
 }
 
 // ExplainDoubt returns the refusal for a result of logql.Runner.Doubt, or "" for any other text.
@@ -138,7 +142,9 @@ func excludesContainerOutput(m *syntax.Comparison) bool {
 var (
 	// variable is $NAME or ${NAME} at the start of a string's source.
 	variable = regexp.MustCompile(`^.\$\{?[A-Za-z_]`)
-	wildcard = regexp.MustCompile(`\*|\.\+`)
+	// innerVariable is one in any place. A line may well have such a text, as in Foo$Bar, but a label seldom.
+	innerVariable = regexp.MustCompile(`[^\\]\$\{?[A-Za-z_]`)
+	wildcard      = regexp.MustCompile(`\*|\.\+|\|`)
 )
 
 // checkValue judges the string of a matcher or of a label filter.
@@ -149,7 +155,7 @@ func checkValue(c *syntax.Comparison) error {
 		return refusal(c.Name, emptyValue)
 	case isRegexp(operator) && hasEmptyPart(value):
 		return refusal(c.Name, emptyPart)
-	case isNegated(operator) && variable.MatchString(c.String.Value):
+	case isNegated(operator) && innerVariable.MatchString(c.String.Value):
 		return refusal(c.Name, unexpanded)
 	case operator == "!=" && wildcard.MatchString(value), operator == "!~" && isShellPattern(value):
 		return refusal(c.Name, literalWildcard)
