@@ -92,7 +92,10 @@ func (s *Server) forget(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	done, err := s.env.Undo.Forget(r.Context(), name, options)
-	respond(w, done, audit(w, "table forget", name+" "+asJSON(options), err), refuseUndo)
+	if !options.DryRun {
+		err = audit(w, "table forget", name+" "+asJSON(options), err)
+	}
+	respond(w, done, err, refuseUndo)
 }
 
 // NotOfflineError says that a name has no offline table that a request could be about.

@@ -15,13 +15,18 @@ func checkBuiltins(user string, stmt parse.Statement, changes schemadiff.Differe
 	_, drops := stmt.(*parse.DropTable)
 	for _, d := range changes {
 		// A TRUNCATE needs the right to delete each row. The undo copies of all tables share one limit.
-		isAllowedRemoval := d.Setting == schemadiff.Rows && (!drops || d.Old != schemadiff.Online)
+		removesGroups := isGroups(d.Keyspace, d.Table)
+		isAllowedRemoval := d.Setting == schemadiff.Rows && (d.Old != schemadiff.Online || (!drops && !removesGroups))
 		if isBuiltin(d) && !isAllowedRemoval {
 			return wire.Unauthorizedf("User %s may not make this change (%s): it affects the built-in tables, and needs a superuser, "+
 				"such as a user with --administrator", user, d)
 		}
 	}
 	return nil
+}
+
+func isGroups(keyspace, table string) bool {
+	return keyspace == schema.BuiltinKeyspace && table == groupstore.TableName
 }
 
 func isBuiltin(d schemadiff.Difference) bool {

@@ -333,6 +333,10 @@ func (c *call) may(right access.Right, t *schema.TableView, partition []byte) er
 	if isEvents(t) {
 		g.On.Stream = string(partition)
 	}
+	if right != access.Read && isGroups(t.Keyspace, t.Name) && !c.session.Caller.Administers() {
+		return wire.Unauthorizedf("User %s may not write to the rows of consumer groups: that needs a superuser. "+
+			`The creator of a group changes it with "dunlin group"`, c.session.Caller.Name)
+	}
 	return roles.Check(&c.session.Caller, &g)
 }
 

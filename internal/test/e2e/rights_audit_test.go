@@ -60,7 +60,7 @@ CREATE TABLE k.t (a int, b int, c text, PRIMARY KEY (a, b))`)
 	n.secrets = map[string]string{
 		"migrate": addUser(t, n.node, "migrate", "--ddl", "keyspace:*"),
 		"owner":   addUser(t, n.node, "owner", "--read", "shop/*"),
-		"worker":  addUser(t, n.node, "worker", "--read", "shop/*"),
+		"worker":  addUser(t, n.node, "worker", "--read", "shop/*", "--write", "table:dunlin.consumer_groups"),
 	}
 	n.ca = protect(t, []*node{n.node})
 	n.secrets["admin"] = n.login.Password
@@ -135,6 +135,15 @@ func builtinsNeedAnAdministrator(t *testing.T, n *auditedNode) {
 func workersDropNoGroup(t *testing.T, n *auditedNode) {
 	if code, out := n.run(t, "worker", "group", "drop", "g"); code != 1 || !strings.Contains(out, "only its creator") {
 		t.Errorf("the worker: exit code %d: %s", code, out)
+	}
+	for _, statement := range []string{
+		"DELETE FROM dunlin.consumer_groups WHERE name = 'g'",
+		"DELETE FROM dunlin.consumer_groups WHERE name = 'g' IF EXISTS",
+		"TRUNCATE dunlin.consumer_groups",
+	} {
+		if _, out := n.inConsole(t, "worker", statement); !strings.Contains(out, "needs a superuser") {
+			t.Errorf("the worker's %s: %s", statement, out)
+		}
 	}
 	n.newLines()
 	for _, c := range [][3]string{{"worker", "seek g now", "was at the start"}, {"owner", "drop g", "was complete up to 2"}} {
