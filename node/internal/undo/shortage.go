@@ -6,13 +6,13 @@ import (
 )
 
 const (
-	// lastingAfter is how long a shortage must hold steady before an undo is given up for it.
+	// lastingAfter is how long a shortage must last before an undo is given up for it.
 	// In that time the node seals its logs, and compacts what was deleted.
 	lastingAfter = time.Minute
 	// transientPatience replaces lastingAfter while the node's transient space would cover the shortage.
 	// Some of that space may not return for hours, such as the hints for a member that is down.
 	transientPatience = 10 * time.Minute
-	// changeShare is the part of a shortage, as a divisor, by which it may change and still be steady.
+	// changeShare is the part of a shortage, as a divisor, by which it may change and still be the same.
 	changeShare = 10
 
 	// A cure leaves some room beyond the reserve, or the next logs would fill the disk again.
@@ -30,8 +30,10 @@ func (v Volume) headroom() uint64 { return min(v.Reserve/headroomShare, headroom
 // shortage follows a disk for as long as it lacks part of its reserve. The zero value is no shortage.
 type shortage struct {
 	Volume
-	since     time.Time // from when it has been steady
-	initial   uint64    // the deficit at that time
+	since     time.Time // from when it has not eased
+	lasted    uint64    // the deficit at that time, or a higher one that has lasted since
+	rose      time.Time // from when the deficit has been far above lasted; zero: it is not
+	risen     uint64    // the least deficit since then
 	transient uint64    // the bytes that may return without a deletion, as last measured
 	measured  bool      // transient was measured since then
 	relieved  uint64    // the deficit when tables last gave way; 0: none have
@@ -43,23 +45,29 @@ func (s shortage) next(now time.Time, v Volume) shortage {
 	switch {
 	case deficit == 0:
 		return shortage{}
-	case s.since.IsZero() || !s.isSteadyAt(deficit):
-		return shortage{Volume: v, since: now, initial: deficit, relieved: s.relieved}
+	case s.since.IsZero() || deficit < s.lasted-s.lasted/changeShare: // a shortage that eases may end by itself
+		return shortage{Volume: v, since: now, lasted: deficit, relieved: s.relieved}
 	}
 	s.Volume = v
+	switch {
+	case deficit <= s.lastingMax():
+		s.rose = time.Time{}
+	case s.rose.IsZero():
+		s.rose, s.risen = now, deficit
+	case now.Sub(s.rose) < lastingAfter:
+		s.risen = min(s.risen, deficit)
+	default:
+		s.rose, s.lasted = time.Time{}, min(s.risen, deficit)
+	}
 	return s
 }
 
-// isSteadyAt is false if a shortage eases, since it may end by itself. It is also false after a
-// large rise, which may pass, and must not decide how many tables go.
-func (s shortage) isSteadyAt(deficit uint64) bool {
-	tolerance := s.initial / changeShare
-	return deficit >= s.initial-tolerance && deficit <= s.initial+max(tolerance, s.headroom())
-}
+// lastingMax is how much of the deficit counts. A larger rise may pass, and must not decide how many tables go.
+func (s shortage) lastingMax() uint64 { return s.lasted + max(s.lasted/changeShare, s.headroom()) }
 
 // afterRelief is the state once tables have given way.
 func (s shortage) afterRelief(now time.Time) shortage {
-	return shortage{Volume: s.Volume, since: now, initial: s.deficit(), relieved: s.deficit()}
+	return shortage{Volume: s.Volume, since: now, lasted: s.deficit(), relieved: s.deficit()}
 }
 
 // dependsOnTransient reports whether only the transient space decides if the shortage is lasting.
@@ -81,7 +89,7 @@ func (s shortage) isLasting(now time.Time) bool {
 func (s shortage) reliefFailed() bool { return s.relieved > 0 && s.deficit() > s.relieved/2 }
 
 // needed is how many bytes cure the shortage.
-func (s shortage) needed() uint64 { return s.deficit() + s.headroom() }
+func (s shortage) needed() uint64 { return min(s.deficit(), s.lastingMax()) + s.headroom() }
 
 // cure returns the tables that are to give way, from some that are given in the order of preference.
 // It returns none unless the shortage is lasting and they can end it.
@@ -89,16 +97,24 @@ func (s shortage) cure(now time.Time, ids []uint32, bytes map[uint32]uint64) []u
 	if !s.isLasting(now) || s.reliefFailed() {
 		return nil
 	}
-	return toFree(ids, bytes, s.needed())
+	chosen := toFree(ids, bytes, s.needed())
+	if sizeOf(chosen, bytes) < s.deficit() { // a recent rise must first pass, or last
+		return nil
+	}
+	return chosen
+}
+
+func sizeOf(ids []uint32, bytes map[uint32]uint64) (sum uint64) {
+	for _, id := range ids {
+		sum += bytes[id]
+	}
+	return sum
 }
 
 // toFree chooses tables that free enough bytes together, or none if all are too few. It prefers those
 // that come first, and spares each that the others make up for.
 func toFree(ids []uint32, bytes map[uint32]uint64, enough uint64) (chosen []uint32) {
-	var sum uint64
-	for _, id := range ids {
-		sum += bytes[id]
-	}
+	sum := sizeOf(ids, bytes)
 	if sum < enough {
 		return nil
 	}

@@ -35,7 +35,9 @@ func TestWhenTablesGiveWay(t *testing.T) {
 		{"transient space that does not return", steady(200), 56, 500, []int{600}},
 		{"a snapshot keeps the space", steady(200), 55, 500, []int{60}},
 		{"the first table was a little too small", func(s int) int { return 200 + 50*min(1, s/65) }, 0, 500, []int{60, 125}},
-		{"a rise that passes", func(s int) int { return map[bool]int{true: 20, false: 250}[s == 60] }, 0, 150, []int{121}},
+		{"a rise that passes", func(s int) int { return map[bool]int{true: 20, false: 250}[s == 60] }, 0, 150, []int{61}},
+		{"a shortage that keeps growing", func(s int) int { return max(1, 250-s) }, 0, 500, []int{60}},
+		{"a rise that lasts", func(s int) int { return map[bool]int{true: 250, false: 20}[s < 30] }, 0, 150, []int{90}},
 		{"two shortages", func(s int) int { return 200 + 100*(s%100/90) }, 0, 500, []int{60, 160}},
 	} {
 		var s shortage
