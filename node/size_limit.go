@@ -10,7 +10,7 @@ import (
 func (n *Node) newSizeLimiter() *sizelimit.Limiter {
 	return sizelimit.New(sizelimit.Env{
 		Self: n.Self(), Catalog: n.catalog, Store: n.engine, Groups: n.consumers.Store,
-		FS: n.env.FS, DataDir: n.cfg.DataDir,
+		FS: n.env.FS, DataDir: n.cfg.DataDir, Space: n.space.Check,
 		CleanedUp: func(v *schema.View) bool { return n.rebalance == nil || n.rebalance.CleanedUp(v) },
 		Now:       n.wall.Now, Passed: n.fitness.Passed, Call: n.transport.ControlTo,
 		Panics: n.panics, Logger: n.log, Registerer: n.env.Registry,

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/measure/blocks"
+	"github.com/dunlindb/dunlin/internal/measure/filespace"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
@@ -76,7 +76,7 @@ func (e *Engine) transientFileBytes(s store) (total uint64, err error) {
 		if err != nil {
 			return 0, err
 		}
-		total += uint64(blocks.Allocated(info))
+		total += uint64(filespace.Allocated(info))
 	}
 	return total, nil
 }

@@ -15,7 +15,7 @@ plant 'shortage: all tables give way to a snapshot' \
 
 plant 'shortage: preallocated blocks pass for lasting data' \
   --test ./storage TestNoLogPassesForLastingData \
-  --edit storage/transient.go 's/uint64(blocks.Allocated(info))/uint64(min(info.Size(), blocks.Allocated(info)))/'
+  --edit storage/transient.go 's/uint64(filespace.Allocated(info))/uint64(min(info.Size(), filespace.Allocated(info)))/'
 
 plant 'shortage: logs wait for their seal until the disk is full' \
   --test ./storage TestShrinkingDiskStartsASealEarly \

@@ -1,6 +1,6 @@
 //go:build !unix
 
-package blocks
+package filespace
 
 import "io/fs"
 

@@ -30,7 +30,7 @@ var layers = [][]string{
 		"internal/diagnose/diskfault: marks on errors and log lines",
 		"internal/diagnose/oldtext: refusals without a reason code",
 		"internal/conc: sleeping, signals, back-off and rates",
-		"internal/measure/blocks: the disk space of a file",
+		"internal/measure/filespace: the disk space of a file",
 	},
 	1: {
 		"internal/format/synopsis: trigram filters and columns of packs",

@@ -176,7 +176,11 @@ func (e *effect) check(h history) {
 		}
 		return
 	}
-	d.missing, e.Stop = 0, nil
+	if e.Stop != nil { // the drop may be long ago, and so must not allow a large step
+		e.Last, e.Stop = nil, nil
+		return
+	}
+	d.missing = 0
 	if measurable && d.kept(h) < d.Bytes/2 {
 		d.Returned, e.Proven = true, true
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"github.com/dunlindb/dunlin/storage"
 )
@@ -11,11 +12,16 @@ import (
 // effectKey is in the meta store while a limit is in force.
 const effectKey = "sizelimit/effect"
 
+// baselineEvery is how often a baseline is stored while nothing else changes. It has the size of every
+// window, and differs at each measurement.
+const baselineEvery = time.Minute
+
 // storedEffect is an effect and its copy in the meta store.
 type storedEffect struct {
 	effect
-	loaded bool
-	stored []byte // nil: the store has none
+	loaded   bool
+	outline  []byte // of the stored copy; nil: the store has none
+	storedAt time.Time
 }
 
 // load reads the stored copy, unless it has done so before.
@@ -32,7 +38,7 @@ func (s *storedEffect) load(meta *storage.Meta) error {
 			return fmt.Errorf("decode the effect of the last drop: %w", err)
 		}
 	}
-	s.loaded, s.stored = true, text
+	s.loaded, s.outline = true, s.encodeOutline()
 	return nil
 }
 
@@ -47,18 +53,33 @@ func (e *effect) decode(text []byte) error {
 	return nil
 }
 
+// encodeOutline leaves out the figures of the baseline. It returns nil if there is nothing to store.
+func (e *effect) encodeOutline() []byte {
+	if len(e.Limits) == 0 {
+		return nil
+	}
+	outline := *e
+	if outline.Next != nil {
+		outline.Next = &baseline{}
+	}
+	text, _ := json.Marshal(outline) // it has only numbers
+	return text
+}
+
 // save stores the effect if it has changed.
 func (s *storedEffect) save(meta *storage.Meta) error {
-	var text []byte
-	if len(s.Limits) > 0 {
-		text, _ = json.Marshal(s.effect) // it has only numbers
-	}
-	if bytes.Equal(text, s.stored) {
+	outline := s.encodeOutline()
+	baselineIsDue := s.Next != nil && time.Since(s.storedAt) >= baselineEvery
+	if bytes.Equal(outline, s.outline) && !baselineIsDue {
 		return nil
+	}
+	var text []byte
+	if outline != nil {
+		text, _ = json.Marshal(s.effect)
 	}
 	if err := meta.Set(effectKey, text); err != nil {
 		return fmt.Errorf("store the effect of the last drop: %w", err)
 	}
-	s.stored = text
+	s.outline, s.storedAt = outline, time.Now()
 	return nil
 }

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io/fs"
 
-	"github.com/dunlindb/dunlin/internal/measure/blocks"
+	"github.com/dunlindb/dunlin/internal/measure/filespace"
 	"github.com/dunlindb/dunlin/storage"
 )
 
@@ -25,7 +25,7 @@ func storeBytes(disk storage.FS, dataDir string) (total uint64, err error) {
 			if err != nil {
 				return 0, err
 			}
-			total += uint64(blocks.Allocated(info))
+			total += uint64(filespace.Allocated(info))
 		}
 	}
 	return total, nil

@@ -18,8 +18,6 @@ type measurement struct {
 	deleted uint64
 	// full says that the node refuses writes.
 	full bool
-	// exhausted says that so little is free that the node does not even store a new catalog version.
-	exhausted bool
 }
 
 // history has the last measurements, the oldest first.

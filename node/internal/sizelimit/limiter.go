@@ -40,7 +40,9 @@ type Env struct {
 	Store   *storage.Engine
 	FS      storage.FS
 	DataDir string
-	Groups  *groupstore.Store
+	// Space fails while so little is free that the node stores no new catalog version, and so no drop.
+	Space  func() error
+	Groups *groupstore.Store
 	// CleanedUp reports whether this node has removed the ranges that it does not hold in a view.
 	CleanedUp func(*schema.View) bool
 	Now       func() time.Time
@@ -148,7 +150,7 @@ func (l *Limiter) assess(ctx context.Context, v *schema.View, tables []*schema.T
 		l.env.Logger.Warn("retention: the size limit has stopped, because its last drop freed too little space: delete snapshots of the volume, or set the limit again",
 			"dropped_bytes", l.effect.Last.Bytes)
 	}
-	if !m.exhausted { // a log that cannot be written ends the node
+	if l.env.Space() == nil { // a log that cannot be written ends the node
 		if err := l.effect.save(meta); err != nil {
 			return own, confirmed, err
 		}

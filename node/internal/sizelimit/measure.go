@@ -64,10 +64,9 @@ func (l *Limiter) measureVolume(v *schema.View) (measurement, error) {
 	}
 	volume, err := l.env.Store.DiskUsage()
 	return measurement{
-		disk:      disk{Version: v.Version, Total: volume.Total, Used: volume.Total - min(volume.Total, volume.Free), Reserve: volume.Reserve, Checks: true},
-		room:      int64(volume.Free + stores),
-		full:      volume.Full,
-		exhausted: volume.Free < volume.DeleteReserve/2,
+		disk: disk{Version: v.Version, Total: volume.Total, Used: volume.Total - min(volume.Total, volume.Free), Reserve: volume.Reserve, Checks: true},
+		room: int64(volume.Free + stores),
+		full: volume.Full,
 	}, err
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/dunlindb/dunlin/internal/measure/blocks"
+	"github.com/dunlindb/dunlin/internal/measure/filespace"
 )
 
 // Keeper is a file system that keeps the logs of one store for as long as rows are read from them.
@@ -126,7 +126,7 @@ func (k *Keeper) allocated(number uint64) int64 {
 	if err != nil {
 		return 0
 	}
-	return blocks.Allocated(info)
+	return filespace.Allocated(info)
 }
 
 // isHeld needs mu.
