@@ -18,7 +18,10 @@ func (t *benchTarget) guardSizeLimit(cmd *cobra.Command, ports []string) error {
 	if err != nil {
 		return err
 	}
-	cfg := headroom.Config{Nodes: t.urls, Transport: transport, Cleanup: "To remove the events of all runs: dunlin stream erase --prefix bench/"}
+	cfg := headroom.Config{
+		Nodes: t.urls, Transport: transport, Login: nodehttp.Login(t.Login),
+		Cleanup: "To remove the events of all runs: dunlin stream erase --prefix bench/",
+	}
 	if len(ports) == 0 {
 		ports = adminPortsBeside(t.urls, t.Login)
 	}

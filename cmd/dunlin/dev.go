@@ -61,6 +61,7 @@ decommissions a node and renames its directory. "dunlin layout abort" cancels ei
 			case remove != "":
 				return dev.Remove(ctx, out, opts, remove, progressShow())
 			}
+			opts.PreviewsWipe = approval.DryRun
 			opts.ApproveWipe = func(paths []string) error { return approveWipe(cmd, &approval, opts.Dir, paths) }
 			return dev.Run(ctx, out, opts)
 		},

@@ -33,8 +33,10 @@ type Options struct {
 	Wipe  bool
 	// ApproveWipe returns nil if Wipe may delete these files and directories, which may be none. It may be nil.
 	ApproveWipe func(paths []string) error
-	Ports       Ports
-	Sample      func(ctx context.Context, out io.Writer, urls []string) error // once all are ready; nil: nothing
+	// PreviewsWipe says that ApproveWipe ends the run, so the cluster's ports need not be free.
+	PreviewsWipe bool
+	Ports        Ports
+	Sample       func(ctx context.Context, out io.Writer, urls []string) error // once all are ready; nil: nothing
 	// EventsWindow is the setting events.window of a new cluster; 0: the default.
 	EventsWindow time.Duration
 }

@@ -22,6 +22,9 @@ func Run(ctx context.Context, out io.Writer, o Options) error {
 	if err != nil {
 		return err
 	}
+	if o.PreviewsWipe {
+		return o.wipe(plan)
+	}
 	if err := checkPorts(plan); err != nil {
 		return err
 	}

@@ -58,7 +58,7 @@ func (g *Guard) askNodes(ctx context.Context, timeout time.Duration) (highest cl
 }
 
 func (g *Guard) askNode(ctx context.Context, node string) (claim, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(node, "/")+"/", http.NoBody)
+	req, err := g.cfg.Login.NewRequest(ctx, "", http.MethodGet, strings.TrimSuffix(node, "/")+"/", http.NoBody)
 	if err != nil {
 		return silent, err
 	}

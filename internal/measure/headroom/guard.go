@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 const (
@@ -26,6 +27,7 @@ const (
 type Config struct {
 	Nodes     []string // URLs of the HTTP API
 	Transport http.RoundTripper
+	Login     nodehttp.Login // a protected cluster tells only its users of a size limit
 	Admins    []Admin
 	// Cleanup tells the user how to remove the load's data.
 	Cleanup string

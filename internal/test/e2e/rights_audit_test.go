@@ -59,7 +59,7 @@ func TestOneRightAndOneRecordForEachDeletion(t *testing.T) {
 CREATE TABLE k.t (a int, b int, c text, PRIMARY KEY (a, b))`)
 	n.secrets = map[string]string{
 		"migrate": addUser(t, n.node, "migrate", "--ddl", "keyspace:*"),
-		"owner":   addUser(t, n.node, "owner", "--read", "shop/*"),
+		"owner":   addUser(t, n.node, "owner", "--read", "shop/*", "--write", "bench/*"),
 		"worker":  addUser(t, n.node, "worker", "--read", "shop/*", "--write", "table:dunlin.consumer_groups"),
 	}
 	n.ca = protect(t, []*node{n.node})
@@ -71,6 +71,11 @@ CREATE TABLE k.t (a int, b int, c text, PRIMARY KEY (a, b))`)
 	t.Run("groups", func(t *testing.T) { workersDropNoGroup(t, n) })
 	t.Run("audit", func(t *testing.T) { deletionsAreAudited(t, n) })
 	t.Run("prepared", func(t *testing.T) { preparedDeletesAreAudited(t, n) })
+	t.Run("bench needs no administrator", func(t *testing.T) {
+		if code, out := n.run(t, "owner", "bench", "write", "--duration", "1s", "--rate", "5", "--clients", "1"); code != 0 {
+			t.Errorf("exit code %d: %s", code, out)
+		}
+	})
 	t.Run("anonymous", func(t *testing.T) { anonymousSendersGetOneNote(t, n) })
 }
 

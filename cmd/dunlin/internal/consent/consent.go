@@ -126,7 +126,7 @@ func (d *Deletion) printDryRun(out io.Writer) error {
 }
 
 func (d *Deletion) ask(cmd *cobra.Command) error {
-	screen := screenOf(cmd)
+	screen := screenOf(cmd, d)
 	if err := d.show(screen); err != nil {
 		return err
 	}

@@ -27,15 +27,16 @@ func OnTerminal(cmd *cobra.Command) bool {
 
 // screenOf returns where the preview and the question go. That is standard error, but a person who has
 // redirected it must still learn why the command waits. A file gets a copy beside the terminal. A pipe
-// usually leads to tee and so to the terminal, where a copy would double every line.
-func screenOf(cmd *cobra.Command) io.Writer {
+// usually leads to tee and so to the terminal, where a copy would double every line. But a pipe may
+// also buffer, so the terminal gets a summary.
+func screenOf(cmd *cobra.Command, d *Deletion) io.Writer {
 	loud := cmd.ErrOrStderr()
 	terminal, isFile := cmd.InOrStdin().(*os.File)
 	if !isFile || term.IsTerminal(int(os.Stderr.Fd())) {
 		return loud
 	}
 	if info, err := os.Stderr.Stat(); err == nil && info.Mode()&(os.ModeNamedPipe|os.ModeSocket) != 0 {
-		fmt.Fprintln(terminal, "dunlin asks a question on standard error, and waits for y or n.")
+		fmt.Fprintf(text.NewTerminal(terminal), "%s\n%s\nThe preview goes to standard error. If your pipe hides it, answer n.\n", d.Target, d.Question)
 		return loud
 	}
 	return io.MultiWriter(loud, bestEffort{text.NewTerminal(terminal)})

@@ -128,7 +128,6 @@ func (r *Result) times() string {
 // preview describes the first search.
 func (r *Result) preview() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Times: %s.\n", r.times())
 	fmt.Fprintf(&b, "Found %s in %s", events(r.Matches), text.Count(r.Streams, "stream", "streams"))
 	if r.InUndo > 0 {
 		fmt.Fprintf(&b, ", %d of them in copies that are kept for undo", r.InUndo)
@@ -148,6 +147,7 @@ func (r *Result) preview() string {
 		}
 		fmt.Fprintf(&b, "  %s  %s\n", example.Time, detail)
 	}
+	fmt.Fprintf(&b, "Times: %s.\n", r.times())
 	for _, place := range r.Unsearched {
 		fmt.Fprintf(&b, "Not searched: node %s %s.\n", text.Short(place.Node), place.Why)
 	}

@@ -64,12 +64,16 @@ func erasureWarnings(program *logql.Program, result *Result, q quoting) []string
 	}
 	if !result.empty() {
 		r.checkExclusions(scans[0])
+		r.checkSomeAreSpared(program, scans[0], suffixes)
 		return r.warnings
 	}
 	for _, l := range scans[0].literals {
 		if strings.Contains(l.source, "${") || variable.MatchString(l.source) {
 			r.warn(fmt.Sprintf("The string %s seems to have a variable. A shell replaces none inside single quotes.", r.clip(l.source)))
 		}
+	}
+	for _, u := range scans[0].uses {
+		r.checkCaseOfValue(scans[0], u)
 	}
 	for _, s := range suffixes {
 		switch {
@@ -92,7 +96,7 @@ func (r *review) checkExclusions(s *scan) {
 	}
 	for _, c := range comparisons {
 		label := c.Name.Value
-		if c.String == nil || isEventLabel(label) || strings.HasPrefix(label, "__") || !holdsFor(c, "") || !holdsFor(c, "any value") {
+		if !excludesValues(c) || isEventLabel(label) || strings.HasPrefix(label, "__") {
 			continue
 		}
 		if events := r.sampleFor(s, use{}); events != nil && len(events.events) > 0 && !events.hasAnywhere(label) {
@@ -100,6 +104,27 @@ func (r *review) checkExclusions(s *scan) {
 				countEvents(int64(len(events.events))), r.clip(label)))
 		}
 	}
+}
+
+// checkSomeAreSpared warns of a query whose negations exclude no sampled event, for whatever reason.
+func (r *review) checkSomeAreSpared(program *logql.Program, s *scan, suffixes []*syntax.Suffix) {
+	positive := scan{matchers: slices.DeleteFunc(slices.Clone(s.matchers), excludesValues)}
+	negates := len(positive.matchers) < len(s.matchers) ||
+		slices.ContainsFunc(s.uses, func(u use) bool { return u.place == inFilter && excludesValues(u.comparison) }) ||
+		slices.ContainsFunc(suffixes, func(x *syntax.Suffix) bool { return x.LineFilter != nil && isNegated(x.LineFilter.Operator) })
+	if !negates || len(r.warnings) > 0 || len(positive.matchers) == 0 || r.result.Sample == nil {
+		return
+	}
+	events, runner := r.result.Sample(positive.selector()), program.NewRunner()
+	if len(events) > 0 && !slices.ContainsFunc(events, func(e Event) bool { return !runner.Matches(e.Stream, e.Type, e.Data) }) {
+		r.warn(fmt.Sprintf("In a sample of %s, the query's negations spare none. Check their values: != compares plain text, and case matters.",
+			countEvents(int64(len(events)))))
+	}
+}
+
+// excludesValues is true for user!="ada", and false for user!~".+", which asks for the events without the label.
+func excludesValues(c *syntax.Comparison) bool {
+	return c.String != nil && isNegated(c.Operator.Value) && holdsFor(c, "") && holdsFor(c, "any value")
 }
 
 // hasAnywhere reports whether an event has a label as a field, as metadata, or in its stream's name.
@@ -126,9 +151,23 @@ func (r *review) checkEmptyLineFilter(s *scan, f *syntax.LineFilter) {
 			r.warn(fmt.Sprintf("In the regular expression %s, $ is the end of the line, so nothing can follow it. For a plain text, use |=.", r.clip(l.String.Value)))
 		case s.onLabels != nil && r.sampleHas(s, isOutsideLine):
 			r.warn(`The text of a line filter is in a label or in structured metadata, which a selector on labels does not count as the line. Use a label filter, or the selector {stream=~".+"}.`)
+		case !isRegexp(f.Operator) && wildcard.MatchString(value):
+			r.warn(fmt.Sprintf("The line filter %s looks for plain text, also for its | or *. For a regular expression, use |~.", r.clip(l.String.Value)))
 		case !isRegexp(f.Operator) && r.sampleResembles(s, value):
 			r.warn(fmt.Sprintf(`An event has the text %s in another case, or without the white space at its ends. To ignore case, write |~ "(?i)text".`, r.clip(l.String.Value)))
 		}
+	}
+}
+
+func (r *review) checkCaseOfValue(s *scan, u use) {
+	if u.place != inFilter || u.comparison.String == nil || u.comparison.Operator.Value != "=" {
+		return
+	}
+	value := valueOf(u.comparison.String)
+	if r.sampleHas(s, func(f logql.Field) bool {
+		return f.Name == u.label && f.Value != value && strings.EqualFold(f.Value, value)
+	}) {
+		r.warn(fmt.Sprintf(`An event has the value %s in another case. To ignore case, write =~"(?i)text".`, r.clip(u.comparison.String.Value)))
 	}
 }
 

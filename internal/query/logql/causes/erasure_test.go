@@ -109,6 +109,8 @@ func TestErasureWarnings(t *testing.T) {
 		named + `|= "$hunter2"`:                              "variable",
 		named + `|~ "hunter2$x"`:                             "end of the line",
 		named + `|= "HUNTER2 "`:                              "another case",
+		named + `|= "hunter2|x"`:                             "use |~",
+		named + `| json | hunter2_id="hunter2"`:              "another case",
 		named + `!= ""`:                                      "passes no line",
 		pushed + `|= "hunter2"`:                              "structured metadata",
 		`{stream="hunter2/*"}`:                               "To select a prefix",
@@ -132,19 +134,30 @@ func TestErasureWarnings(t *testing.T) {
 
 func TestErasureWarnsOfAnExclusionThatSparesNothing(t *testing.T) {
 	labelSet, _ := labelset.Name("", []labelset.Label{{Name: "app", Value: "a"}, {Name: "namespace", Value: "dev"}})
-	events := []Event{{Stream: []byte("s"), Data: []byte(`{"user":"bob"}`)}, {Stream: []byte(labelSet), Data: []byte(`{"user":"bob"}`)}}
-	for query, warns := range map[string]bool{
-		named + `| json | login!="ada"`: true,
-		`{app="a", namspace!="prod"}`:   true,
-		named + `| json | user!="ada"`:  false,
-		named + `| json | login!~".+"`:  false,
-		`{app="a", namespace!="prod"}`:  false,
-		pushed + `| json | user!="ada"`: false,
-	} {
+	prod, _ := labelset.Name("", []labelset.Label{{Name: "app", Value: "a"}, {Name: "namespace", Value: "prod"}})
+	var events []Event
+	for _, stream := range []string{"s", labelSet, prod} {
+		events = append(events, Event{Stream: []byte(stream), Data: []byte(`{"user":"ada"}`)}, Event{Stream: []byte(stream), Data: []byte(`{"user":"bob"}`)})
+	}
+	selected := func(query string) []Event {
 		result, _ := run(query, logql.NewestRules, "", events)
-		got := ErasureWarnings(programOf(t, query), result)
-		if says := len(got) > 0 && strings.Contains(got[0].Redacted, "may spare nothing"); says != warns {
-			t.Errorf("%s: %+v", query, got)
+		return result.Events
+	}
+	for query, says := range map[string]string{
+		named + `| json | login!="ada"`:               "none has the label",
+		`{app="a", namspace!="prod"} != "ada"`:        "none has the label",
+		`{app="a", namespace!="Prod"}`:                "spare none",
+		named + `| json | user!="ada" or user!="bob"`: "spare none",
+		named + `!= "*ada*"`:                          "spare none",
+		named + `| json | user!="ada"`:                "",
+		named + `| json | login!~".+"`:                "",
+		named + `!= "ada"`:                            "",
+		`{app="a", namespace!="prod"}`:                "",
+		pushed + `| json | user!="ada"`:               "",
+	} {
+		first := append(ErasureWarnings(programOf(t, query), Result{Found: true, Sample: selected}), Warning{})[0]
+		if !strings.Contains(first.Redacted, says) || (says == "") != (first.Text == "") {
+			t.Errorf("%s: %+v, want %q", query, first, says)
 		}
 	}
 }

@@ -41,7 +41,7 @@ const (
 
 var doubts = map[string]string{
 	logql.DoubtNoParser: `a label filter passes events only because no parser has extracted its label. For a field of the line, put | json or | logfmt before the filter, whichever reads the line. ` +
-		`To spare the events without the label, write | user=~".+" | user!="ada". To erase them too, write | user!~".+" or user!="ada"`,
+		`To spare the events without the label, write | user=~".+" | user!="ada". To erase them too, write | user!~".+" or user!="ada", after the parser if the line has that field`,
 	logql.DoubtNoStreamLabel: `a matcher of the selector spares nothing, because its label is structured metadata or a field of the line, and no label of the stream. ` +
 		`Move the matcher behind the selector, as in | user!="ada" for metadata, or | json | user!="ada" for a field. To spare the streams without the label, add user=~".+" to the selector`,
 	logql.DoubtPushedLabel: `a comparison spares nothing, because its label is a pushed label, which a selector on stream or type does not see. ` +
@@ -117,6 +117,9 @@ func holdsFor(c *syntax.Comparison, value string) bool {
 func checkMatchers(selector *syntax.Selector, onLabels bool) error {
 	namesStreams := slices.ContainsFunc(selector.Matchers, func(m *syntax.Comparison) bool { return m.Name.Value == "stream" })
 	for _, m := range selector.Matchers {
+		if isRegexp(m.Operator.Value) && hasEmptyPart(valueOf(m.String)) && !onLabels && !isEventLabel(m.Name.Value) {
+			return refusal(m.Name, emptyPart) // which is why the selector requires no label
+		}
 		if !onLabels && !isEventLabel(m.Name.Value) {
 			return refusal(m.Name, ignoredMatcher)
 		}
