@@ -60,7 +60,7 @@ CREATE TABLE k.t (a int, b int, c text, PRIMARY KEY (a, b))`)
 	n.secrets = map[string]string{
 		"migrate": addUser(t, n.node, "migrate", "--ddl", "keyspace:*"),
 		"owner":   addUser(t, n.node, "owner", "--read", "shop/*", "--write", "bench/*"),
-		"worker":  addUser(t, n.node, "worker", "--read", "shop/*", "--write", "table:dunlin.consumer_groups"),
+		"worker":  addUser(t, n.node, "worker", "--read", "shop/*", "--write", "keyspace:dunlin"),
 	}
 	n.ca = protect(t, []*node{n.node})
 	n.secrets["admin"] = n.login.Password

@@ -88,6 +88,9 @@ func erasureWarnings(program *logql.Program, result *Result, q quoting) []string
 
 // checkExclusions warns of a negated comparison whose label no sampled event has, as after a typing error.
 func (r *review) checkExclusions(s *scan) {
+	if len(r.warnings) > 0 { // such as the same, with a similar label
+		return
+	}
 	comparisons := slices.Clone(s.matchers)
 	for _, u := range s.uses {
 		if u.place == inFilter && (u.origin == fromAnyField || u.origin == fromPushed) {
