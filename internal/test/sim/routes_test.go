@@ -41,6 +41,9 @@ func (o *outage) call(at int, method, path string, body, result any) error {
 	if err != nil {
 		return err
 	}
+	if body == nil {
+		encoded = nil // a route that reads no body refuses null
+	}
 	ctx, cancel := context.WithTimeout(o.t.Context(), time.Minute)
 	defer cancel()
 	url := "http://" + netip.AddrPortFrom(o.c.machines[at].address, adminPort).String() + path
