@@ -254,6 +254,11 @@ clock:
   # --clock-max-skew, DUNLIN_CLOCK_MAX_SKEW
   max_skew: 5s
 
+  # Take any time that most machines have at once, also for deletion. It is for development clusters on a laptop
+  # that sleeps. With it, a wrong time server can delete all data that has a retention period.
+  # --clock-trust, DUNLIN_CLOCK_TRUST
+  trust: false
+
 tables:
   # How long a DROP or TRUNCATE through this node can be undone with dunlin table undrop. The rows stay on
   # disk meanwhile, unless a disk is full. 0 turns undo off.

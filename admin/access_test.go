@@ -42,7 +42,7 @@ func TestEveryRouteHasItsAudience(t *testing.T) {
 	listed := [][]string{
 		anybody: {"GET /{$}", "GET /healthz", "GET /readyz", "GET /metrics"},
 		onlookers: {"GET /v1/status", "GET /v1/layout", "GET /v1/layout/change", "GET /v1/streams/top", "GET /v1/hints", "GET /v1/stream-retention", "GET /v1/repair", "GET /v1/users", "GET /v1/ca",
-			"GET /v1/doctor", "GET /v1/staleness", "GET /v1/traffic", "GET /v1/queries", "GET /v1/synopses", "GET /v1/doctor/safe-to-stop", "GET /v1/offline-tables"},
+			"GET /v1/doctor", "GET /v1/clock", "GET /v1/staleness", "GET /v1/traffic", "GET /v1/queries", "GET /v1/synopses", "GET /v1/doctor/safe-to-stop", "GET /v1/offline-tables"},
 		administrators: {
 			"POST /v1/layout/plan", "POST /v1/layout/changes", "DELETE /v1/layout/change", "POST /v1/invitations", "PUT /v1/tables/{table}",
 			"POST /v1/tables/{table}/plan", "DELETE /v1/invitations", "DELETE /v1/recover/loss", "DELETE /v1/queries/{id}", "POST /v1/hints", "POST /v1/synopses", "POST /v1/stream-retention", "POST /v1/repair", "POST /v1/repair/accept-loss", "POST /v1/users", "POST /v1/auth", "POST /v1/ca",

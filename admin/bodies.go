@@ -24,6 +24,7 @@ var (
 var bodyLimits = map[string]bodyLimit{
 	"POST /v1/layout/plan":           smallBody,
 	"POST /v1/layout/changes":        smallBody,
+	"POST /v1/clock/confirm":         smallBody,
 	"POST /v1/init":                  smallBody,
 	"POST /v1/invitations":           smallBody,
 	"POST /v1/recover":               smallBody,

@@ -97,6 +97,8 @@ type Env struct {
 	Queries queryControl
 	// Synopses reports and builds the synopses of all members. If it is nil, their routes are refused.
 	Synopses synopsisSource
+	// Clocks confirms the machines' time. If it is nil, that is refused.
+	Clocks clockConfirmer
 	// Console serves the web console, the data API and CQL. If it is nil, the port has none of them.
 	Console Console
 	// Panics recovers the panics of requests. Nil: they are not recovered.
@@ -164,6 +166,8 @@ func (s *Server) routes() []route {
 		{"GET /v1/status", onlookers, timed(s.status)},
 		{"GET /v1/doctor", onlookers, s.diagnose},
 		{"GET /v1/doctor/safe-to-stop", onlookers, s.safeToStop},
+		{"GET /v1/clock", onlookers, s.clocks},
+		{"POST /v1/clock/confirm", administrators, timed(s.confirmClock)},
 		{"GET /v1/staleness", onlookers, s.staleness},
 		{"GET /v1/layout", onlookers, s.layout},
 		{"GET /v1/streams/top", onlookers, s.topStreams},

@@ -17,6 +17,14 @@ type waitingClock interface {
 	Stamp(ctx context.Context) (hlc.Timestamp, error)
 }
 
+// accepting is the present on the scale of accept times, which follow a floor.
+func accepting(clock Clock) time.Time {
+	if floored, ok := clock.(interface{ Accepting() hlc.Timestamp }); ok {
+		return floored.Accepting().Time()
+	}
+	return clock.Physical()
+}
+
 // acceptTime is the accept time of rows that are about to be pulled. A message from a peer whose
 // clock is ahead can push this clock to its ceiling for a moment. A session that failed for that
 // would hold up a topology change until the roots are compared again.

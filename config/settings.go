@@ -172,6 +172,8 @@ func limitSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Rebalance.LatencyPercent }},
 		{key: "clock.max_skew", kind: kindDuration, help: "How far another clock may be ahead of this node's. Writes with later timestamps are refused,\nand the time of a peer that is further ahead is ignored.",
 			field: func(c *Config) any { return &c.Node.Clock.MaxSkew }},
+		{key: "clock.trust", kind: kindBool, help: "Take any time that most machines have at once, also for deletion. It is for development clusters on a laptop\nthat sleeps. With it, a wrong time server can delete all data that has a retention period.",
+			field: func(c *Config) any { return &c.Node.Clock.Trust }},
 		{key: "tables.undo_window", kind: kindDuration, help: "How long a DROP or TRUNCATE through this node can be undone with dunlin table undrop. The rows stay on\ndisk meanwhile, unless a disk is full. 0 turns undo off.",
 			field: func(c *Config) any { return &c.Node.UndoWindow }},
 		{key: "events.window", kind: kindDuration, help: "Width of the time windows of dunlin.events: whole hours from 1h to 7d. Used only at bootstrap, where 0s means 7d.\nRetention drops whole windows, and its period can span 1 to 4,095 of them: 170 days with 1h, or 11 years with 1d.\nA member uses its cluster's width, and warns if this setting names another.",

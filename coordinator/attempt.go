@@ -140,7 +140,7 @@ func (a *attempt) prepare(ctx context.Context) (highest cas.Proposal, err error)
 	}
 	a.ballot = max(now, a.p.refused+1)
 	a.born = min(a.ballot, a.c.env.Clock.Begun())
-	a.slice = a.c.newSnapshot(a.voters, a.updates[:a.readers], a.ballot.Seconds())
+	a.slice = a.c.newSnapshot(a.voters, a.updates[:a.readers], a.c.env.Clock.WithoutLead(a.ballot).Seconds())
 	votes, err := a.ask(ctx, a.slice.request(cas.Prepare, a.ballot))
 	if err != nil {
 		return highest, err

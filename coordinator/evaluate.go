@@ -174,9 +174,10 @@ func (a *attempt) decide(u *update, current visibleRows, last hlc.Timestamp) eff
 	}
 	w := a.c.takeWrite()
 	defer w.Release()
-	w.terms = terms{view: a.voters.view, level: u.options.Level, whole: true}
+	w.terms = terms{view: a.voters.view, level: u.options.Level, whole: true, strict: true}
 	w.timestamp = max(a.ballot, newest+1)
 	w.place, w.born = w.timestamp, a.ballot
+	w.ttlStart = a.c.env.Clock.WithoutLead(a.ballot)
 	w.maxBytes = min(u.options.MaxBytes, a.c.cfg.MutationBytes)
 
 	// A panic fails this update alone, not the others that share the attempt.

@@ -309,13 +309,13 @@ func (c *Coordinator) readSettled(ctx context.Context, u *update, v *voters) *Re
 	if c.env.Unfit != nil && c.env.Unfit() != nil {
 		return nil // its clock cannot judge what is expired
 	}
-	s := c.newSnapshot(v, []*update{u}, c.env.Clock.Last().Seconds())
+	s := c.newSnapshot(v, []*update{u}, c.env.Clock.WithoutLead(c.env.Clock.Last()).Seconds())
 	votes, err := c.poll(ctx, v, s.request(cas.Inspect, 0))
 	if err != nil {
 		return nil // the attempt meets it again, and knows what to do about it
 	}
 	highest, unanimous := highestProposal(votes)
-	s.now = max(s.now, highest.Ballot.Seconds()) // what an attempt has found expired stays so
+	s.now = max(s.now, c.env.Clock.WithoutLead(highest.Ballot).Seconds()) // what an attempt has found expired stays so
 	unsettled := slices.ContainsFunc(votes, func(v vote) bool { return v.Changed || !v.state.Settled() })
 	if unsettled || !unanimous || s.add(votes) != nil || s.differs {
 		return nil

@@ -63,6 +63,7 @@ type Write struct {
 	receipt         bool
 	maxBytes        int // WriteOptions.MaxBytes
 	timestamp, born hlc.Timestamp
+	ttlStart        hlc.Timestamp
 	place           hlc.Timestamp // the ingest time of what it appends
 	tries           int           // that have failed before, for whatever reason
 	queued          bool          // it waited for admission
@@ -165,6 +166,7 @@ func (c *Coordinator) newWrite(ctx context.Context, opts WriteOptions) (*Write, 
 	w.task = conc.Task(ctx)
 	w.timestamp, w.place = timestamp, place
 	w.born = min(place, c.env.Clock.Begun())
+	w.ttlStart = min(w.born, c.env.Clock.WithoutLead(place))
 	w.start, w.deadline = start, start.Add(timeout)
 	w.maxBytes = min(opts.MaxBytes, bulk.MutationMax)
 	return w, nil
@@ -205,6 +207,20 @@ func (w *Write) Place() hlc.Timestamp { return w.place }
 
 // Born returns when the write was accepted; expiry and deletion seconds derive from it.
 func (w *Write) Born() hlc.Timestamp { return w.born }
+
+// TTLStart is the time from which the TTL of a row of a table counts. It is Born, unless timestamps have
+// a lead (ADR 95).
+//
+// A row that only a hint may hold keeps Born even then. An expired row hides older ones as a tombstone
+// does, and a hint holds the GC horizon back only to its accept time. With an earlier expiry, the row
+// could be collected on its first replica before the others have it.
+func (w *Write) TTLStart(t *schema.TableView) hlc.Timestamp {
+	mayBeHinted := w.terms.level == quorum.Any || w.terms.sloppy || t == nil || t.Sloppy
+	if mayBeHinted && !w.terms.strict {
+		return w.born
+	}
+	return w.ttlStart
+}
 
 // Add appends one row: its storage key, of a partition with token tok, and its
 // encoded fragment. Both are copied. It returns the row's number.
@@ -263,7 +279,7 @@ func (w *Write) checkCutoff(t *schema.TableView, key []byte) error {
 		return fmt.Errorf("coordinator: add a row: %w", err)
 	}
 	if k.Space == record.SpaceWindows && k.Window < t.Cutoff() {
-		now := w.born.Time()
+		now := w.c.env.Clock.Wall()
 		// A retry helps only if the new period keeps the row's window.
 		kept := t.Retention <= 0 || t.Shape.WindowStart(k.Window+1).Add(t.Retention.Duration()).After(now)
 		return &RetiredError{Table: t.FullName(), Floor: t.Shape.WindowStart(t.Cutoff()), Reopening: kept && t.Reopening(now)}

@@ -36,6 +36,8 @@ x-settings: &settings
   DUNLIN_JOIN: n1,n2,n3
   DUNLIN_JOIN_TOKEN: '${DUNLIN_JOIN_TOKEN:?write a random token to .env, as the top of compose.yaml shows}'
   DUNLIN_MEMORY_BUDGET: 25%
+  # A laptop's sleep looks like a leap of the clock. Remove this line if the data matters: see docs/clocks.md.
+  DUNLIN_CLOCK_TRUST: "true"
   # Drivers on this machine are given the published ports.
   DUNLIN_ADVERTISE_CLIENT_HOST: 127.0.0.1
 

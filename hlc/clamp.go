@@ -25,7 +25,7 @@ func (c *Clock) Clamp(ts Timestamp) Timestamp {
 		return ts
 	}
 	// One more than is accepted unchanged, so that it does not tie with such a timestamp.
-	limit := int64(max(now+c.lead.Longest(now), Timestamp(c.last.Load())) + skew + 1)
+	limit := int64(max(now+c.lead.Longest(now), c.Last()) + skew + 1)
 	for {
 		last := c.clamped.Load()
 		next := max(limit, last+1)

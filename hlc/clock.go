@@ -62,6 +62,7 @@ type Clock struct {
 	confirmed atomic.Int64                  // 0: none is
 	raised    atomic.Pointer[chan struct{}] // closed, and replaced, when the ceiling rises
 	lead      Longest                       // how far peers' physical clocks were ahead of this one lately
+	floor     atomic.Pointer[runningFloor]  // nil: timestamps follow physical time
 	clamped   atomic.Int64                  // the last limit that Clamp has used
 }
 
@@ -76,16 +77,13 @@ func New(physical func() time.Time, ceiling Timestamp, maxSkew time.Duration) *C
 	return c
 }
 
-// Physical reads this node's physical clock.
-func (c *Clock) Physical() time.Time { return c.physical() }
-
 // Now issues a timestamp above every one issued or merged before. The error is
 // ErrCeiling.
 func (c *Clock) Now() (Timestamp, error) {
-	physical := int64(FromTime(c.physical()))
+	base := int64(c.base())
 	for {
 		last := c.last.Load()
-		next := max(physical, last+1)
+		next := max(base, last+1)
 		if next > c.ceiling.Load() {
 			conc.Signal(c.needed)
 			return 0, ErrCeiling
@@ -117,7 +115,7 @@ func (c *Clock) Stamp(ctx context.Context) (Timestamp, error) {
 func (c *Clock) Needed() <-chan struct{} { return c.needed }
 
 // Begin is Now for what may reach others late, who refuse it then (a fence). It is never
-// far ahead of physical time, not even where the clock has followed a wrong one: that would
+// far ahead of Accepting, not even where this node alone has followed a wrong clock: that would
 // never be late.
 func (c *Clock) Begin() (Timestamp, error) {
 	now, err := c.Now()
@@ -127,19 +125,22 @@ func (c *Clock) Begin() (Timestamp, error) {
 // Begun is Begin for what has to go on without a timestamp of its own.
 func (c *Clock) Begun() Timestamp { return min(c.Last(), c.begun()) }
 
-func (c *Clock) begun() Timestamp { return FromTime(c.physical().Add(c.maxSkew)) }
+func (c *Clock) begun() Timestamp { return c.Accepting() + Timestamp(c.maxSkew.Microseconds()) }
 
-// Last returns the clock's present value and issues nothing: the larger of
-// physical time and what was issued or merged. Every frame and answer carries it.
+// Last returns the clock's present value and issues nothing: the largest of
+// physical time, the floor, and what was issued or merged. Every frame and answer carries it.
 func (c *Clock) Last() Timestamp {
-	return max(FromTime(c.physical()), Timestamp(c.last.Load()))
+	return max(c.base(), Timestamp(c.last.Load()))
 }
 
 // GoBack makes the clock go on from physical time if it is ahead of that. Only who knows
 // that it was wrong may call it: what it has stamped hides what it stamps now.
-func (c *Clock) GoBack() {
+func (c *Clock) GoBack() { c.GoBackTo(0) }
+
+// GoBackTo is GoBack that stops at a timestamp.
+func (c *Clock) GoBackTo(least Timestamp) {
 	for {
-		last, now := c.last.Load(), int64(FromTime(c.physical()))
+		last, now := c.last.Load(), int64(max(least, c.base()))
 		if last <= now || c.last.CompareAndSwap(last, now) {
 			return
 		}
@@ -147,14 +148,14 @@ func (c *Clock) GoBack() {
 }
 
 // Observe merges a remote clock's value, so that later timestamps lie above it. One
-// further ahead of physical time than the maximum skew is not merged: *SkewError.
+// further ahead of physical time and the floor than the maximum skew is not merged: *SkewError.
 func (c *Clock) Observe(remote Timestamp) error {
 	for {
 		last := c.last.Load()
 		if int64(remote) <= last {
 			return nil
 		}
-		if err := c.check(remote, FromTime(c.physical())); err != nil {
+		if err := c.check(remote, c.base()); err != nil {
 			return err
 		}
 		if c.last.CompareAndSwap(last, int64(remote)) {
@@ -199,7 +200,7 @@ func (c *Clock) ReserveAhead() time.Duration {
 func (c *Clock) Reserve() (next Timestamp, due bool) {
 	ahead := Timestamp(c.ReserveAhead().Microseconds())
 	last := c.Last()
-	next = max(FromTime(c.physical())+ahead, last+ahead/8)
+	next = max(c.base()+ahead, last+ahead/8)
 	left := Timestamp(c.ceiling.Load()) - last
 	return next, left < (next-last)/2
 }

@@ -94,7 +94,7 @@ func (c clusterCollector) collectMembers(to chan<- prometheus.Metric, v *schema.
 		to <- constGauge(peerInfoDesc, 1, id, address)
 		to <- constGauge(peerUpDesc, up, id, address)
 		to <- constGauge(peerHintBytesDesc, float64(held.Plain.Bytes+held.Counted.Bytes), id, address)
-		to <- constGauge(peerHintAgeDesc, oldestHintAge(held, n.env.Physical()).Seconds(), id, address)
+		to <- constGauge(peerHintAgeDesc, oldestHintAge(held, n.wall.Now()).Seconds(), id, address)
 	}
 	to <- constGauge(votersDesc, voters)
 	to <- constGauge(liveVotersDesc, liveVoters)

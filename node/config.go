@@ -98,6 +98,7 @@ type Storage struct {
 // Clock bounds how far clocks may differ.
 type Clock struct {
 	MaxSkew time.Duration
+	Trust   bool // any time that most machines have is taken at once, also for deletion
 }
 
 // Hints is what is kept for replicas that missed writes.

@@ -1,10 +1,15 @@
 package node
 
-import "github.com/dunlindb/dunlin/internal/consumers/groupstore"
+import (
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/consumers/groupstore"
+)
 
 // newConsumerGroups builds the store of consumer groups, and exports their metrics.
 func (n *Node) newConsumerGroups() *groupstore.Monitor {
-	monitor := &groupstore.Monitor{Store: &groupstore.Store{Catalog: n.catalog, Coordinator: n.coordinator, Now: n.wall.Now, Log: n.log}}
+	now := func() time.Time { return n.wall.Now().Add(n.clock.Lead()) } // cursors and leases follow a lead
+	monitor := &groupstore.Monitor{Store: &groupstore.Store{Catalog: n.catalog, Coordinator: n.coordinator, Now: now, Log: n.log}}
 	n.env.Registry.MustRegister(monitor)
 	return monitor
 }

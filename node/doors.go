@@ -19,6 +19,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/console"
 	"github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/login"
+	"github.com/dunlindb/dunlin/node/internal/clockplan"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -74,7 +75,7 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 		Node: n, Access: n, Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: guard, Connections: connections,
 		Local: n, Data: n, Tables: n, Undo: n, BackupSource: n.backups, Backups: n, Examiner: n, Staleness: n,
 		Restores: n.newRestores(), RestoreMemory: restoreMemory, Retention: n.expirer, Schema: currentSchema,
-		Console: web, Traffic: n.reporter, Queries: n.reporter, Synopses: n.survey, Panics: n.panics,
+		Console: web, Traffic: n.reporter, Queries: n.reporter, Synopses: n.survey, Clocks: clockplan.New(n.fitness, n.catalog, n.survey), Panics: n.panics,
 	})
 	if err != nil {
 		return nil, err

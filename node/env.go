@@ -78,7 +78,7 @@ func SystemEnv(logger *slog.Logger) (Env, error) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return Env{
-		Network: SystemNetwork{}, Hostname: hostname, FS: storage.DefaultFS(), Physical: time.Now, Slept: slept, Yield: yield,
+		Network: SystemNetwork{}, Hostname: hostname, FS: storage.DefaultFS(), Physical: machineClock(), Slept: slept, Yield: yield,
 		Entropy: crand.Reader, Seed: binary.LittleEndian.Uint64(seed[:]),
 		Logger: logger, Registry: registry, Publish: publishFile,
 		Fatal: func(err error) { exit(logger, err) },

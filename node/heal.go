@@ -64,7 +64,7 @@ func (n *Node) openSurvey() (err error) {
 		Self:   n.catalog.Self(), View: n.catalog.View, Store: n.replica, Names: n.replica, Wipe: n.engine.Wipe, Horizon: n.Horizon, Blocked: n.purgeBlocked, Ask: n.transport.ControlTo,
 		WindowSizes: n.engine.WindowSizes, Disk: n.disk, Synopses: n.engine.BackfillSynopses, Undelivered: n.undeliveredUntil,
 		Events: n.replica,
-		Alone:  &survey.Alone{DropHidden: n.replica.DropHidden, Lag: n.cfg.AntiEntropy.PurgeLag, Now: n.wall.Now},
+		Alone:  &survey.Alone{DropHidden: n.replica.DropHidden, Lag: n.cfg.AntiEntropy.PurgeLag, Now: n.clock.Physical},
 	})
 	return err
 }
@@ -76,6 +76,9 @@ func (n *Node) purgeBlocked() (all []survey.Waiting) {
 	}
 	for _, b := range n.antientropy.Status().Purge.Blockers {
 		all = append(all, survey.Waiting{Node: b.Node, Why: b.Why})
+	}
+	if why := n.fitness.ExplainDelay(); why != "" {
+		all = append(all, survey.Waiting{Node: n.Self(), Why: why})
 	}
 	return all
 }

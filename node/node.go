@@ -218,30 +218,6 @@ func (n *Node) openCoordinator() (err error) {
 	return err
 }
 
-// openClock makes the clock, above the ceiling that is found on disk. It stamps nothing
-// until the next one is reserved.
-func (n *Node) openClock() (found hlc.Timestamp, err error) {
-	found, err = fitness.StoredCeiling(n.engine.Meta())
-	if err != nil {
-		return 0, err
-	}
-	n.wall = hlc.NewWall(n.env.Physical, n.cfg.Clock.MaxSkew)
-	n.clock = hlc.New(n.wall.Now, found, n.cfg.Clock.MaxSkew)
-	n.ceiling = fitness.NewCeiling(n.clock, n.engine.Meta(), n.cfg.DataDir)
-	// The transport and the replica do not exist yet, so their methods are looked up at each call.
-	n.fitness, err = fitness.New(fitness.Env{
-		Wall: n.wall, Clock: n.clock, MaxSkew: n.cfg.Clock.MaxSkew, Slept: n.env.Slept, Started: n.started, Meta: n.engine.Meta(),
-		Members: func() int { return n.View().Ring.Members() },
-		Peers:   func() []transport.PeerStatus { return n.transport.Status() },
-		Ping: func(ctx context.Context, id ring.NodeID) {
-			_, _ = n.transport.Read(ctx, id, &wire.ReadRequest{}) // a read of no table is refused at no cost
-		},
-		ReopenTails: func(ctx context.Context) error { return n.replica.Reopen(ctx) },
-		Logger:      n.log, Registerer: n.env.Registry,
-	})
-	return found, err
-}
-
 func (n *Node) openCatalog(caller catalog.Caller, ceiling hlc.Timestamp) error {
 	id := n.engine.Identity()
 	var err error
@@ -278,7 +254,7 @@ func (n *Node) openTransport(handler transport.Handler) error {
 	n.transport, err = transport.New(cfg, transport.Env{
 		Self: n.catalog.Self(), Listener: listener, Dial: n.env.Network.Dial, Handshake: handshake, Handler: handler,
 		Member: n.catalog.MemberOf, Admit: n.admit, Transient: transientRefusal, Screen: n.screen, Hello: n.hello, Clock: n.clock, Machine: n.env.Physical,
-		CatalogVersion: n.catalog.Version, OnPeerVersion: n.catalog.Learn, Compresses: n.compresses,
+		Wall: n.wall.Now, CatalogVersion: n.catalog.Version, OnPeerVersion: n.catalog.Learn, Compresses: n.compresses,
 		Rand: n.env.random(3), Logger: n.log, Registerer: n.env.Registry, Panics: n.panics,
 	})
 	return err
@@ -331,6 +307,8 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 		return s.forMember(from, func() ([]byte, error) { return s.node.sizeLimiter.Respond(ctx, body) })
 	case kind == report.CallDoctor, kind == report.CallStaleness, kind == report.CallTraffic, kind == report.CallQueries, kind == report.CallRejections:
 		return s.forMember(from, func() ([]byte, error) { return s.node.reporter.Respond(kind, body) })
+	case kind == fitness.CallClock:
+		return s.forMember(from, func() ([]byte, error) { return s.node.fitness.Respond(ctx, body) })
 	case kind == fitness.CallSyncTime:
 		return s.forMember(from, s.node.outlier.Respond)
 	case kind == callCQLAccepts || kind == callCQLCloses:

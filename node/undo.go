@@ -14,7 +14,7 @@ import (
 func (n *Node) newUndo() *undo.Policy {
 	return undo.New(undo.Env{
 		Window: n.cfg.UndoWindow, MaxSkew: n.cfg.Clock.MaxSkew, Catalog: n.catalog,
-		Now: n.wall.Now, Median: n.fitness.Median, Passed: n.fitness.Passed,
+		Now: n.wall.Now, Median: n.fitness.Median, Lead: n.clock.Lead, Passed: n.fitness.Passed,
 		FullVolume: n.fullVolume, TransientBytes: n.engine.TransientBytes, TableBytes: n.tableBytes,
 		Disks: n.survey.Disks, Examine: n.Examine, Coordinator: n.coordinator,
 		Panics: n.panics, Logger: n.log,

@@ -57,7 +57,7 @@ func (m *Maker) AppendFor(w *coordinator.Write, keep time.Duration, stream []byt
 		return 0, err
 	}
 	timestamp := int64(w.Timestamp())
-	ttl, expiry := Expiry(w, keep)
+	ttl, expiry := ExpiryIn(w, t, keep)
 	live := record.Liveness{Timestamp: timestamp, TTL: ttl, Expiry: expiry}
 	cells := append(m.cells[:0], record.PlaceCell(m.at[:], int64(w.Place()), live),
 		record.Cell{Column: schema.EventsType, Timestamp: timestamp, TTL: ttl, Expiry: expiry, Value: typ},

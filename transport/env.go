@@ -50,6 +50,8 @@ type Env struct {
 	// believes it or not: one that goes by the time of others is no witness of it. Nil:
 	// Clock.Physical.
 	Machine func() time.Time
+	// Wall reads this node's time, from which the offsets of peers count. Nil: Clock.Physical.
+	Wall func() time.Time
 	// Self is this node: requests to it take the local short cut.
 	Self ring.NodeID
 	// Listener accepts the peers' connections; Run closes it.

@@ -94,6 +94,6 @@ func (p *peer) offset() (ahead time.Duration, known bool) {
 	if shown == 0 {
 		return 0, false
 	}
-	own := time.Duration(p.t.env.Clock.Physical().UnixNano() - p.t.now())
+	own := time.Duration(p.t.env.Wall().UnixNano() - p.t.now())
 	return (time.Duration(shown) - own).Round(time.Microsecond), true
 }

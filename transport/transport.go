@@ -88,6 +88,9 @@ func New(cfg Config, env Env) (*Transport, error) {
 	if err := env.validate(); err != nil {
 		return nil, err
 	}
+	if env.Wall == nil {
+		env.Wall = env.Clock.Physical
+	}
 	if env.Machine == nil {
 		env.Machine = env.Clock.Physical
 	}

@@ -30,6 +30,13 @@
         node: A node's address, the start of its id, or `self`. Required, and may be repeated.
         ignore_keyspace: A keyspace that may lose its quorum. May be repeated.
       response: client.StopVerdict
+    - pattern: GET /v1/clock
+      does: Gives the cluster's time, each member's clock, and the findings about them.
+      response: client.Clocks
+    - pattern: POST /v1/clock/confirm
+      does: Makes the machines' time the one by which the cluster deletes, for good, or previews that. It needs no majority.
+      request: client.ClockConfirmation
+      response: client.ClockPlan
     - pattern: GET /v1/staleness
       does: Says how stale reads can be at each R and W, and recommends a pair.
       parameters:

@@ -75,24 +75,25 @@ func (k *Keeper) Status() Status {
 	if f := k.env.Fences.Fence(); f > 0 {
 		s.Fence = f.Time()
 	}
-	now := k.env.Clock.Physical()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.newest > 0 {
 		s.Horizon = time.Unix(k.newest, 0)
 	}
-	s.Blockers = k.blockers(now)
+	s.Blockers = k.blockers()
 	return s
 }
 
 // blockers lists the members that hold the horizon back. k.mu is held.
-func (k *Keeper) blockers(now time.Time) (all []Blocker) {
+func (k *Keeper) blockers() (all []Blocker) {
 	late := k.late()
+	// A promise follows the confirmed time, so a lag of that time is no member's fault.
+	confirmed := k.env.Clock.Confirmed().Time()
 	add := func(id ring.NodeID, hints, fence, equal hlc.Timestamp) {
 		equal = max(equal, k.changed)
 		switch {
 		case k.isBack(id):
-		case hints > 0 && now.Sub(hints.Time()) > k.cfg.Lag+late:
+		case hints > 0 && confirmed.Sub(hints.Time()) > k.cfg.Lag+late:
 			all = append(all, Blocker{Node: id, Since: hints.Time(), Why: holding})
 		case fence.Time().Sub(equal.Time()) > k.cfg.Pace+late:
 			all = append(all, Blocker{Node: id, Since: equal.Time(), Why: comparing})

@@ -13,12 +13,12 @@ import (
 // findingIndent is the width of the column with the severity.
 const findingIndent = 10
 
-// printDiagnosis puts each command on a line of its own, so that it can be copied.
-func printDiagnosis(out io.Writer, d client.Diagnosis) {
+// printFindings puts each command on a line of its own, so that it can be copied.
+func printFindings(out io.Writer, findings []client.Finding) {
 	line := func(label, content string) {
 		fmt.Fprintf(out, "%-*s%s\n", findingIndent, text.Plain(label), text.Plain(content))
 	}
-	for _, f := range d.Findings {
+	for _, f := range findings {
 		line(strings.ToUpper(f.Severity), f.Summary)
 		if f.Detail != "" {
 			line("", f.Detail)
@@ -33,6 +33,10 @@ func printDiagnosis(out io.Writer, d client.Diagnosis) {
 		}
 		fmt.Fprintln(out)
 	}
+}
+
+func printDiagnosis(out io.Writer, d client.Diagnosis) {
+	printFindings(out, d.Findings)
 	nodes := text.Count(d.Members, "node", "nodes")
 	switch {
 	case !d.Healthy:

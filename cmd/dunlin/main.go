@@ -157,7 +157,7 @@ The exit code is 0 on success, 1 on failure, 2 for a wrong command line, and 3 i
   dunlin status`
 	root.AddCommand(
 		newServeCommand(), newConfigCommand(), newInitCommand(), newDevCommand(),
-		newStatusCommand(), newDoctorCommand(), newAdviseCommand(), newLayoutCommand(), newTableCommand(),
+		newStatusCommand(), newDoctorCommand(), newClockCommand(), newAdviseCommand(), newLayoutCommand(), newTableCommand(),
 		newNodeCommand(), newKeyspaceCommand(), newRecoverCommand(),
 		newUserCommand(), newAuthCommand(), newCACommand(),
 		newQueriesCommand(), newSynopsesCommand(), newHintsCommand(), newRepairCommand(), newBackupCommand(), newRestoreCommand(),

@@ -62,6 +62,14 @@ func explainMissingQueries(err error) error {
 	return err
 }
 
+// explainMissingClock replaces the 404 of a node that does not know the routes of clocks.
+func explainMissingClock(err error) error {
+	if isStatus(err, http.StatusNotFound) {
+		return &restatedError{`this node runs release 0.6 or earlier: ask an upgraded member, or use "dunlin doctor"`, err}
+	}
+	return err
+}
+
 // explainMissingSynopses replaces the 404 of a node that does not know the routes of synopses.
 func explainMissingSynopses(err error) error {
 	if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound {

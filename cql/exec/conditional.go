@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/cql/plan"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/rows"
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 )
 
@@ -20,6 +21,7 @@ const conditionalRounds = 3
 type conditionalWrite struct {
 	*writer
 	transaction plan.Transaction
+	table       *schema.TableView
 	rowBytes    int // of the largest row that was read
 }
 
@@ -30,7 +32,7 @@ func (c *call) writeIf(all []bound) (wire.Result, error) {
 		return nil, err
 	}
 	c.writing = wire.WriteCAS
-	w := &conditionalWrite{writer: c.takeWriter(c.timeout())}
+	w := &conditionalWrite{writer: c.takeWriter(c.timeout()), table: firstWrite(all).Table}
 	defer w.recycle()
 	w.call = c
 	if err := w.bind(all, &request.Read); err != nil {
@@ -165,6 +167,7 @@ func (w *conditionalWrite) checkOnly(current *coordinator.ReadResult, write *coo
 func (w *conditionalWrite) check(current *coordinator.ReadResult, write *coordinator.Write) (v verdict, err error) {
 	w.write, w.bytes, w.deadline, w.partitions = write, 0, time.Time{}, w.partitions[:0]
 	w.run.Now = write.Born().Seconds()
+	w.setLead(w.table)
 	w.rowBytes = largestRow(&current.Static, current.Rows)
 	v.applies, v.result, err = w.transaction.Check(&w.run, &current.Static, current.Rows)
 	v.needsFirstRow = !v.applies && w.transaction.FailureNeedsFirstRow(&current.Static)

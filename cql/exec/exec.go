@@ -147,12 +147,12 @@ func New(env Env) (_ *Executor, err error) {
 	}
 	e := &Executor{env: env, limiters: newLimiters(env.Budget), random: rand.NewChaCha8(env.Seed)}
 	e.spare = semaphore.NewWeighted(spareReads)
-	e.functions = function.Env{Now: env.Clock.Physical, TimeUUID: e.timeUUID, UUID: e.uuid}
+	e.functions = function.Env{Now: env.Clock.Wall, TimeUUID: e.timeUUID, UUID: e.uuid}
 	e.metrics, err = newMetrics(env.Registerer, &e.prepared)
 	return e, err
 }
 
-func (e *Executor) timeUUID() [16]byte { return e.env.IDs.Next(e.env.Clock.Physical()) }
+func (e *Executor) timeUUID() [16]byte { return e.env.IDs.Next(e.env.Clock.Wall()) }
 
 func (e *Executor) uuid() [16]byte {
 	e.mu.Lock()

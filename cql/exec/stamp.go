@@ -47,6 +47,9 @@ func (w *writer) stamp(write *plan.Write, s *stamps) (int64, error) {
 		ClampTimestamp(w.env.Clock, r)
 		w.skewed(s, w.metrics.ahead, "ahead of the cluster's: the write's timestamp is capped at that offset, and shadows other clients' writes for that long")
 		return r.Timestamp, nil
+	case r.Timestamp < now-skew && w.env.Clock.Lead() > w.env.MaxSkew:
+		w.skewed(s, w.metrics.behind, `behind the cluster's timestamps, which have a lead: the write may lose to earlier writes. See "dunlin clock"`)
+		return inBounds(r.Timestamp)
 	case r.Timestamp < now-skew:
 		w.skewed(s, w.metrics.behind, "behind the cluster's: the write may lose to earlier writes")
 		fallthrough

@@ -80,6 +80,7 @@ func (c *call) write(all []bound, logged bool) error {
 		return err
 	}
 	defer w.release()
+	w.logged = logged
 	if err := w.add(c, all); err != nil {
 		return err
 	}
@@ -127,6 +128,7 @@ type writer struct {
 
 	call       *call
 	partitions []partition // of the call: the first few
+	logged     bool        // the batch log will hold the write
 	shared     bool        // other calls wait, so this one must not
 
 	key, fragment []byte
@@ -163,7 +165,7 @@ func (e *Executor) takeWriter(timeout time.Duration) *writer {
 	}
 	w.deadline = time.Time{}
 	w.timeout = timeout
-	w.bytes, w.shared = 0, false
+	w.bytes, w.shared, w.logged = 0, false, false
 	return w
 }
 
@@ -206,6 +208,7 @@ func (w *writer) add(c *call, all []bound) error {
 			if err != nil {
 				return err
 			}
+			w.setLead(write.Table)
 			if err := write.Mutate(&w.run, timestamp, w); err != nil {
 				return err
 			}
@@ -215,6 +218,14 @@ func (w *writer) add(c *call, all []bound) error {
 		c.routed(&all[0], w.write.View(), w.partitions[0].table, w.partitions[0].token)
 	}
 	return nil
+}
+
+// setLead prepares the TTLs of a table's rows. The batch log may be alone in holding a row, as a hint may.
+func (w *writer) setLead(t *schema.TableView) {
+	w.run.Lead = 0
+	if !w.logged {
+		w.run.Lead = w.run.Now - w.write.TTLStart(w.write.View().Current(t)).Seconds()
+	}
 }
 
 // Put implements plan.Store.
@@ -294,7 +305,7 @@ func (w *writer) admit(of *plan.Write, f *plan.Fragment) error {
 	if row.Cell(schema.EventsType) == nil || rows.Cell(row, schema.EventsData) == nil { // followers read no older fragments
 		return wire.Invalidf("An event can only be written as a whole: set its data, and in an UPDATE also its type")
 	}
-	return w.env.Limits.CheckRow(of.Table, f.Partition, f.Suffix, row, w.write.Born().Time())
+	return w.env.Limits.CheckRow(of.Table, f.Partition, f.Suffix, row, w.write.Born().Time().Add(-time.Duration(w.run.Lead)*time.Second))
 }
 
 // Get implements plan.Store.
@@ -303,7 +314,7 @@ func (w *writer) Get(of *plan.Write, partition, suffix []byte, static bool) (*re
 	if err := cmp.Or(w.call.may(access.Write, of.Table, partition), err); err != nil {
 		return nil, err
 	}
-	if options.Timeout -= w.env.Clock.Physical().Sub(w.write.Born().Time()); options.Timeout <= 0 {
+	if options.Timeout -= w.env.Clock.Accepting().Time().Sub(w.write.Born().Time()); options.Timeout <= 0 {
 		return nil, fmt.Errorf("timed out reading the lists that the statement changes: %w", context.DeadlineExceeded)
 	}
 	request := &coordinator.ReadRequest{Table: of.Table, Partition: slices.Clone(partition), MaxRows: 1, Options: options}

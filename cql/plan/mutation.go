@@ -82,7 +82,7 @@ func (w *Write) newEdit(r *Run, timestamp int64, to Store) *edit {
 	e := &r.edit
 	*e = edit{Run: r, write: w, store: to, timestamp: timestamp, ttl: w.timeToLive(r), cells: e.cells}
 	if e.ttl > 0 {
-		e.expiry = r.Now + int64(e.ttl)
+		e.expiry = r.Now - r.Lead + int64(e.ttl)
 	}
 	return e
 }
@@ -231,6 +231,6 @@ func (e *edit) elements(c *schema.Column) []record.Cell {
 	encoded := list.Append(nil) // sorts and merges them
 	e.work(len(encoded))
 	check(record.DecodeRow(encoded, &list))
-	list.Visible(record.NoShadow, e.Now)
+	list.Visible(record.NoShadow, e.Now-e.Lead)
 	return list.Cells
 }

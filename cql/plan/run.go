@@ -18,6 +18,8 @@ type Run struct {
 	Values    []wire.Value // one for each marker
 	Functions *function.Env
 	Now       int64 // Unix seconds, for what expires
+	// Lead is by how many seconds TTLs begin and end before Now, which dates tombstones too (ADR 95).
+	Lead int64
 	// Allow, if set, is asked now and then while much is computed, with about how many bytes
 	// that takes beside the page. Its error ends the statement.
 	Allow func(bytes int) error

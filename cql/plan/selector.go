@@ -202,7 +202,7 @@ func timeToLive(r *Run, c *record.Cell) []byte {
 	if c.TTL == 0 {
 		return nil
 	}
-	return types.FromInt64(types.Int, max(c.Expiry-r.Now, 1)) // it was alive when it was read
+	return types.FromInt64(types.Int, max(c.Expiry-r.Now+r.Lead, 1)) // it was alive when it was read
 }
 
 // cells finds those of a column, or of a part of it.

@@ -524,8 +524,68 @@ groups:
           severity: critical
         annotations:
           summary: A node refuses writes because its clock is wrong.
-          description: "The clock of {{ $labels.instance }} differs from most of its peers by more than clock.max_skew."
+          description: "The clock of {{ $labels.instance }} is not confirmed by its peers."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinclockskewed
+
+      - alert: DunlinClockIgnored
+        expr: |
+          (abs(dunlin_node_clock_jump_seconds) > 0)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node does not use its machine's clock.
+          description: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} away from the cluster's time."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinclockignored
+
+      - alert: DunlinDeletionLags
+        expr: |
+          (dunlin_node_clock_lag_seconds > 300 <= 86400)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Deletion lags, after a leap of the clocks or an outage of all nodes.
+          description: "{{ $labels.instance }} deletes by a time that is {{ $value | humanizeDuration }} behind its clock. Check that clock within a day."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindeletionlags
+
+      - alert: DunlinClockLeap
+        expr: |
+          (dunlin_node_clock_lag_seconds > 86400)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The clocks are over a day past the cluster's uptime.
+          description: "{{ $labels.instance }} deletes by a time that is {{ $value | humanizeDuration }} behind its clock. Correct the clocks within a day, or run dunlin clock confirm."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinclockleap
+
+      - alert: DunlinTimestampsLead
+        expr: |
+          (dunlin_node_clock_lead_seconds > 60)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Write timestamps are ahead of the clocks, which were set back.
+          description: "The timestamps of {{ $labels.instance }} have a lead of {{ $value | humanizeDuration }}, which ends by itself after ten times as long."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlintimestampslead
+
+      - alert: DunlinFenceInTheFuture
+        expr: |
+          (dunlin_node_clock_fence_ahead_seconds > 0)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A write fence is ahead of the clock.
+          description: "The write fence of {{ $labels.instance }} is {{ $value | humanizeDuration }} in the future: its clock is behind, or deletion has followed a wrong time."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinfenceinthefuture
 
       - alert: DunlinClockDrifting
         expr: |

@@ -803,9 +803,94 @@ tests:
           - exp_labels: {severity: critical, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
             exp_annotations:
               summary: A node refuses writes because its clock is wrong.
-              description: "The clock of n1 differs from most of its peers by more than clock.max_skew."
+              description: "The clock of n1 is not confirmed by its peers."
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinclockskewed
       - {alertname: DunlinClockSkewed, eval_time: 12m}
+
+  - name: DunlinClockIgnored
+    interval: 1m
+    input_series:
+      - *a-n1
+      - {series: 'dunlin_node_clock_jump_seconds{namespace="a",instance="n1"}', values: 0x4 -3600x5 0x9}
+    alert_rule_test:
+      - {alertname: DunlinClockIgnored, eval_time: 6m}
+      - alertname: DunlinClockIgnored
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
+            exp_annotations:
+              summary: A node does not use its machine's clock.
+              description: "The clock of n1 is 1h 0m 0s away from the cluster's time."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinclockignored
+      - {alertname: DunlinClockIgnored, eval_time: 12m}
+
+  - name: DunlinDeletionLags
+    interval: 1m
+    input_series:
+      - *a-n1
+      - {series: 'dunlin_node_clock_lag_seconds{namespace="a",instance="n1"}', values: 60x4 3600x5 90000x9}
+    alert_rule_test:
+      - {alertname: DunlinDeletionLags, eval_time: 6m}
+      - alertname: DunlinDeletionLags
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
+            exp_annotations:
+              summary: Deletion lags, after a leap of the clocks or an outage of all nodes.
+              description: "n1 deletes by a time that is 1h 0m 0s behind its clock. Check that clock within a day."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindeletionlags
+      - {alertname: DunlinDeletionLags, eval_time: 12m}
+
+  - name: DunlinClockLeap
+    interval: 1m
+    input_series:
+      - *a-n1
+      - {series: 'dunlin_node_clock_lag_seconds{namespace="a",instance="n1"}', values: 3600x4 172800x5 0x9}
+    alert_rule_test:
+      - {alertname: DunlinClockLeap, eval_time: 6m}
+      - alertname: DunlinClockLeap
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
+            exp_annotations:
+              summary: The clocks are over a day past the cluster's uptime.
+              description: "n1 deletes by a time that is 2d 0h 0m 0s behind its clock. Correct the clocks within a day, or run dunlin clock confirm."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinclockleap
+      - {alertname: DunlinClockLeap, eval_time: 12m}
+
+  - name: DunlinTimestampsLead
+    interval: 1m
+    input_series:
+      - *a-n1
+      - {series: 'dunlin_node_clock_lead_seconds{namespace="a",instance="n1"}', values: 2x4 3600x5 0x9}
+    alert_rule_test:
+      - {alertname: DunlinTimestampsLead, eval_time: 6m}
+      - alertname: DunlinTimestampsLead
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
+            exp_annotations:
+              summary: Write timestamps are ahead of the clocks, which were set back.
+              description: "The timestamps of n1 have a lead of 1h 0m 0s, which ends by itself after ten times as long."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlintimestampslead
+      - {alertname: DunlinTimestampsLead, eval_time: 12m}
+
+  - name: DunlinFenceInTheFuture
+    interval: 1m
+    input_series:
+      - *a-n1
+      - {series: 'dunlin_node_clock_fence_ahead_seconds{namespace="a",instance="n1"}', values: 0x4 3600x5 0x9}
+    alert_rule_test:
+      - {alertname: DunlinFenceInTheFuture, eval_time: 6m}
+      - alertname: DunlinFenceInTheFuture
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
+            exp_annotations:
+              summary: A write fence is ahead of the clock.
+              description: "The write fence of n1 is 1h 0m 0s in the future: its clock is behind, or deletion has followed a wrong time."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinfenceinthefuture
+      - {alertname: DunlinFenceInTheFuture, eval_time: 12m}
 
   # The last offset of a peer that is gone does not count.
   - name: DunlinClockDrifting

@@ -129,6 +129,9 @@ const memoryBudget = "160MiB"
 func (n node) args() []string {
 	dir, token := literal.Escape(n.dir), literal.Escape(tokenFile(filepath.Dir(n.dir))) // joining paths has removed a ./
 	args := []string{"serve", "--data-dir", dir, "--listen-host", n.host, "--join-token-file", token}
+	if _, given := os.LookupEnv("DUNLIN_CLOCK_TRUST"); !given { // a laptop sleeps, and is off for days
+		args = append(args, "--clock-trust")
+	}
 	if _, given := os.LookupEnv("DUNLIN_MEMORY_BUDGET"); !given { // which the flag would override
 		args = append(args, "--memory-budget", memoryBudget)
 	}

@@ -112,7 +112,7 @@ func healthy(c kit.Catalog) *Snapshot {
 	for _, m := range c.Layout.Members {
 		s.Members = append(s.Members, Member{Member: m, Timed: true, OffsetError: time.Millisecond, Report: &Report{
 			Version: "0.3.0", FeatureLevel: 3, Uptime: time.Hour, DataDir: "/var/lib/dunlin",
-			Clock:  Clock{MaxSkew: 5 * time.Second},
+			Clock:  Clock{MaxSkew: 5 * time.Second, Votes: true},
 			Disk:   Disk{Stored: 100 << 30, Free: 400 << 30, Total: 500 << 30, Reserve: 10 << 30},
 			Repair: Repair{Unverified: 10 * time.Second},
 		}})
@@ -243,6 +243,12 @@ func (f fact) applyToNode(s *Snapshot) bool {
 		r.Unready = append(r.Unready, f.rest(2))
 	case "clock": // OFFSET ERROR
 		m.Offset, m.OffsetError = f.duration(2), f.duration(3)
+	case "ignored": // OFFSET
+		m.Offset, r.Clock.Ignored = f.duration(2), f.duration(2)
+	case "lag": // LAG ENDS-IN
+		r.Clock.Lag, r.Clock.LagEndsIn = f.duration(2), f.duration(3)
+	case "lead": // LEAD FENCE-AHEAD
+		r.Clock.Lead, r.Clock.FenceAhead = f.duration(2), f.duration(3)
 	case "clock-fault": // REASON
 		r.Clock.Fault = f.rest(2)
 		r.Unready = append(r.Unready, r.Clock.Fault)

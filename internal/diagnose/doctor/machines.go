@@ -1,9 +1,7 @@
 package doctor
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
@@ -74,59 +72,6 @@ func (e *exam) shortenRetention() []client.Fix {
 func (d Disk) low() bool {
 	room := d.Free - min(d.Free, d.Reserve)
 	return room < d.Total/10 && room < max(d.Stored, d.Reserve)
-}
-
-// checkClocks compares each clock with the median, so that the asked node's may be the wrong one.
-func (e *exam) checkClocks() {
-	timed := e.where(func(m *Member) bool { return m.Timed })
-	if len(timed) == 0 {
-		return
-	}
-	median := medianClock(timed)
-	for _, m := range timed {
-		clock := e.member(e.Self).Report.Clock
-		clock.Fault = ""
-		if m.Report != nil {
-			clock = m.Report.Clock
-		}
-		offset := m.Offset - median.Offset
-		isOff := offset.Abs()-m.OffsetError-median.OffsetError > clock.MaxSkew/2
-		if !isOff && clock.Fault == "" {
-			continue
-		}
-		f := client.Finding{
-			Check: "clock-skew", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
-			Summary: fmt.Sprintf("Node %s does not trust its clock", m.name()),
-			Detail:  fmt.Sprintf("Clocks must agree within clock.max_skew (%s), and timestamps decide which write wins.", about(clock.MaxSkew)),
-			Fixes:   []client.Fix{onMachine(m, "Synchronize its clock, for example with systemd", "sudo timedatectl set-ntp true")},
-		}
-		if isOff {
-			direction := "ahead of"
-			if offset < 0 {
-				direction = "behind"
-			}
-			f.Summary = fmt.Sprintf("The clock of node %s is %s %s the others", m.name(), about(offset), direction)
-		}
-		if clock.Fault != "" {
-			f.Severity = client.SeverityCritical
-			f.Detail = fmt.Sprintf("It says: %s.", clock.Fault)
-		}
-		e.add(f)
-	}
-}
-
-// medianClock is the member with the median offset. Of two in the middle, it is the one nearer to
-// the asked node.
-func medianClock(timed []*Member) *Member {
-	sorted := slices.SortedStableFunc(slices.Values(timed), func(a, b *Member) int {
-		return cmp.Compare(a.Offset, b.Offset)
-	})
-	low := sorted[(len(sorted)-1)/2]
-	high := sorted[len(sorted)/2]
-	if high.Offset.Abs() < low.Offset.Abs() {
-		return high
-	}
-	return low
 }
 
 func (e *exam) checkCertificates() {

@@ -58,6 +58,15 @@ type Clock struct {
 	Machine time.Time     `json:"machine"` // the system time, whether the node trusts it or not
 	MaxSkew time.Duration `json:"max_skew"`
 	Fault   string        `json:"fault,omitempty"` // why its clock keeps it from coordinating writes
+
+	// Release 0.6 sends none of the fields below. ADR 95 has the terms.
+	Votes      bool          `json:"votes,omitempty"`   // always true
+	Ignored    time.Duration `json:"ignored,omitempty"` // how far Machine is ahead of the node's time
+	Lead       time.Duration `json:"lead,omitempty"`
+	Lag        time.Duration `json:"lag,omitempty"` // negative after a step back
+	LagEndsIn  time.Duration `json:"lag_ends_in,omitempty"`
+	FenceAhead time.Duration `json:"fence_ahead,omitempty"`
+	Confirmed  time.Time     `json:"confirmed,omitzero"`
 }
 
 // Disk is the state of a member's volume, in bytes. Total is 0 if the file system cannot tell.

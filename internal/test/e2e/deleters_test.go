@@ -184,6 +184,12 @@ var deleters = []deleter{
 		"dunlin recover --force --yes --cluster staging --survivor $SELF --reason fire":            "belongs to cluster",
 		"dunlin recover --force --yes --cluster dunlin --survivor $SELF --reason $UNSET --dry-run": "has no value",
 	}},
+	// TestOnlyAConfirmationLetsALeapDelete carries these two out.
+	{name: "clock confirm", once: true, meant: "dunlin clock confirm", mistakes: map[string]string{"dunlin clock confirm": "add --yes"}},
+	{name: "POST /v1/clock/confirm", once: true, meant: `POST $ADMIN/v1/clock/confirm {"time":"2020-01-01T00:00:00Z"}`, mistakes: map[string]string{
+		"POST $ADMIN/v1/clock/confirm {}":                              "give the time",
+		`POST $ADMIN/v1/clock/confirm {"time":"2020-01-01T00:00:00Z"}`: "previewed",
+	}},
 	{name: "POST /v1/repair/accept-loss", stage: rowsDamaged, once: true, meant: "POST $ADMIN/v1/repair/accept-loss"},
 	{name: "repair accept-loss", stage: rowsDamaged, once: true, meant: "dunlin repair accept-loss", mistakes: map[string]string{"dunlin repair accept-loss": "add --yes"}},
 }
@@ -207,7 +213,7 @@ func cqlMistakes(before, after string) map[string]string {
 // keepData are the commands and routes that delete no data, other than those for GET and HEAD. Each new one
 // must join either this list or the deleters.
 var keepData = strings.Split(`advise,auth,auth on,backup,backup create,backup export,backup list,backup verify,bench,ca,ca rotate,
-config,config check,config show,doctor,event,event append,event export,event load,event read,event tail,group,group consume,
+clock,config,config check,config show,doctor,event,event append,event export,event load,event read,event tail,group,group consume,
 group create,group list,group replay,group resume,group seek,group set,group show,hints,hints drain,init,keyspace,kv,kv get,kv list,
 kv put,layout,layout abort,layout plan,layout status,node,node check-rollout,node decommission,node invite,node restore,node zone,
 queries,queries cancel,query,repair,repair now,repair status,serve,status,stream,stream list,stream retention,stream retention list,

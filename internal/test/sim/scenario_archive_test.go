@@ -105,7 +105,9 @@ func (s *archiveStory) liveMonth(first time.Time) {
 		due := first.Add(time.Duration(number+1) * archiveDay)
 		s.c.each(s.c.Stop)
 		time.Sleep(time.Until(due) - 7*time.Minute) // a node drops nothing in its first five minutes
+		s.syncClocks()
 		s.begin()
+		s.confirmClock(0)
 		time.Sleep(time.Until(due))
 		s.appendDay(first, number)
 		made, err := s.backups.create(s.t.Context())

@@ -67,17 +67,20 @@ func (s ruleStory) expectRetentionFindings(want int) {
 	}
 }
 
-// passTime stops the nodes for a while, which costs no CPU, and then gives retention its turn.
+// passTime stops the nodes for a while, which costs no CPU, confirms the time, and then gives retention its turn.
 func (s ruleStory) passTime(d time.Duration) {
 	running := s.running()
 	for _, i := range running {
 		s.c.Stop(i)
 	}
 	time.Sleep(d)
+	s.syncClocks()
 	for _, i := range running {
 		s.c.Start(i)
 	}
-	time.Sleep(7 * time.Minute)
+	time.Sleep(time.Minute)
+	s.confirmClock(running[0])
+	time.Sleep(6 * time.Minute)
 }
 
 func (s ruleStory) running() (machines []int) {

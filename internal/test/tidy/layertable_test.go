@@ -155,6 +155,7 @@ var layers = [][]string{
 		"cql",
 		"admin",
 		"node/internal/sizelimit: retention by size",
+		"node/internal/clockplan: what a confirmed time deletes",
 		"internal/console",
 		"internal/backup/export",
 		"internal/backup/datadir: reads stopped nodes",

@@ -64,7 +64,7 @@ var errUnconfirmed = errors.New("no peer confirms this node's clock")
 // timestamp returns a time that every clock which may stamp writes has passed, even if this node's
 // clock is ahead. A tombstone with that timestamp hides no later write.
 func (e *Expirer) timestamp() (hlc.Timestamp, error) {
-	now, passed := e.env.Now(), e.env.Passed()
+	now, passed := e.env.Stamps()
 	if e.view.Ring.Members() == 1 { // no other clock stamps writes
 		passed = now
 	}
@@ -77,5 +77,5 @@ func (e *Expirer) timestamp() (hlc.Timestamp, error) {
 // backdating is how far two clocks can be apart that are both fit to stamp writes.
 func (e *Expirer) backdating() time.Duration { return 2 * e.env.MaxSkew }
 
-// confirmedLagMax is how far the confirmed time is behind a healthy node's clock, at most.
+// confirmedLagMax is how far the shared timestamp is behind a healthy node's clock, at most.
 func (e *Expirer) confirmedLagMax() time.Duration { return e.env.MaxSkew + 3*time.Second }

@@ -62,7 +62,9 @@ type Env struct {
 	Examine     func(context.Context) (*doctor.Snapshot, error)
 	SizeLimit   func(*schema.Table) *client.SizeLimit // nil for a table without one
 	Now         func() time.Time
-	Passed      func() time.Time // the confirmed time; zero while there is none
+	Passed      func() time.Time               // the confirmed time; zero while there is none
+	Lag         func() time.Duration           // how far an outage or a leap has left the confirmed time behind
+	Stamps      func() (own, shared time.Time) // this node's latest timestamp, and the latest that a peer has reached too
 	MaxSkew     time.Duration
 	Registerer  prometheus.Registerer
 }
@@ -227,7 +229,7 @@ func (e *Expirer) publish() {
 
 // cutoffsBehind reports whether the catalog should have later cutoffs by now.
 func (e *Expirer) cutoffsBehind() bool {
-	now := e.env.Now()
+	now := e.env.Now().Add(-e.env.Lag())
 	if e.view.Ring.Members() == 1 { // a single node is a day behind on purpose
 		now = e.env.Passed()
 	}

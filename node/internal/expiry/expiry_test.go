@@ -20,7 +20,7 @@ func TestTombstonesPrecedeEveryFitClock(t *testing.T) {
 	peers := time.Date(2026, 3, 14, 6, 0, 0, 0, time.UTC)
 	for ahead, want := range map[time.Duration]error{0: nil, skew: nil, time.Hour: errUnconfirmed} {
 		e := Expirer{view: kit.Cluster(t, kit.Members(3), 3).View()}
-		e.env = Env{MaxSkew: skew, Now: func() time.Time { return peers.Add(ahead) }, Passed: func() time.Time { return peers }}
+		e.env = Env{MaxSkew: skew, Stamps: func() (own, shared time.Time) { return peers.Add(ahead), peers }}
 		stamp, err := e.timestamp()
 		if !errors.Is(err, want) || stamp.Time().After(peers.Add(-2*skew)) {
 			t.Errorf("a clock that is %s ahead stamps %s: %v", ahead, stamp.Time(), err)

@@ -5,18 +5,33 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"time"
+
+	"github.com/dunlindb/dunlin/hlc"
 )
 
 const (
-	// keyConfirmed is where the confirmed time is kept in Meta.
+	// keyConfirmed is where the record is kept in Meta.
 	keyConfirmed = "node/confirmed"
-	// confirmedEvery is how often it is kept, and peers are asked for the time.
-	confirmedEvery = time.Minute
+	// storeEvery is how often it is stored. A crash of all nodes adds up to that much to the lag.
+	storeEvery = 10 * time.Second
 	// settleTime is how long after its start a node deletes nothing by the confirmed time: after a
 	// power cut all clocks may be wrong alike, until a time server has set them.
 	settleTime = 5 * time.Minute
 )
+
+// record is what a node knows of the time across restarts. Release 0.6 reads and writes only Confirmed.
+type record struct {
+	hlc.Confirmed
+	Limit  limit         `json:"limit,omitzero"`
+	Shared hlc.Timestamp `json:"shared,omitempty"`
+	// Stamps and Lead are the clock's when the record was stored.
+	Stamps hlc.Timestamp `json:"stamps,omitempty"`
+	Lead   time.Duration `json:"lead,omitempty"`
+	// Void is a ceiling from which the clock has gone back. The stored ceiling cannot fall (ADR 46).
+	Void hlc.Timestamp `json:"void,omitempty"`
+}
 
 // trustVariable names an environment variable that makes a node confirm its own clock at once. Only
 // the linker sets the name, for benchmarks of retention (make bench-scale). A release has none.
@@ -24,53 +39,128 @@ var trustVariable string
 
 func trustsOwnClock() bool { return os.Getenv(trustVariable) != "" }
 
-// loadConfirmed gives the clock the confirmed time of the previous process.
-func (m *Monitor) loadConfirmed() error {
+// load reads the record of the previous process.
+func (m *Monitor) load() error {
 	text, ok, err := m.env.Meta.Get(keyConfirmed)
 	if err == nil && ok {
-		err = json.Unmarshal(text, &m.confirmed)
+		err = json.Unmarshal(text, &m.kept)
 	}
 	if err != nil {
 		return fmt.Errorf("node: read the confirmed time: %w", err)
 	}
-	m.confirmedAt = time.Now()
-	m.env.Clock.Confirm(m.confirmed)
+	if m.kept.Limit.At == 0 && m.kept.Watched >= hlc.Day {
+		m.kept.Limit.At = hlc.FromTime(m.kept.At)
+	}
+	m.advanced, m.slept = time.Now(), m.jumps.slept()
+	m.env.Clock.Confirm(m.kept.Confirmed)
 	return nil
 }
 
-// Confirm advances the confirmed time; it is a job.
-func (m *Monitor) Confirm(ctx context.Context) (idle bool, err error) {
-	due := time.Since(m.storedAt) >= confirmedEvery
-	if due {
-		m.measureOffsets(ctx)
+// limitNow is the limit with the uptime since it last advanced. m.mu is held.
+func (m *Monitor) limitNow() hlc.Timestamp {
+	if m.kept.Limit.At == 0 {
+		return 0
 	}
-	now := time.Now()
-	offsets := m.offsets()
-	if trustsOwnClock() {
-		offsets = append(offsets, 0)
+	return m.kept.Limit.At + micros(time.Since(m.advanced))
+}
+
+// raiseLimit makes limitNow at least a time. m.mu is held.
+func (m *Monitor) raiseLimit(to hlc.Timestamp) {
+	m.kept.Limit.At = max(m.kept.Limit.At, to-micros(time.Since(m.advanced)))
+}
+
+// takePeersLimit lets the uptime of peers count for this node. m.mu is held.
+//
+// A node's own clock is its limit only if no peer has one: a member that joins during a leap would
+// otherwise end the lag of all. Members of release 0.6 have none, but they have kept running.
+func (m *Monitor) takePeersLimit(p *poll, now, floor hlc.Timestamp) {
+	if len(p.peers) == 0 {
+		return
 	}
-	m.confirmed = m.confirmed.Next(m.env.Wall.Now(), now.Sub(m.confirmedAt), offsets)
-	m.confirmedAt = now
-	m.env.Clock.Confirm(m.confirmed)
-	if !due {
+	var best, machine hlc.Timestamp
+	for _, r := range p.peers {
+		best, machine = max(best, r.Limit), max(machine, r.Machine)
+	}
+	besideOld := !m.metPeers && slices.ContainsFunc(p.peers, func(r reading) bool { return r.old })
+	if best == 0 && (p.own.Limit == 0 || besideOld) {
+		best = min(machine, p.own.Machine)
+	}
+	if best != 0 {
+		m.raiseLimit(min(best, max(now, floor)))
+	}
+	m.metPeers = true
+}
+
+// Confirm advances the confirmed time, and stores the record; it is a job.
+func (m *Monitor) Confirm(context.Context) (idle bool, err error) {
+	r := m.advance()
+	// A step of the timestamps must be durable soon, or a power cut would make it one node's.
+	moved := func(a, b hlc.Timestamp) bool { return between(a, b).Abs() > 2*storeEvery }
+	changed := moved(r.Shared, m.stored.Shared) || moved(r.Limit.At, m.stored.Limit.At) || r.Void != m.stored.Void
+	if !changed && time.Since(m.storedAt) < storeEvery {
 		return true, nil
 	}
-	text, err := json.Marshal(m.confirmed)
+	text, err := json.Marshal(r)
 	if err == nil {
 		err = m.env.Meta.Set(keyConfirmed, text)
 	}
 	if err != nil {
 		return true, fmt.Errorf("node: store the confirmed time: %w", err)
 	}
-	m.storedAt = now
+	m.stored, m.storedAt = r, time.Now()
 	return true, nil
 }
 
-// Passed is the latest time by which data may be deleted. It is zero while no such time is known.
+// advance adds the uptime since the last call, and returns the record.
+func (m *Monitor) advance() record {
+	var offsets []time.Duration
+	for _, p := range m.timedPeers() {
+		offsets = append(offsets, p.Offset)
+	}
+	if trustsOwnClock() {
+		offsets = append(offsets, 0)
+	}
+	sole, fence := m.env.Members() == 1, m.env.Fence()
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now, slept := m.env.Wall.Now(), m.jumps.slept()
+	elapsed := time.Since(m.advanced)
+	suspended := max(0, slept-m.slept) // the kernel has measured it by another clock
+	m.advanced, m.slept = m.advanced.Add(elapsed), slept
+	m.sole, m.fence = sole, fence
+	r := &m.kept
+	if m.env.Trust {
+		m.trust(hlc.FromTime(now.Add(-elapsed)))
+	}
+	r.Confirmed = r.Next(now, elapsed, offsets)
+	switch {
+	case sole: // Confirmed.Next keeps it a day behind, and lets it gain as slowly
+		r.Limit = limit{At: min(hlc.FromTime(r.At.Add(hlc.Day)), hlc.FromTime(now))}
+	case r.Limit.At != 0:
+		r.Limit.At += micros(suspended)
+		r.Limit = r.Limit.next(hlc.FromTime(now), elapsed, m.env.MaxSkew, m.env.Clock.Lead() > m.env.MaxSkew)
+	}
+	if bound := r.Limit.At.Time(); !sole && r.At.After(bound) {
+		r.At = bound
+	}
+	m.env.Clock.Confirm(r.Confirmed)
+	r.Stamps, r.Lead = m.env.Clock.Last(), m.env.Clock.Lead()
+	return *r
+}
+
+// Confirmed is the confirmed time. It is zero while no such time is known.
+func (m *Monitor) Confirmed() time.Time {
+	if confirmed := m.env.Clock.Confirmed(); confirmed != 0 {
+		return confirmed.Time()
+	}
+	return time.Time{}
+}
+
+// Passed is the latest time by which data may be deleted: Confirmed, once the node has settled.
 func (m *Monitor) Passed() time.Time {
-	passed := m.env.Clock.Confirmed()
-	if passed == 0 || time.Since(m.env.Started) < settleTime && !trustsOwnClock() {
+	if time.Since(m.env.Started) < settleTime && !trustsOwnClock() {
 		return time.Time{}
 	}
-	return passed.Time()
+	return m.Confirmed()
 }

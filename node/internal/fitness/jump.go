@@ -1,7 +1,6 @@
 package fitness
 
 import (
-	"context"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -22,7 +21,7 @@ type jumps struct {
 	judged atomic.Int64 // a jump that is not believed, ns
 	awake  atomic.Int64 // how long the machine had slept when the clock was believed, ns
 
-	since time.Time // when the present jump was noticed; zero: there is none. Of checkJump alone
+	since time.Time // when the present jump was noticed; zero: there is none. It belongs to the vote
 }
 
 func newJumps(wall *hlc.Wall, slept func() time.Duration, max time.Duration) *jumps {
@@ -68,41 +67,17 @@ func (j *jumps) settled() bool {
 // by the time before it, or by the new time if it is the only member.
 const aloneFor = 10 * time.Second
 
-// peersAgree judges a jump of this node's clock by the offsets of its peers' clocks
-// from the time that is believed: of all clocks, this one too, most are nearer to where
-// it has jumped.
-func peersAgree(jump time.Duration, offsets []time.Duration) bool {
-	nearer := 1
-	for _, o := range offsets {
-		if (o - jump).Abs() < o.Abs() {
-			nearer++
-		}
-	}
-	return len(offsets) > 0 && 2*nearer > len(offsets)+1
-}
+// hasWaited reports whether the present jump is older than aloneFor.
+func (j *jumps) hasWaited() bool { return !j.since.IsZero() && time.Since(j.since) > aloneFor }
 
-// checkJump believes a jump of this node's clock when its peers confirm it.
-func (m *Monitor) checkJump(ctx context.Context) {
+// noteJump logs a new jump, and notes its time.
+func (m *Monitor) noteJump() {
 	j := m.jumps
-	settled, jump := j.settled(), m.env.Wall.Jump()
-	m.jumped.Set(jump.Seconds())
-	if settled {
-		j.since = time.Time{}
-		return
-	}
-	if j.since.IsZero() {
-		j.since = time.Now()
-		m.env.Logger.Warn("this node's clock jumped; the new time is ignored until its peers confirm it", "by", jump)
-	}
-	m.measureOffsets(ctx)
-	offsets := m.offsets()
-	alone := m.env.Members() == 1
-	waited := time.Since(j.since) > aloneFor
 	switch {
-	case peersAgree(jump, offsets) || alone && waited:
-		m.env.Wall.Believe()
-		m.env.Logger.Info("this node's clock is trusted again", "by", jump, "peers", len(offsets))
-	case len(offsets) > 0 || alone || waited:
-		j.judge()
+	case j.settled():
+		j.since = time.Time{}
+	case j.since.IsZero():
+		j.since = time.Now()
+		m.env.Logger.Warn("this node's clock jumped; the new time is ignored until its peers confirm it", "by", m.env.Wall.Jump())
 	}
 }

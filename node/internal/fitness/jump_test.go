@@ -7,30 +7,6 @@ import (
 	"github.com/dunlindb/dunlin/hlc"
 )
 
-// TestJumpsAreConfirmedByMost: peers that are nearer to where a clock has jumped
-// than to where it was confirm the jump.
-func TestJumpsAreConfirmedByMost(t *testing.T) {
-	const s = time.Second
-	for _, c := range []struct {
-		jump    time.Duration
-		offsets []time.Duration
-		want    bool
-	}{
-		{60 * s, nil, false},
-		{60 * s, []time.Duration{0, 1 * s}, false},
-		{60 * s, []time.Duration{59 * s, 61 * s, 0}, true},
-		{60 * s, []time.Duration{59 * s, 0}, true}, // two of three clocks, with its own
-		{60 * s, []time.Duration{59 * s, 0, 0}, false},
-		{-60 * s, []time.Duration{-50 * s}, true},
-		{-60 * s, []time.Duration{50 * s, 60 * s}, false},
-		{60 * s, []time.Duration{3600 * s, 3600 * s}, true},
-	} {
-		if got := peersAgree(c.jump, c.offsets); got != c.want {
-			t.Errorf("jump of %s, offsets %v: %v", c.jump, c.offsets, got)
-		}
-	}
-}
-
 // TestNoWriteIsStampedByATimeThatHasPassed: when a machine goes on after it was
 // suspended, or its clock was set, writes wait for the judgement, and no longer.
 func TestNoWriteIsStampedByATimeThatHasPassed(t *testing.T) {

@@ -4,14 +4,13 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/internal/measure/metric"
-	"github.com/dunlindb/dunlin/internal/replication/members"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/transport"
@@ -20,19 +19,21 @@ import (
 // Every is how often Check and Confirm are to be called.
 const Every = time.Second
 
-// Env is what a Monitor uses of the node around it. Every field but Slept is needed.
+// Env is what a Monitor uses of the node around it. Every field but Slept and Trust is needed.
 type Env struct {
+	Machine func() time.Time
 	Wall    *hlc.Wall
 	Clock   *hlc.Clock
 	MaxSkew time.Duration
+	Trust   bool                 // the setting clock.trust
 	Slept   func() time.Duration // how long the machine has been suspended
 	Started time.Time
 	Meta    *storage.Meta
 
 	Members func() int
 	Peers   func() []transport.PeerStatus
-	// Ping exchanges a frame with a peer, which renews that peer's offset.
-	Ping func(context.Context, ring.NodeID)
+	Call    func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error)
+	Fence   func() hlc.Timestamp
 	// ReopenTails lowers the watermark of tails after the clock has gone back.
 	ReopenTails func(context.Context) error
 
@@ -42,39 +43,54 @@ type Env struct {
 
 // Monitor watches this node's clock.
 type Monitor struct {
-	env            Env
-	skewed, jumped prometheus.Gauge
-
+	env   Env
 	jumps *jumps
-	skew  atomic.Pointer[skewError]  // nil: the clock agrees with the peers' clocks
-	lead  atomic.Pointer[aheadError] // nil: the clock stamps by the time
+	found hlc.Timestamp // where the timestamps of the last run have ended; 0: there was none
+
+	fault     atomic.Pointer[error] // of the last vote
+	witnessed atomic.Bool
+	asked     atomic.Pointer[[]ring.NodeID] // the peers whose dispute the last vote has heard
+
+	turn        chan struct{} // one slot: its holder votes, and owns the two fields below
+	polled      time.Time
+	polledPeers []ring.NodeID
+
+	mu       sync.Mutex // guards the fields below
+	kept     record
+	advanced time.Time     // up to when kept has the uptime
+	slept    time.Duration // how long the machine had been suspended by then
+	sole     bool          // the node was the only member then
+	fence    hlc.Timestamp // at that time
+	serving  bool
+	held     bool
+	metPeers bool
 
 	// These belong to Confirm.
-	confirmed             hlc.Confirmed
-	confirmedAt, storedAt time.Time
+	stored   record
+	storedAt time.Time
 }
 
 // New makes a Monitor. It calls none of the functions in env but Slept.
 func New(env Env) (*Monitor, error) {
-	set := metric.MustSet(env.Registerer, "dunlin_node_")
-	m := &Monitor{
-		env: env, jumps: newJumps(env.Wall, env.Slept, env.MaxSkew),
-		skewed: set.Gauge("clock_skewed", "1 while this node coordinates no writes because its clock differs too much from most peers' clocks, else 0."),
-		jumped: set.Gauge("clock_jump_seconds", "Size of a jump of the system clock that peers have not confirmed; 0 if there is none."),
+	m := &Monitor{env: env, jumps: newJumps(env.Wall, env.Slept, env.MaxSkew), turn: make(chan struct{}, 1)}
+	if err := m.load(); err != nil {
+		return nil, err
 	}
-	return m, m.loadConfirmed()
+	m.resume()
+	m.registerMetrics()
+	return m, nil
 }
 
 // Fault says why the clock may not stamp writes; nil if it may.
 func (m *Monitor) Fault() error {
-	if e := m.skew.Load(); e != nil {
-		return e
+	if fault := m.fault.Load(); fault != nil {
+		return *fault
 	}
 	if err := m.jumps.doubt(); err != nil {
 		return err
 	}
-	if e := m.lead.Load(); e != nil {
-		return e
+	if !m.witnessed.Load() {
+		return m.checkNewPeers()
 	}
 	return nil
 }
@@ -82,38 +98,23 @@ func (m *Monitor) Fault() error {
 // Wake receives when writes are refused until the next Check.
 func (m *Monitor) Wake() <-chan struct{} { return m.jumps.doubted }
 
-// Median is the time by most of this node's and its peers' clocks, or the later of two.
-func (m *Monitor) Median() time.Time { return medianTime(m.env.Wall.Now(), m.offsets()) }
+// Median is the time by which TTLs end on most nodes, or on the later of two.
+func (m *Monitor) Median() time.Time {
+	now := m.env.Wall.Now()
+	offsets := []time.Duration{m.env.Clock.Lead()}
+	for _, p := range m.timedPeers() {
+		offsets = append(offsets, p.Offset+p.Ahead)
+	}
+	return m.env.Clock.WithoutLead(hlc.FromTime(medianTime(now, offsets))).Time()
+}
 
 func medianTime(now time.Time, offsets []time.Duration) time.Time {
-	all := append(slices.Clone(offsets), 0)
-	slices.Sort(all)
+	all := slices.Sorted(slices.Values(offsets))
 	return now.Add(all[len(all)/2])
 }
 
-// timedPeers lists the connected peers whose clocks are known.
-func (m *Monitor) timedPeers() []transport.PeerStatus {
-	return slices.DeleteFunc(m.env.Peers(), func(p transport.PeerStatus) bool { return !p.Connected || !p.Timed })
-}
-
-// offsets are the distances of those peers' clocks from this node's.
-func (m *Monitor) offsets() (all []time.Duration) {
-	for _, p := range m.timedPeers() {
-		all = append(all, p.Offset)
-	}
-	return all
-}
-
-// measureOffsets renews the offsets of the connected peers.
-func (m *Monitor) measureOffsets(ctx context.Context) {
-	var connected []ring.NodeID
-	for _, p := range m.env.Peers() {
-		if p.Connected {
-			connected = append(connected, p.ID)
-		}
-	}
-	members.Ask(ctx, members.Poll{Timeout: Every}, connected, func(ctx context.Context, id ring.NodeID) (struct{}, error) {
-		m.env.Ping(ctx, id)
-		return struct{}{}, nil
-	})
+// Stamps returns this node's latest timestamp, and the latest that a second node's have reached too.
+func (m *Monitor) Stamps() (own, shared time.Time) {
+	r := m.ownReading()
+	return r.Stamps.Time(), min(r.Shared, r.Stamps).Time()
 }

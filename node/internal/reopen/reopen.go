@@ -37,6 +37,8 @@ type Env struct {
 	// View is the newest view whose retired windows this node has removed.
 	View  func() *schema.View
 	Clock *hlc.Clock
+	// Delay is how much later than usual a fence can pass the present, after a leap or a step back of the clocks.
+	Delay func() time.Duration
 	// Grace is how long a write may be in flight before a fence refuses it.
 	Grace time.Duration
 	// Sync makes everything durable that was removed from the row store.
@@ -64,8 +66,9 @@ type Fence interface {
 type Reopener struct {
 	env Env
 
-	attempt    *attempt  // nil: there is none
-	progressed time.Time // when the attempt last did
+	attempt    *attempt      // nil: there is none
+	progressed time.Time     // when the attempt last did
+	delayed    time.Duration // Env.Delay when the attempt began
 	asked      time.Time
 }
 
@@ -118,13 +121,14 @@ func (r *Reopener) Step(ctx context.Context) (idle bool, err error) {
 
 // prepare begins an attempt unless there is a valid one, and reports whether to ask the members now.
 func (r *Reopener) prepare(v *schema.View) bool {
-	if r.attempt != nil && time.Since(r.progressed) >= abandonAfter {
+	if r.attempt != nil && time.Since(r.progressed) >= abandonAfter+r.delayed {
 		r.env.Logger.Warn("retention: a cutoff cannot move back yet: a member does not respond, has a wrong clock, " +
 			`or holds older hints, logged batches or conditional writes; run "dunlin doctor"`)
 		r.attempt = nil
 	}
 	if r.attempt == nil || len(r.attempt.unchanged(v)) == 0 {
-		r.attempt = newAttempt(v, r.env.Clock.Physical())
+		r.attempt = newAttempt(v, r.env.Clock.Wall())
+		r.delayed = r.env.Delay()
 		r.progressed = time.Now()
 	}
 	if r.attempt == nil || r.Obstacle(v) != "" {
@@ -211,7 +215,7 @@ func (r *Reopener) settled(v *schema.View) hlc.Timestamp {
 	now := r.env.Clock.Confirmed()
 	if now > 0 && v.Ring.Members() == 1 {
 		// A sole member's confirmed time is a day behind its clock, and follows no jump of it.
-		now = min(now+hlc.Timestamp(hlc.Day.Microseconds()), hlc.FromTime(r.env.Clock.Physical()))
+		now = min(now+hlc.Timestamp(hlc.Day.Microseconds()), hlc.FromTime(r.env.Clock.Wall()))
 	}
 	return now - hlc.Timestamp(r.env.Grace.Microseconds())
 }

@@ -39,12 +39,9 @@ func (r *Reporter) Local() *doctor.Report {
 	}
 	out.DiskSpeed = r.env.DiskSpeed()
 	out.Unreachable = slices.DeleteFunc(members.Of(v.Ring), r.env.Alive)
-	out.Clock = doctor.Clock{Machine: r.env.Physical(), MaxSkew: r.env.MaxSkew}
+	out.Clock = r.env.Clock()
 	if r.env.Retention != nil {
 		out.Retention = r.env.Retention()
-	}
-	if err := r.env.ClockFault(); err != nil {
-		out.Clock.Fault = err.Error()
 	}
 	if err := r.env.Stalled(); err != nil {
 		out.Stalled = err.Error()

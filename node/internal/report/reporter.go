@@ -55,7 +55,6 @@ type Env struct {
 	Self             ring.NodeID
 	Version, DataDir string
 	Started          time.Time
-	MaxSkew          time.Duration
 	EventsWindow     time.Duration    // the setting events.window
 	Physical         func() time.Time // the system time
 	Now              func() time.Time // the time that the node trusts
@@ -75,7 +74,7 @@ type Env struct {
 	Unready     func() []string
 	Stalled     func() error
 	Insecurity  func() string
-	ClockFault  func() error
+	Clock       func() doctor.Clock
 	Certificate func() *doctor.Certificate
 	LastCrash   func() *panics.Crash // it returns nil if there is none to report
 	Disk        Disk

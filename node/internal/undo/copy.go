@@ -71,7 +71,7 @@ func (p *Policy) copyPage(ctx context.Context, at *cursor, done *client.Merged) 
 	}
 	trim(page, keyBytes)
 	for _, t := range l.Between() {
-		if err := p.applyDeletes(ctx, t, page.Partitions, w.Born().Seconds()); err != nil {
+		if err := p.applyDeletes(ctx, t, page.Partitions, w.TTLStart(t).Seconds()); err != nil {
 			return false, err
 		}
 	}

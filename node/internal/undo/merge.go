@@ -206,7 +206,7 @@ func sortedList(names []string) string {
 // lease keeps the tables of a merge and their tombstones for longer than a step can take. It also
 // holds the offline tables, which outlasts the lease.
 func (p *Policy) lease(ctx context.Context, l schema.Lineage) error {
-	now := p.env.Median()
+	now := p.env.Median().Add(p.env.Lead()) // the lease limits accept times
 	if l.Source().Merging() && l.LeasedUntil().Sub(now) >= leaseLeft {
 		return nil
 	}

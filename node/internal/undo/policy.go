@@ -40,9 +40,10 @@ type Env struct {
 	MaxSkew time.Duration
 	Catalog Catalog
 
-	Now    func() time.Time // by this node's clock
-	Median func() time.Time // by most members' clocks
-	Passed func() time.Time // by this node's clock and a peer's; zero: not known
+	Now    func() time.Time     // by this node's clock
+	Median func() time.Time     // by most members' clocks
+	Lead   func() time.Duration // of timestamps
+	Passed func() time.Time     // by this node's clock and a peer's; zero: not known
 
 	// These three measure this node's disk.
 	FullVolume     func() Volume // the zero value unless the disk is full
