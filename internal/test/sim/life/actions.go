@@ -83,6 +83,7 @@ func (w *world) sideStep() {
 	w.stepAside(6, sideActions())
 	w.aside(func() { w.stepAside(12, journalActions()) })
 	w.aside(func() { w.stepAside(300, sizeLimitActions()) })
+	w.aside(func() { w.stepAside(200, []action{{"step one clock", 1, (*world).stepOneClock}}) })
 }
 
 func (w *world) stepAside(odds int, actions []action) {

@@ -3,8 +3,8 @@
 // undo and the scrub all happen. Its purpose is the faults that lie where two features meet.
 //
 // The simulation uses only what users use: the HTTP API, the admin API, CQL, the Go client, and the
-// code of the backup commands. Beyond those it touches only hardware: power, links, and a disk's files,
-// capacity and syncs.
+// code of the backup commands. Beyond those it touches only hardware: power, links, clocks, and a disk's
+// files, capacity and syncs.
 //
 // A seed draws the settings (settings.go) and the steps. A life has several eras:
 //
@@ -41,6 +41,7 @@
 //   - an event outlasts its retention rule's pass;
 //   - a size limit drops a window of its minimum period, or drops any for one disk, or while the
 //     disks' lasting use is under the limit (size_limit.go);
+//   - a wrong clock deletes anything early, is not reported, or does harm after its correction (clocks.go);
 //   - a full node keeps a deleted stream, or an erased stream is still in a file;
 //   - the cluster does not heal within the time and the work that heal.go states.
 //

@@ -110,6 +110,7 @@ func (w *world) cutPower() {
 	if w.chance(2) {
 		w.offset.Add(int64(oneOf(w.draw, 2*time.Hour, 2*day, 8*day)))
 		w.happened("days without power")
+		w.aside(func() { w.later("confirming the time", 20*time.Second, w.confirmTime) })
 	}
 	w.start(w.members()...)
 	w.awaitStart(w.members()...)
@@ -119,6 +120,9 @@ func (w *world) partition() {
 	m := w.victim()
 	if m == nil || w.settings.Nodes == 1 {
 		return
+	}
+	if m.clockOffset() != 0 && m.troubles.away.excuses(time.Now()) {
+		return // a node that starts alone with a wrong clock is beyond the rules (docs/clocks.md)
 	}
 	w.setCutOff(m, true)
 	w.later("mending the network", w.upTo(time.Minute), func() bool {

@@ -63,7 +63,7 @@ type world struct {
 	settings settings
 	cluster  *sim.Cluster
 	machines []*machine
-	offset   atomic.Int64 // of the clocks from virtual time; nodes read it
+	offset   atomic.Int64 // of the true time from virtual time; nodes read it
 
 	dice                 // of the present step or chore
 	script    *rand.Rand // draws the actions and their times, and nothing that depends on a response
@@ -79,6 +79,7 @@ type world struct {
 
 	tables   map[string]*table
 	offline  map[uint32]*offlineTable
+	undoable []uint32 // the offline tables when the last clock episode began
 	repo     *backup.Repository
 	backups  []*savedBackup
 	erasures []*erasure
@@ -121,6 +122,7 @@ const calmEvery = 4
 func Run(o Options) Report {
 	w := newWorld(o)
 	w.settings.EventsWindow = eventsWindowOf(o.Seed)
+	w.settings.FoundedOff = foundingErrorOf(o.Seed)
 	return w.live(func() {
 		for era := 0; era < o.Eras && !w.failed(); era++ {
 			if era%calmEvery == calmEvery-1 {
@@ -130,6 +132,10 @@ func Run(o Options) Report {
 			w.note("era %d begins", era+1)
 			w.liveEra(w.drawEmphasis())
 			w.heal()
+			if era%2 == 0 && w.hasClockFaults() {
+				w.reseed(forClocks)
+				w.liveClockEpisode(w.drawClockEpisode())
+			}
 		}
 	})
 }
@@ -151,7 +157,11 @@ func (w *world) live(story func()) Report {
 	w.buildMachines()
 	w.host = w.cluster.ClientHost(0)
 	w.http = w.newHTTPClient(w.host)
-	w.found()
+	if off := w.settings.FoundedOff; off != 0 && w.hasClockFaults() {
+		w.foundWithWrongClocks(off)
+	} else {
+		w.found()
+	}
 	if !w.failed() {
 		story()
 	}
@@ -177,7 +187,7 @@ func (w *world) step(a action) {
 	a.do(w)
 }
 
-// now is the time on the clocks of users. Nodes may call it.
+// now is the true time, which the clocks of users have. Nodes may call it.
 func (w *world) now() time.Time { return time.Now().Add(time.Duration(w.offset.Load())).UTC() }
 
 // note adds a line to the history. Nodes may call it.

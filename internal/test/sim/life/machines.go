@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/catalog/document"
@@ -36,6 +37,7 @@ type machine struct {
 
 	stoppedCleanly bool // and is still down
 
+	clockOff  atomic.Int64 // of its clock from the true time; its node reads that
 	troubles  troubles
 	hangBegan time.Time
 	leaving   bool // its node is being decommissioned, and stops by itself when that is done
@@ -113,7 +115,7 @@ func (w *world) launch(e sim.Env) (sim.Node, error) {
 		}
 	}
 	wrong := time.Duration(e.Rand.Int64N(int64(2*clockError))) - clockError
-	env.Physical = func() time.Time { return w.now().Add(wrong) }
+	env.Physical = func() time.Time { return w.now().Add(wrong + m.clockOffset()) }
 	env.DataConnections = w.settings.DataConnections
 	env.Logger = slog.New(nodeLog{w, m.index})
 	env.Publish = p.publish

@@ -30,6 +30,7 @@ const (
 	forStrike
 	forAside
 	forRing
+	forClocks
 )
 
 func newDice(seed, stream uint64) dice {

@@ -36,6 +36,8 @@ type settings struct {
 	Release schema.FeatureLevel
 	// EventsWindow is the width of the windows of dunlin.events. It divides a week.
 	EventsWindow time.Duration
+	// FoundedOff is how wrong all clocks are during the cluster's first minutes.
+	FoundedOff time.Duration
 	// Birth is shortly before the end of a window of dunlin.events, and so also of an hour.
 	Birth time.Time
 }
@@ -77,6 +79,11 @@ func eventsWindowOf(seed uint64) time.Duration {
 		return time.Hour
 	}
 	return week
+}
+
+// foundingErrorOf gives about a quarter of the random lives wrong clocks at their founding.
+func foundingErrorOf(seed uint64) time.Duration {
+	return map[uint64]time.Duration{3: 10 * time.Minute, 6: day, 9: -day}[seed%11]
 }
 
 func (s *settings) apply(cfg *node.Config) {

@@ -1,0 +1,134 @@
+//go:build linux
+
+package e2e
+
+import (
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+const clocksSubnet = 187
+
+// skewedCluster is three nodes whose machines have clocks of their own.
+type skewedCluster struct {
+	operator
+	nodes []*node
+}
+
+func startSkewed(t *testing.T, first int, flags ...string) skewedCluster {
+	if testing.Short() {
+		t.Skip("it links another binary, and waits for leases")
+	}
+	t.Parallel()
+	program := filepath.Join(t.TempDir(), "dunlin")
+	const linked = "-w -X github.com/dunlindb/dunlin/node.clockFileVariable=CLOCK_FILE"
+	prints(t, exec.Command("go", "build", "-ldflags", linked, "-o", program, "../../../cmd/dunlin"))
+	nodes := newNodesIn(t, clocksSubnet, first, 3, flags...)
+	for _, n := range nodes {
+		n.program, n.env = program, []string{"CLOCK_FILE=" + n.dir + ".clock"}
+	}
+	awaitNewestFeatures(t, startAll(nodes))
+	return skewedCluster{operator{nodes[0]}, nodes}
+}
+
+// setClocks replaces the files at once, because a node reads its own at any moment.
+func (c skewedCluster) setClocks(off time.Duration, nodes ...*node) {
+	for _, n := range nodes {
+		err := os.WriteFile(n.dir+".new", []byte(off.String()), 0o600)
+		if err == nil {
+			err = os.Rename(n.dir+".new", n.dir+".clock")
+		}
+		if err != nil {
+			c.n.t.Fatal(err)
+		}
+	}
+}
+
+func (c skewedCluster) put(n *node, key, value string) {
+	c.n.t.Helper()
+	await(c.n.t, time.Minute, "a write through "+n.host, func() bool {
+		code, _ := cli(c.n.t, "kv", "put", "b", key, value, "--node", n.host)
+		return code == 0
+	})
+}
+
+func (c skewedCluster) expectValue(n *node, key, want string) {
+	c.n.t.Helper()
+	if status, got := get(n.url() + "/v1/kv/b/" + key); status != http.StatusOK || got != want {
+		c.n.t.Errorf("through %s, %s is %d %q, want %q", n.host, key, status, got, want)
+	}
+}
+
+func TestACorrectionEndsTheHarm(t *testing.T) {
+	c := startSkewed(t, 1)
+	c.does(0, "Nothing waits for the time", "clock")
+	c.setClocks(time.Hour, c.nodes[0])
+	c.awaits("is 1h ahead of the others", "doctor")
+	c.does(0, "wrong clock, ignores its clock", "clock")
+
+	c.setClocks(time.Hour, c.nodes...)
+	c.awaits("Deletion lags 1h behind the clocks", "doctor")
+	c.put(c.nodes[0], "k", "wrong")
+	succeed(t, "event", "append", "s", `"wrong"`, "--node", c.n.host)
+
+	c.setClocks(0, c.nodes...)
+	for _, n := range c.nodes {
+		operator{n}.awaits("Write timestamps have a lead of 1h", "clock")
+	}
+	c.put(c.nodes[1], "k", "later")
+	c.expectValue(c.nodes[2], "k", "later")
+	succeed(t, "event", "append", "s", `"later"`, "--node", c.nodes[1].host)
+	await(t, time.Minute, "a tail to deliver both events", func() bool {
+		_, text := get(c.n.url() + "/v1/streams/s/tail?after=start&wait=1s")
+		return strings.Contains(text, `"wrong"`) && strings.Contains(text, `"later"`)
+	})
+	succeed(t, "kv", "put", "b", "lease", "v", "--ttl", "2s", "--node", c.n.host)
+	await(t, time.Minute, "a new TTL to end", func() bool {
+		status, _ := get(c.nodes[2].url() + "/v1/kv/b/lease")
+		return status == http.StatusNotFound
+	})
+}
+
+func TestOnlyAConfirmationLetsALeapDelete(t *testing.T) {
+	const year = 365 * 24 * time.Hour
+	c := startSkewed(t, 11)
+	c.does(0, "", "table set dunlin.events --retention 30d")
+	succeed(t, "event", "append", "s", "1", "--node", c.n.host)
+
+	c.setClocks(year, c.nodes...)
+	c.awaits("have leapt, and are 365d ahead", "doctor")
+	c.put(c.nodes[1], "k", "ignored")
+
+	for _, n := range c.nodes {
+		n.kill()
+	}
+	for _, n := range c.nodes {
+		n.start()
+	}
+	c.put(c.nodes[2], "k", "after an outage")
+	c.awaits("Deletion lags 365d behind the clocks", "doctor")
+	preview := c.does(0, "Nothing was changed", "clock confirm --dry-run")
+	saysAll(t, "the preview", preview, "the rows of dunlin.events before", "WARNING: the clock of this command's machine differs by 365d")
+	c.does(1, "add --yes", "clock confirm")
+	c.does(0, "lag by 365d", "clock")
+	c.does(0, "accepted the time", "clock confirm --yes")
+	c.awaits("Nothing waits for the time", "clock")
+}
+
+// TestATrustedClockGoesOn is a development cluster on a laptop that has slept over a weekend.
+func TestATrustedClockGoesOn(t *testing.T) {
+	const weekend = 62 * time.Hour
+	c := startSkewed(t, 21, "--clock-trust")
+	c.setClocks(weekend, c.nodes...)
+	monday := `{"data":1,"time":"` + time.Now().Add(weekend).Format(time.RFC3339) + `"}`
+	await(t, time.Minute, "an event of Monday to be accepted", func() bool {
+		return c.send(http.MethodPost, c.n.url()+"/v1/streams/s/events", monday) == http.StatusCreated
+	})
+	c.awaits("Nothing waits for the time", "clock")
+	c.awaits("No problems found", "doctor")
+}

@@ -1,0 +1,26 @@
+# shellcheck shell=bash
+# Wrong clocks: deletion follows uptime, wrong time is reported, a correction ends the harm, right clocks keep working.
+
+plant 'clocks: deletion follows agreeing clocks at once' \
+  --test ./internal/test/sim/life TestWrongClocks \
+  --edit node/internal/fitness/confirmed.go 's/!sole && r.At.After(bound)/false \&\& r.At.After(bound)/'
+
+plant 'clocks: an ignored leap is not reported' \
+  --test ./internal/test/sim/life TestWrongClocks \
+  --edit node/internal/fitness/status.go 's/Ignored: m.env.Wall.Jump()/Ignored: 0/'
+
+plant 'clocks: timestamps stand still after a correction' \
+  --test ./internal/test/sim/life TestWrongClocks \
+  --edit node/internal/fitness/lead.go 's/v.floor = reached/v.floor = 0/'
+
+plant 'clocks: half of the machines move the time' \
+  --test ./internal/test/sim/life TestWrongClocks \
+  --edit node/internal/fitness/vote.go 's/return 2\*count > p.members/return 3*count >= p.members/'
+
+plant 'clocks: a member that joins ends the lag' \
+  --test ./internal/test/sim TestDeletionWaitsForAConfirmation \
+  --edit node/internal/fitness/confirmed.go 's/if best == 0 && (p.own.Limit == 0 || besideOld)/if p.own.Limit == 0 || besideOld/'
+
+plant 'clocks: a restart ends a hold' \
+  --test ./internal/test/sim TestANodeThatStartsAloneWithALeapIsHeld \
+  --edit node/internal/fitness/boot.go 's/v.time = m.found/v.time = p.own.Time/'
