@@ -67,15 +67,15 @@ CREATE TABLE k.t (a int, b int, c text, PRIMARY KEY (a, b))`)
 	if code, out := n.run(t, "owner", "group", "create", "g", "shop/*", "--user", "worker", "--from", "start"); code != 0 {
 		t.Fatal(out)
 	}
-	t.Run("built-in tables", func(t *testing.T) { builtinsNeedAnAdministrator(t, n) })
-	t.Run("groups", func(t *testing.T) { workersDropNoGroup(t, n) })
-	t.Run("audit", func(t *testing.T) { deletionsAreAudited(t, n) })
-	t.Run("prepared", func(t *testing.T) { preparedDeletesAreAudited(t, n) })
-	t.Run("bench needs no administrator", func(t *testing.T) {
+	t.Run("bench without a size limit", func(t *testing.T) {
 		if code, out := n.run(t, "owner", "bench", "write", "--duration", "1s", "--rate", "5", "--clients", "1"); code != 0 {
 			t.Errorf("exit code %d: %s", code, out)
 		}
 	})
+	t.Run("built-in tables", func(t *testing.T) { builtinsNeedAnAdministrator(t, n) })
+	t.Run("groups", func(t *testing.T) { workersDropNoGroup(t, n) })
+	t.Run("audit", func(t *testing.T) { deletionsAreAudited(t, n) })
+	t.Run("prepared", func(t *testing.T) { preparedDeletesAreAudited(t, n) })
 	t.Run("anonymous", func(t *testing.T) { anonymousSendersGetOneNote(t, n) })
 }
 

@@ -102,6 +102,7 @@ func (s ruleStory) loseMajority(after time.Duration) {
 		s.c.Absent(i)
 	}
 	time.Sleep(after)
+	s.syncClocks()
 	s.c.Start(0)
 	s.c.Start(1)
 	time.Sleep(time.Minute)
@@ -116,6 +117,7 @@ func (s ruleStory) loseMajority(after time.Duration) {
 func (s ruleStory) restoreNodes(after time.Duration) {
 	s.c.each(s.c.Stop)
 	time.Sleep(after)
+	s.syncClocks()
 	copies := &copyStory{outage: s.outage}
 	for i := range s.c.machines {
 		c := s.c.snapshot(i)
