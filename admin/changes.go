@@ -3,18 +3,24 @@ package admin
 import (
 	"net/http"
 
+	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/internal/diagnose/schemadiff"
 	"github.com/dunlindb/dunlin/schema"
 )
 
 // This file gives the audit log the old and new values of what a request changes.
 
+// catalogReader is *catalog.Catalog. A function in its place would make Env incomparable.
+type catalogReader interface{ Document() *document.Document }
+
 // currentSchema is empty before the node is a member.
 func (s *Server) currentSchema() *schema.Schema {
-	if s.env.Schema == nil {
-		return &schema.Schema{}
+	if s.env.Catalog != nil {
+		if doc := s.env.Catalog.Document(); doc != nil {
+			return &doc.Schema
+		}
 	}
-	return s.env.Schema()
+	return &schema.Schema{}
 }
 
 // auditChange is called before the change is made. The line then has the values also after a timeout,

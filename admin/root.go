@@ -18,6 +18,7 @@ No credentials needed:
 JSON, for administrators if authentication is on:
   GET /v1/status          members, tables and warnings (dunlin status)
                           with ?members=all, each one's version, disk and hints
+  GET /v1/clock           each node's clock, and the cluster's time (dunlin clock)
   GET /v1/doctor          what is wrong, and how to fix it (dunlin doctor)
   GET /v1/doctor/safe-to-stop
                           with ?node=ID, whether that node can be stopped now

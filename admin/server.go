@@ -71,8 +71,8 @@ type Env struct {
 	Local LocalReadiness
 	// Data answers /readyz?data=true. If it is nil, the node lacks no data.
 	Data DataReadiness
-	// Schema returns the node's schema, for the old values in the audit log. Nil: the log has only the new ones.
-	Schema func() *schema.Schema
+	// Catalog has the node's schema, for the old values in the audit log. Nil: the log has only the new ones.
+	Catalog catalogReader
 	// Tables plans changes of tables; nil: there are no dry runs of them.
 	Tables TablePlanner
 	// Retention manages the retention rules of streams. If it is nil, their routes are refused.

@@ -20,7 +20,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/node/internal/clockplan"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 // frontDoors are the ports for clients and operators: taken by Open, served by
@@ -64,17 +63,11 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 	if err := n.env.Registry.Register(limiters); err != nil {
 		return nil, fmt.Errorf("node: register metrics: %w", err)
 	}
-	currentSchema := func() *schema.Schema {
-		if doc := n.catalog.Document(); doc != nil {
-			return &doc.Schema
-		}
-		return &schema.Schema{}
-	}
 	key, _ := access.Generate()
 	ops, err := admin.New(admin.Env{
 		Node: n, Access: n, Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: guard, Connections: connections,
 		Local: n, Data: n, Tables: n, Undo: n, BackupSource: n.backups, Backups: n, Examiner: n, Staleness: n,
-		Restores: n.newRestores(), RestoreMemory: restoreMemory, Retention: n.expirer, Schema: currentSchema,
+		Restores: n.newRestores(), RestoreMemory: restoreMemory, Retention: n.expirer, Catalog: n.catalog,
 		Console: web, Traffic: n.reporter, Queries: n.reporter, Synopses: n.survey, Clocks: clockplan.New(n.fitness, n.catalog, n.survey), Panics: n.panics,
 	})
 	if err != nil {

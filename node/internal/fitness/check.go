@@ -123,11 +123,20 @@ func (m *Monitor) settle(p *poll) {
 	}
 }
 
-// apply sets the floor before the time, so that no accept time steps back in between.
+// apply carries out a verdict.
 func (m *Monitor) apply(p *poll, v verdict) {
 	lead := p.judgeLead(v.time)
+	m.adopt(p, v, lead)
+	m.logVerdict(p, between(v.time, p.own.Time), lead)
+	m.setFault(faultOf(v, lead, between(p.own.Stamps, v.time)))
+	m.asked.Store(new(m.polledPeers))
+}
+
+// adopt sets the floor before the time, so that no accept time steps back in between.
+func (m *Monitor) adopt(p *poll, v verdict, lead leadVerdict) {
 	step := between(v.time, p.own.Time)
 	m.mu.Lock()
+	defer m.mu.Unlock()
 	if lead.private && !lead.goBack { // it may yet turn out to be shared by most members
 		lead.shared = max(lead.shared, p.own.Shared)
 	}
@@ -151,11 +160,6 @@ func (m *Monitor) apply(p *poll, v verdict) {
 	if v.witnessed {
 		m.witness(p.members)
 	}
-	m.mu.Unlock()
-
-	m.logVerdict(p, step, lead)
-	m.setFault(faultOf(v, lead, between(p.own.Stamps, v.time)))
-	m.asked.Store(new(m.polledPeers))
 }
 
 // share notes the shared timestamp. A sole member has none: if its clock is wrong, those that join it

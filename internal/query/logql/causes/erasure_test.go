@@ -28,7 +28,7 @@ const (
 func TestCheckErasureRefuses(t *testing.T) {
 	for message, queries := range map[string][]string{
 		ignoredMatcher: {
-			`{namespace!="prod"}`, `{app=""}`, `{app=~".*"}`, `{app=~"a|"}`, `{app!~".+"}`, `{stream=~".+", namespace!="prod"}`,
+			`{namespace!="prod"}`, `{app=""}`, `{app=~".*"}`, `{app!~".+"}`, `{stream=~".+", namespace!="prod"}`,
 			`{type="x", app!~"a|b"}`, `{stream="s", __error__=""}`, `({namespace!="prod"} |= "x")`,
 		},
 		ambiguousStream: {`{stream!="stderr"}`, `{stream=~".+", stream!~"stdout|stderr"}`},
@@ -41,6 +41,7 @@ func TestCheckErasureRefuses(t *testing.T) {
 			`(` + named + `| json | user="")`,
 		},
 		emptyPart: {
+			`{app=~"a|"}`,
 			`{stream=~"shop/(a|).*"}`, `{stream=~"shop/().*"}`, `{stream=~"shop/.*.*"}`, `{stream=~"shop/(a|.*)"}`, `{stream=~"shop/(?:|a)/.+"}`,
 			`{app="a", pod!~"(a||b)-.*"}`, named + `|~ "user=(ada|)"`, named + "|~ `user=\\Q\\E`", named + `|~ "user=(?P<u>)"`, named + `|~ "a(?i:)"`,
 		},
