@@ -57,6 +57,19 @@ func (c skewedCluster) put(n *node, key, value string) {
 	})
 }
 
+// append waits until a node accepts an event.
+func (c skewedCluster) append(n *node, event string) {
+	c.n.t.Helper()
+	await(c.n.t, time.Minute, n.host+" to accept "+event, func() bool {
+		response, err := http.Post(n.url()+"/v1/streams/s/events", "application/json", strings.NewReader(event))
+		if err != nil {
+			return false
+		}
+		defer response.Body.Close()
+		return response.StatusCode == http.StatusCreated
+	})
+}
+
 func (c skewedCluster) expectValue(n *node, key, want string) {
 	c.n.t.Helper()
 	if status, got := get(n.url() + "/v1/kv/b/" + key); status != http.StatusOK || got != want {
@@ -74,7 +87,7 @@ func TestACorrectionEndsTheHarm(t *testing.T) {
 	c.setClocks(time.Hour, c.nodes...)
 	c.awaits("Deletion lags 1h behind the clocks", "doctor")
 	c.put(c.nodes[0], "k", "wrong")
-	succeed(t, "event", "append", "s", `"wrong"`, "--node", c.n.host)
+	c.append(c.n, `{"data":"wrong"}`)
 
 	c.setClocks(0, c.nodes...)
 	for _, n := range c.nodes {
@@ -82,7 +95,7 @@ func TestACorrectionEndsTheHarm(t *testing.T) {
 	}
 	c.put(c.nodes[1], "k", "later")
 	c.expectValue(c.nodes[2], "k", "later")
-	succeed(t, "event", "append", "s", `"later"`, "--node", c.nodes[1].host)
+	c.append(c.nodes[1], `{"data":"later"}`)
 	await(t, time.Minute, "a tail to deliver both events", func() bool {
 		_, text := get(c.n.url() + "/v1/streams/s/tail?after=start&wait=1s")
 		return strings.Contains(text, `"wrong"`) && strings.Contains(text, `"later"`)
@@ -98,7 +111,7 @@ func TestOnlyAConfirmationLetsALeapDelete(t *testing.T) {
 	const year = 365 * 24 * time.Hour
 	c := startSkewed(t, 11)
 	c.does(0, "", "table set dunlin.events --retention 30d")
-	succeed(t, "event", "append", "s", "1", "--node", c.n.host)
+	c.append(c.n, `{"data":1}`)
 
 	c.setClocks(year, c.nodes...)
 	c.awaits("have leapt, and are 365d ahead", "doctor")
@@ -125,10 +138,7 @@ func TestATrustedClockGoesOn(t *testing.T) {
 	const weekend = 62 * time.Hour
 	c := startSkewed(t, 21, "--clock-trust")
 	c.setClocks(weekend, c.nodes...)
-	monday := `{"data":1,"time":"` + time.Now().Add(weekend).Format(time.RFC3339) + `"}`
-	await(t, time.Minute, "an event of Monday to be accepted", func() bool {
-		return c.send(http.MethodPost, c.n.url()+"/v1/streams/s/events", monday) == http.StatusCreated
-	})
+	c.append(c.n, `{"data":1,"time":"`+time.Now().Add(weekend).Format(time.RFC3339)+`"}`)
 	c.awaits("Nothing waits for the time", "clock")
 	c.awaits("No problems found", "doctor")
 }
