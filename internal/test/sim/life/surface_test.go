@@ -180,6 +180,7 @@ func TestEverythingIsDriven(t *testing.T) {
 		w.settings.Hints = true
 		w.settings.UndoWindow = day
 		return w.live(func() {
+			w.liveClockEpisode(clockEpisode{machines: w.members()[:1], off: year, how: byStep, lasts: 20 * time.Second})
 			w.tour(func() bool { return len(s.pending) == 0 })
 		})
 	})
