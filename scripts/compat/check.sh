@@ -131,28 +131,40 @@ fi
 
 # report INDEX waits for the running check of a release, and prints its output.
 report() {
+  local log=$out/${names[$1]}.log
   echo "== release ${names[$1]}: $check"
-  wait "${pids[$1]}" || failed+=("$check of ${names[$1]}")
-  cat "$out/${names[$1]}.log"
+  if ! wait "${pids[$1]}"; then
+    failed+=("$check of ${names[$1]}")
+    # The logs of the nodes follow a test's own messages, and would push them off a CI's last page.
+    grep -aE '^ +[a-z_]+_test\.go:[0-9]+: ' "$log" | grep -av 'the end of the log' | tail -n 5 | cut -c 1-400 >>"$out/failures" || true
+  fi
+  cat "$log"
 }
 
-# The releases are checked side by side, because an upgrade mostly waits. Each has addresses of its own.
-# Bash has background commands ignore Ctrl-C.
+# Releases are checked side by side, each with addresses of its own. An upgrade under writes keeps a core busy,
+# and with more of them than cores, requests time out. Bash has background commands ignore Ctrl-C.
 trap 'jobs -pr | xargs -r kill' EXIT
 failed=()
+: >"$out/failures"
 for check in "${checks[@]}"; do
   "prepare_$check"
+  side_by_side=$(nproc 2>/dev/null || echo 2)
+  # A release lists its metrics with a test of its own, whose node has the same address in all releases.
+  [[ $check != surface ]] || side_by_side=1
   pids=()
+  reported=0
   for i in "${!names[@]}"; do
     "check_$check" "${tree_of[${names[i]}]}" $((211 + 6 * i)) >"$out/${names[i]}.log" 2>&1 &
     pids+=($!)
-    # A release lists its metrics with a test of its own, whose node has the same address in all releases.
-    [[ $check != surface ]] || report "$i"
+    if ((i + 1 - reported >= side_by_side)); then
+      report "$reported"
+      reported=$((reported + 1))
+    fi
   done
-  [[ $check != surface ]] || continue
-  for i in "${!names[@]}"; do report "$i"; done
+  for ((i = reported; i < ${#names[@]}; i++)); do report "$i"; done
 done
 if ((${#failed[@]} > 0)); then
+  cat "$out/failures" >&2
   printf 'compat: FAILED: %s\n' "${failed[@]}" >&2
   exit 1
 fi

@@ -254,7 +254,9 @@ func get(url string) (status int, body string) {
 	}
 	defer resp.Body.Close()
 	var b bytes.Buffer
-	_, _ = b.ReadFrom(resp.Body) // what has come is what there is
+	if _, err := b.ReadFrom(resp.Body); err != nil {
+		return 0, b.String() // what has come, which is no whole response
+	}
 	return resp.StatusCode, b.String()
 }
 

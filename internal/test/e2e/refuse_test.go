@@ -144,8 +144,12 @@ func TestOlderCopyIsRefused(t *testing.T) {
 }
 
 // metric sums a node's samples whose line begins with prefix.
-func metric(n *node, prefix string) (sum float64) {
+func metric(n *node, prefix string) float64 {
 	_, body := get(n.admin() + "/metrics")
+	return sumOfSeries(n, body, prefix)
+}
+
+func sumOfSeries(n *node, body, prefix string) (sum float64) {
 	for line := range strings.SplitSeq(body, "\n") {
 		if !strings.HasPrefix(line, prefix) {
 			continue

@@ -126,18 +126,18 @@ func (r *releaseCluster) checkSynopses(while string) {
 			continue
 		}
 		// Once all nodes are upgraded, the release's synopses count as outdated.
-		if missing := metric(n, "dunlin_storage_missing_synopses_bytes"); missing != 0 && mixed {
+		if missing := awaitMetric(n, "dunlin_storage_missing_synopses_bytes"); missing != 0 && mixed {
 			r.t.Errorf("%s: %s has %v bytes of runs without synopses", while, n.host, missing)
 		}
 		const filtered = `dunlin_storage_searched_rows_total{way="filter"}`
-		before := metric(n, filtered)
+		before := awaitMetric(n, filtered)
 		c := connect(r.t, 17, n)
 		// Chance decides which replica searches.
 		await(r.t, upgradePatience, n.host+" to pass sealed events by their synopses while "+while, func() bool {
 			for match, err := range c.Query(r.t.Context(), `{stream=~"sealed/.*"} |= "shipwreck"`, client.QueryOptions{}) {
 				r.t.Fatalf("%s: a search for a word that no event has returns %v, %v", while, match.ID, err)
 			}
-			return metric(n, filtered) > before
+			return awaitMetric(n, filtered) > before
 		})
 	}
 }

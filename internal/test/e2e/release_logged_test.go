@@ -38,7 +38,7 @@ func (r *releaseCluster) switchOver(n *node, program string, crash bool) {
 	r.start(n, program)
 	// A start seals the rows that it finds. Rows that anti-entropy had to bring back would wait for a later seal.
 	await(r.t, upgradePatience, n.host+" to seal the rows that the other version has logged", func() bool {
-		return metric(n, "dunlin_storage_sealed_rows_total") >= loggedEvents
+		return awaitMetric(n, "dunlin_storage_sealed_rows_total") >= loggedEvents
 	})
 }
 
@@ -46,7 +46,7 @@ func (r *releaseCluster) switchOver(n *node, program string, crash bool) {
 func (r *releaseCluster) appendLogged(n *node) {
 	r.t.Helper()
 	const sealed, unlogged = "dunlin_storage_sealed_rows_total", "dunlin_storage_unlogged_rows_total"
-	sealedBefore, unloggedBefore := metric(n, sealed), metric(n, unlogged)
+	sealedBefore, unloggedBefore := awaitMetric(n, sealed), awaitMetric(n, unlogged)
 
 	stream := fmt.Sprint("logged/", r.loggedStreams)
 	r.loggedStreams++
@@ -57,8 +57,8 @@ func (r *releaseCluster) appendLogged(n *node) {
 	_, err := connect(r.t, uint64(30+r.loggedStreams), n).AppendBatch(r.t.Context(), events, fmt.Sprint(len(r.running())))
 	r.must(err)
 
-	sealedSince, unloggedSince := metric(n, sealed)-sealedBefore, metric(n, unlogged)-unloggedBefore
-	unsealedBytes := metric(n, "dunlin_storage_unsealed_bytes")
+	sealedSince, unloggedSince := awaitMetric(n, sealed)-sealedBefore, awaitMetric(n, unlogged)-unloggedBefore
+	unsealedBytes := awaitMetric(n, "dunlin_storage_unsealed_bytes")
 	mostlyLogged := unloggedSince < loggedEvents/10 // the writers' retries go through the memtable
 	if sealedSince != 0 || !mostlyLogged || unsealedBytes < float64(loggedEvents*len(events[0].Data)) {
 		r.t.Fatalf("%s does not hold %s in its log: it has sealed %.0f rows, sent %.0f through the memtable, and has %.0f bytes unsealed",

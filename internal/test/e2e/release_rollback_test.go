@@ -53,8 +53,8 @@ func TestRollbackToRelease(t *testing.T) {
 			_, err := events.append(t.Context(), c, "rollback", fmt.Sprint(i), "all")
 			return err == nil
 		})
-		fence := metric(n, "dunlin_replica_fence_seconds")
-		await(t, upgradePatience, "the write fence to rise", func() bool { return metric(n, "dunlin_replica_fence_seconds") > fence })
+		fence := awaitMetric(n, "dunlin_replica_fence_seconds")
+		await(t, upgradePatience, "the write fence to rise", func() bool { return awaitMetric(n, "dunlin_replica_fence_seconds") > fence })
 		events.check(t, c, fmt.Sprintf("run %d", i), "one", events.names()...)
 		n.signal(run.end)
 		n.awaitEnd(readyDeadline)

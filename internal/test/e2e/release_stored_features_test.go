@@ -85,7 +85,7 @@ func (r *releaseCluster) storeSealedRuns() {
 	r.must(err)
 	for _, n := range r.nodes {
 		await(r.t, upgradePatience, n.host+" to seal the events", func() bool {
-			return metric(n, "dunlin_storage_sealed_rows_total") >= sealedEvents
+			return awaitMetric(n, "dunlin_storage_sealed_rows_total") >= sealedEvents
 		})
 	}
 	// The tombstone is newer than the run, and must go on hiding the sealed row.
@@ -111,7 +111,7 @@ func (r *releaseCluster) checkStoredFeatures(where string, n *node) {
 }
 
 func (r *releaseCluster) checkSealed(where string, n *node) {
-	if metric(n, "dunlin_storage_sealed_runs") == 0 {
+	if awaitMetric(n, "dunlin_storage_sealed_runs") == 0 {
 		r.t.Errorf("%s: the node has no sealed run", where)
 	}
 	c := connect(r.t, 9, n)

@@ -87,7 +87,7 @@ func (r *releaseCluster) buildSynopses(n *node) {
 	}
 	r.t.Logf("synopses build:\n%s", out)
 	for _, n := range r.nodes {
-		if left := metric(n, "dunlin_storage_missing_synopses_bytes"); left != 0 {
+		if left := awaitMetric(n, "dunlin_storage_missing_synopses_bytes"); left != 0 {
 			r.t.Errorf("%s still has %v bytes without synopses", n.host, left)
 		}
 	}

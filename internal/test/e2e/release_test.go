@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"net/http"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -203,7 +204,7 @@ func foundRelease(t *testing.T) *releaseCluster {
 		s := r.status(r.nodes[0])
 		return len(s.Members) > 0 && s.FeatureLevel == s.SupportedFeatureLevel // 0.2 reports neither
 	})
-	r.format = metric(r.nodes[0], "dunlin_catalog_format")
+	r.format = awaitMetric(r.nodes[0], "dunlin_catalog_format")
 	if r.format == 0 {
 		t.Fatal("the release reports no format of its catalog")
 	}
@@ -258,6 +259,18 @@ func (r *releaseCluster) askAdmin(n *node, ask func(*client.Admin, context.Conte
 	defer cancel()
 	body, err := ask(a, ctx)
 	return err == nil && json.Unmarshal(body, into) == nil
+}
+
+// awaitMetric repeats a scrape that fails. On a busy machine one may time out, which must not read as 0.
+func awaitMetric(n *node, prefix string) float64 {
+	n.t.Helper()
+	var body string
+	await(n.t, upgradePatience, "the metrics of "+n.host, func() bool {
+		var status int
+		status, body = get(n.admin() + "/metrics")
+		return status == http.StatusOK
+	})
+	return sumOfSeries(n, body, prefix)
 }
 
 // status is empty if the node does not respond.
@@ -364,7 +377,7 @@ func (r *releaseCluster) requireLevelUnchanged(while string) {
 	for tick := time.Tick(time.Second); time.Now().Before(until); {
 		<-tick
 		for _, n := range r.running() {
-			if format := metric(n, "dunlin_catalog_format"); format > r.format {
+			if format := awaitMetric(n, "dunlin_catalog_format"); format > r.format {
 				r.t.Fatalf("the catalog of %s went from format %.0f to %.0f while %s", n.host, r.format, format, while)
 			}
 		}
