@@ -163,7 +163,7 @@ endif
 .PHONY: soak
 soak: ## simulate lives of clusters with new seeds, JOBS=n at a time: for FOR=10m, or exactly LIVES=n of them from SEED=k; bin/soak keeps the history of each that fails
 	$(GO) test -c -vet=off -o bin/life.test ./internal/test/sim/life
-	LIVES='$(LIVES)' bash scripts/soak.sh bin/life.test $(or $(FOR),10m) $(JOBS) $(SEED)
+	$(LAZY_GC) LIVES='$(LIVES)' bash scripts/soak.sh bin/life.test $(or $(FOR),10m) $(JOBS) $(SEED)
 
 .PHONY: planted
 planted: ## plant bugs, one at a time: a test must find each. SET=cluster, clients, package or changed; PART=1/3; ONLY=name; MINUTES=10

@@ -43,7 +43,8 @@ func (m *Monitor) Accept(ctx context.Context, previewed time.Time) (accepted int
 	if _, err := m.MachinesTime(ctx); err != nil {
 		return 0, err
 	}
-	if err := m.acceptHere(ctx, hlc.FromTime(previewed), acceptWithin); err != nil {
+	isShared, err := m.acceptHere(ctx, hlc.FromTime(previewed), acceptWithin)
+	if err != nil {
 		return 0, err
 	}
 	body, _ := json.Marshal(request{Accept: hlc.FromTime(m.env.Machine())}) // it has one number
@@ -56,32 +57,40 @@ func (m *Monitor) Accept(ctx context.Context, previewed time.Time) (accepted int
 			accepted++
 		}
 	}
+	// Just after a start, peers may have connected since, and may not reach each other yet. No member would
+	// then have accepted the time for deletion, although most have responded.
+	if !isShared && accepted > 1 {
+		if _, err := m.acceptHere(ctx, hlc.FromTime(previewed), acceptWithin); err != nil {
+			return 0, err
+		}
+	}
 	return accepted, nil
 }
 
 // acceptHere takes this machine's time, if that is at most so far past a time that an operator has seen.
-func (m *Monitor) acceptHere(ctx context.Context, seen hlc.Timestamp, within time.Duration) error {
+// It reports whether most members have that time, so that deletion follows it.
+func (m *Monitor) acceptHere(ctx context.Context, seen hlc.Timestamp, within time.Duration) (isShared bool, _ error) {
 	began, machine := time.Now(), hlc.FromTime(m.env.Machine())
 	if since := between(machine, seen); since < -m.env.MaxSkew || since > within {
-		return ErrClocksMoved
+		return false, ErrClocksMoved
 	}
 	if err := m.takeTurn(ctx); err != nil {
-		return fmt.Errorf("wait for the vote on the clocks: %w", err)
+		return false, fmt.Errorf("wait for the vote on the clocks: %w", err)
 	}
 	defer m.endTurn()
 	p := m.poll(ctx)
 	now := p.own.Machine
 	if !p.agree(now, machine+micros(time.Since(began))) {
-		return ErrClocksMoved
+		return false, ErrClocksMoved
 	}
 	// The word of an operator who reaches only a minority lets that serve. It must not overrule the
 	// clocks of the other members when they return.
-	isShared := p.isMajority(len(where(p.all(), func(r reading) bool { return p.agree(r.Machine, now) })))
+	isShared = p.isMajority(len(where(p.all(), func(r reading) bool { return p.agree(r.Machine, now) })))
 	m.apply(p, verdict{time: now, witnessed: isShared})
 	m.jumps.judge()
 	if !isShared {
 		m.env.Logger.Warn("an operator has confirmed this machine's time for writes; deletion needs most members", "time", now.Time())
-		return nil
+		return false, nil
 	}
 	m.env.Logger.Warn("an operator has confirmed the machines' time: deletion follows it", "time", now.Time())
 
@@ -89,7 +98,7 @@ func (m *Monitor) acceptHere(ctx context.Context, seen hlc.Timestamp, within tim
 	defer m.mu.Unlock()
 	m.trust(now)
 	m.kept.Watched = hlc.Day
-	return nil
+	return true, nil
 }
 
 // trust ends the lag. A node without a peer stays a day behind all the same. m.mu is held.

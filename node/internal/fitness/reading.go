@@ -54,7 +54,7 @@ func (m *Monitor) Respond(ctx context.Context, body []byte) ([]byte, error) {
 		return nil, err
 	}
 	if q.Accept != 0 {
-		if err := m.acceptHere(ctx, q.Accept, m.env.MaxSkew); err != nil {
+		if _, err := m.acceptHere(ctx, q.Accept, m.env.MaxSkew); err != nil {
 			return nil, err
 		}
 	}

@@ -273,7 +273,7 @@ func (w *world) confirmTime() (done bool) {
 	if plan.Time.Sub(w.now()).Abs() > requestPatience {
 		w.violate(BrokenPromise, "the time %s is confirmed, and the machine has another", plan.Time)
 	}
-	return true
+	return 2*plan.Accepted > plan.Members // or else the command says to repeat it
 }
 
 // foundWithWrongClocks is found for machines that run fast or slow until the operator turns on NTP.

@@ -122,7 +122,7 @@ func (w *world) partition() {
 		return
 	}
 	if m.clockOffset() != 0 && m.troubles.away.excuses(time.Now()) {
-		return // a node that starts alone with a wrong clock is beyond the rules (docs/clocks.md)
+		return // a node that starts alone with a wrong clock is beyond the rules (docs/reference/wrong-clocks.md)
 	}
 	w.setCutOff(m, true)
 	w.later("mending the network", w.upTo(time.Minute), func() bool {
