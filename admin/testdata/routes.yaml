@@ -207,6 +207,8 @@
       response: internal/backup/protocol.Catalog
     - pattern: POST /v1/backup/segments
       does: Returns the next segment of a table, in a [binary encoding](../../internal/backup/protocol/encode.go).
+      parameters:
+        cut: If `true`, new layers are cut between time windows.
       request: internal/backup/protocol.Request
     - pattern: POST /v1/backups
       does: Reports a finished backup. Only a backup of all tables is recorded.

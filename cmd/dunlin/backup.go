@@ -86,6 +86,13 @@ func (l *locationFlag) open(location string) (*backup.Repository, error) {
 	return backup.Open(store), nil
 }
 
+// showListing shows the progress of reading a location's manifests, for a command that has no display yet.
+func showListing(cmd *cobra.Command, repo *backup.Repository) (stop func()) {
+	display := showProgress(cmd)
+	repo.OnList = display.report
+	return display.stop
+}
+
 // limitBackupHeap makes the collector run sooner where rows of many megabytes are in flight.
 func limitBackupHeap() {
 	const heapBytes = 160 << 20

@@ -126,7 +126,7 @@ func (c *backupCreate) run(cmd *cobra.Command, location string) error {
 	if c.every == 0 {
 		return c.once(cmd, repo)
 	}
-	return repeatBackups(cmd.Context(), c.every, cmd.ErrOrStderr(), func() error { return c.once(cmd, repo) })
+	return repeatBackups(cmd.Context(), c.every, cmd.ErrOrStderr(), func() error { return c.once(cmd, repo.Reopen()) })
 }
 
 // repeatBackups starts a backup at each interval, until ctx ends. An error of the first one ends
@@ -215,6 +215,7 @@ func (c *backupCreate) create(cmd *cobra.Command, source create.Source, repo *ba
 	defer display.stop()
 	options := c.options
 	options.Progress = display.report
+	repo.OnList = display.report
 	options.Reported = len(c.from.dirs) == 0 && c.isReported()
 	result, err := create.Create(cmd.Context(), source, repo, options)
 	switch {
@@ -232,6 +233,10 @@ func (c *backupCreate) show(cmd *cobra.Command, repo *backup.Repository, result 
 	summary := result.Summary()
 	for _, warning := range summary.Warnings {
 		fmt.Fprintln(cmd.ErrOrStderr(), "Warning:", warning)
+	}
+	if result.ColdPacks > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: %s in a cold storage class, such as Glacier, so this backup has stored those rows again. Remove the lifecycle rule that moves them.\n",
+			text.Count(result.ColdPacks, "file of earlier backups is", "files of earlier backups are"))
 	}
 	if c.form.json() {
 		return printJSON(cmd.OutOrStdout(), struct {

@@ -78,12 +78,15 @@ as in "dunlin query --archive". A gap is then an error.
 
 func exportBackup(cmd *cobra.Command, repo *backup.Repository, id string, o export.Options) error {
 	limitBackupHeap()
+	stopListing := showListing(cmd, repo)
+	defer stopListing()
 	tables, err := repo.ResolveTables(cmd.Context(), id, []string{o.Table})
 	if err != nil {
 		return err
 	}
 	o.Table = tables[0]
 	m, err := repo.Find(cmd.Context(), id, tables)
+	stopListing()
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func (f *exportTimes) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.since, "since", "", "start `TIME` of the events: 200d for that long ago, a date, RFC 3339 or Unix time")
 	flags.StringVar(&f.until, "until", "", "end `TIME`, exclusive")
-	flags.BoolVar(&f.allowGaps, "allow-gaps", false, "with --since or --until: only warn of times that no backup covers")
+	flags.BoolVar(&f.allowGaps, "allow-gaps", false, "with --since or --until: only warn of times that no backup covers, and of damaged or cold files")
 }
 
 func (f *exportTimes) given() bool { return f.since != "" || f.until != "" }
@@ -58,7 +58,9 @@ func (f *exportTimes) resolve(table string) error {
 
 func (f *exportTimes) export(cmd *cobra.Command, repo *backup.Repository, id, prefix string) error {
 	ctx, loud := cmd.Context(), cmd.ErrOrStderr()
+	stop := showListing(cmd, repo)
 	backups, err := openArchive(ctx, repo, id)
+	stop()
 	if err != nil {
 		return err
 	}

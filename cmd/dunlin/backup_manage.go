@@ -30,7 +30,7 @@ func newBackupListCommand() *cobra.Command {
 		Long: `List the backups in a location, the oldest first. SIZE is all that a backup needs, and
 ADDED is the part that earlier backups did not have. An archived backup has only the events
 that "prune --keep-events" has kept. The last lines give the times whose events the location
-covers, and any gaps. No cluster is needed.
+covers, any gaps, and the streams that rules or TTLs have shortened. No cluster is needed.
 
 ` + locationHelp,
 		Example: `  dunlin backup list /mnt/backups/prod
@@ -48,7 +48,9 @@ covers, and any gaps. No cluster is needed.
 		if err != nil {
 			return err
 		}
+		stop := showListing(cmd, repo)
 		all, err := repo.ListSettled(cmd.Context())
+		stop()
 		if err != nil {
 			return err
 		}
@@ -131,7 +133,7 @@ func newBackupVerifyCommand() *cobra.Command {
 		Short: "Check that backups are intact",
 		Long: `Check the manifests and indexes of all backups, and that the files which they name are
 there. With --read, also read, checksum and decode every row. No cluster is needed.
-The exit code is 1 if anything is damaged.
+The exit code is 1 if anything is damaged, or in a cold storage class such as Glacier.
 
 ` + locationHelp,
 		Example: `  dunlin backup verify s3://backups/prod --read`,
@@ -148,6 +150,7 @@ The exit code is 1 if anything is damaged.
 		}
 		progress := showProgress(cmd)
 		options.Report = progress.report
+		repo.OnList = progress.report
 		results, err := repo.Verify(cmd.Context(), options)
 		progress.stop()
 		if err != nil {
@@ -171,6 +174,8 @@ func printVerified(out io.Writer, results []backup.Verified, read bool) {
 		switch {
 		case len(result.Damage) > 0:
 			fmt.Fprintf(out, "%s  DAMAGED\n", result.ID)
+		case len(result.Cold) > 0:
+			fmt.Fprintf(out, "%s  NOT READABLE\n", result.ID)
 		case read:
 			fmt.Fprintf(out, "%s  ok: %s read\n", result.ID, text.Count(int(result.Rows), "row", "rows"))
 		default:
@@ -179,19 +184,43 @@ func printVerified(out io.Writer, results []backup.Verified, read bool) {
 		for _, damage := range result.Damage {
 			fmt.Fprintf(out, "  %s\n", text.Plain(damage))
 		}
+		for _, file := range result.Cold {
+			fmt.Fprintf(out, "  %s is in a cold storage class, such as Glacier\n", text.Plain(file))
+		}
+		if len(result.Affected) > 0 {
+			fmt.Fprintf(out, "  This extract cannot supply all its events %s\n", result.Affected.Bounds())
+		}
 	}
 }
 
+// checkVerified gives the advice for each kind of finding.
 func checkVerified(results []backup.Verified) error {
-	damaged := 0
+	var backups, extracts, cold int
 	for _, result := range results {
-		if len(result.Damage) > 0 {
-			damaged++
+		switch {
+		case len(result.Damage) > 0 && result.Extract:
+			extracts++
+		case len(result.Damage) > 0:
+			backups++
+		}
+		if len(result.Cold) > 0 {
+			cold++
 		}
 	}
-	if damaged == 0 {
+	var problems []error
+	if backups > 0 {
+		problems = append(problems, fmt.Errorf(`%s damaged: run "dunlin backup create --full", so that later backups do not build on damaged files`,
+			text.Count(backups, "backup is", "backups are")))
+	}
+	if extracts > 0 {
+		problems = append(problems, fmt.Errorf("%s damaged, which no new backup repairs: put intact copies of those files back, from an old version in the bucket "+
+			"or a copy of the location. Until then, a search or an export with --allow-gaps reads all other events", text.Count(extracts, "extract is", "extracts are")))
+	}
+	if cold > 0 {
+		problems = append(problems, fmt.Errorf("%s files in a cold storage class: %s", text.Count(cold, "backup has", "backups have"), backup.ColdCure))
+	}
+	if len(problems) == 0 {
 		return nil
 	}
-	return reportedError{fmt.Errorf(`%s damaged: run "dunlin backup create --full", so that later backups do not build on damaged files`,
-		text.Count(damaged, "backup is", "backups are"))}
+	return reportedError{errors.Join(problems...)}
 }

@@ -41,9 +41,15 @@ search: not in hints, copies for undo, or overwritten and deleted versions. It w
 those files even if nothing matches any more. That takes 15 to 30 minutes with the
 default settings, and 5 on a single node, plus the time for two further searches.
 
-Backups keep their copies. So do dead letters and dunlin/refused, unless the selector
-matches their streams. The names of streams, with their labels, are not erased.
-"dunlin stream erase --help" lists what else no erasure covers.`
+Dead letters and dunlin/refused keep their copies, unless the selector matches their
+streams. The names of streams, with their labels, are not erased. "dunlin stream erase
+--help" lists what else no erasure covers.
+
+Backups keep their copies until you repeat the command with --archive LOCATION. It then
+uses no cluster. It reads every file of the location, writes a replacement for each backup
+and extract with a match, reads that back, and deletes the old files last. Erase in the
+cluster first, and pause "backup create" and "backup prune": the command fails while a
+backup is unfinished.`
 
 // eventEraseFlags are the flags of dunlin event erase.
 type eventEraseFlags struct {
@@ -53,6 +59,7 @@ type eventEraseFlags struct {
 	times        timeFlags
 	since, until string
 	consent      consent.Flags
+	archive      archiveEraseFlags
 }
 
 func newEventErase() *cobra.Command {
@@ -63,12 +70,14 @@ func newEventErase() *cobra.Command {
 		Long:  eventEraseHelp,
 		Example: `  dunlin event erase '{namespace="shop"} |= "hunter2"' --dry-run
   dunlin event erase '{namespace="shop"} |= "hunter2"' --since 30d --wait
-  dunlin event erase --yes --wait < query.txt`,
+  dunlin event erase --yes --wait < query.txt
+  dunlin event erase --archive s3://backups/prod '{namespace="shop"} |= "ada@example.com"' --dry-run`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: f.run,
 	}
 	f.nodes.add(cmd)
 	f.output.add(cmd, "text", "json")
+	f.archive.add(cmd)
 	f.times.add(cmd)
 	f.times.exact = true
 	flags := cmd.Flags()
@@ -85,7 +94,7 @@ func newEventErase() *cobra.Command {
 }
 
 func (f *eventEraseFlags) run(cmd *cobra.Command, args []string) (err error) {
-	if err := cmp.Or(f.check(cmd), f.readTimes(cmd)); err != nil {
+	if err := cmp.Or(f.check(cmd), f.archive.check(cmd.Flags().Changed), f.readTimes(cmd)); err != nil {
 		return &usageError{err}
 	}
 	f.DryRun = f.consent.DryRun
@@ -100,16 +109,14 @@ func (f *eventEraseFlags) run(cmd *cobra.Command, args []string) (err error) {
 	if err := f.CheckQuery(); err != nil {
 		return &usageError{explainSyntax(f.Query, err)}
 	}
+	if cmd.Flags().Changed("archive") {
+		return f.eraseArchive(cmd)
+	}
 	return f.nodes.with(cmd, func(c *client.Client) error {
 		erasure := eventerase.Erasure{
 			Options: f.Options, Cluster: c, Messages: cmd.ErrOrStderr(),
 			Confirm: func(preview, question string) error {
-				return f.consent.Approve(cmd, consent.Deletion{
-					Target:   f.nodes.target(cmd.Context(), c),
-					Loss:     consent.Linef("%s", strings.TrimSuffix(preview, "\n")),
-					Question: question,
-					NeedsYes: &usageError{errors.New("nothing was deleted: standard input is no terminal, so the command needs --yes")},
-				})
+				return f.confirm(cmd, f.nodes.target(cmd.Context(), c), preview, question)
 			},
 			Await: func(ctx context.Context, ask func() ([]client.Waiting, error)) error {
 				return awaitErasure(ctx, cmd, ask)
@@ -127,6 +134,15 @@ func (f *eventEraseFlags) run(cmd *cobra.Command, args []string) (err error) {
 	})
 }
 
+func (f *eventEraseFlags) confirm(cmd *cobra.Command, target, preview, question string) error {
+	return f.consent.Approve(cmd, consent.Deletion{
+		Target:   target,
+		Loss:     consent.Linef("%s", strings.TrimSuffix(preview, "\n")),
+		Question: question,
+		NeedsYes: &usageError{errors.New("nothing was deleted: standard input is no terminal, so the command needs --yes")},
+	})
+}
+
 func (f *eventEraseFlags) report(cmd *cobra.Command, result *eventerase.Result) error {
 	err := f.output.print(cmd, result, result.Print)
 	if f.output.json() {
@@ -137,7 +153,7 @@ func (f *eventEraseFlags) report(cmd *cobra.Command, result *eventerase.Result) 
 
 func (f *eventEraseFlags) check(cmd *cobra.Command) error {
 	// An unset variable of a script must not widen the erasure.
-	for _, name := range []string{"since", "from", "until", "to", "tenant"} {
+	for _, name := range []string{"since", "from", "until", "to", "tenant", "archive"} {
 		if flag := cmd.Flags().Lookup(name); flag.Changed && flag.Value.String() == "" {
 			return fmt.Errorf("--%s is empty: give a value, or leave the flag out", name)
 		}

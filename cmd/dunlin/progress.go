@@ -117,7 +117,9 @@ func describeProgress(p backup.Progress, elapsed time.Duration) string {
 	if known {
 		parts = append(parts, fmt.Sprintf("%d%%", int(done*100)))
 	}
-	parts = append(parts, text.Bytes(uint64(p.Bytes)), text.Bytes(uint64(float64(p.Bytes)/elapsed.Seconds()))+"/s")
+	if p.Bytes > 0 || len(parts) == 0 {
+		parts = append(parts, text.Bytes(uint64(p.Bytes)), text.Bytes(uint64(float64(p.Bytes)/elapsed.Seconds()))+"/s")
+	}
 	if done > 0 {
 		parts = append(parts, text.Seconds(elapsed.Seconds()*(1-done)/done)+" left")
 	}

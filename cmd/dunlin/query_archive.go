@@ -23,7 +23,7 @@ type archiveFlags struct {
 func (f *archiveFlags) add(cmd *cobra.Command) {
 	f.store.add(cmd)
 	cmd.Flags().StringVar(&f.location, "archive", "", "search the backups in `LOCATION`, a directory or s3://bucket/path, and no cluster")
-	cmd.Flags().BoolVar(&f.allowGaps, "allow-gaps", false, "with --archive: only warn of times that no backup covers")
+	cmd.Flags().BoolVar(&f.allowGaps, "allow-gaps", false, "with --archive: only warn of times that no backup covers, and of damaged or cold files")
 }
 
 func (f *archiveFlags) check(given func(flag string) bool) error {
@@ -50,7 +50,9 @@ func (f *archiveFlags) search(r *queryRun, metric bool) error {
 		defer cancel()
 		ctx = limited
 	}
+	stop := showListing(r.cmd, repo)
 	backups, err := archive.Open(ctx, repo)
+	stop()
 	if err == nil {
 		err = r.run(ctx, &archivecmd.Searcher{Archive: backups, Options: archiveOptions(r.cmd, f.allowGaps)}, metric)
 	}
@@ -61,5 +63,9 @@ func (f *archiveFlags) search(r *queryRun, metric bool) error {
 }
 
 func archiveOptions(cmd *cobra.Command, allowGaps bool) archive.Options {
-	return archive.Options{Now: time.Now(), AllowGaps: allowGaps, Planned: func(p archive.Plan) { archivecmd.PrintPlan(cmd.ErrOrStderr(), p) }}
+	return archive.Options{
+		Now: time.Now(), AllowGaps: allowGaps,
+		Planned: func(p archive.Plan) { archivecmd.PrintPlan(cmd.ErrOrStderr(), p) },
+		Skipped: func(skipped []archive.Skipped) { archivecmd.PrintSkipped(cmd.ErrOrStderr(), skipped) },
+	}
 }

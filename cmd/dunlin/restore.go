@@ -140,11 +140,14 @@ func (c *restoreCommand) run(cmd *cobra.Command, location string) error {
 	if err != nil {
 		return err
 	}
+	stopListing := showListing(cmd, repo)
+	defer stopListing()
 	c.options.Tables, err = repo.ResolveTables(ctx, c.backup, c.options.Tables)
 	if err != nil {
 		return err
 	}
 	manifest, err := repo.Find(ctx, c.backup, c.options.Tables)
+	stopListing()
 	if err != nil {
 		return err
 	}

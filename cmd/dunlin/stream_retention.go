@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/archivecmd"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 )
@@ -29,7 +30,8 @@ func newRetentionSet() *cobra.Command {
 		Use:   "set 'PREFIX*' PERIOD",
 		Short: "Set how long the streams with a prefix keep their events",
 		Long: `Set how long the streams with a prefix keep their events. PERIOD is whole days, by event
-time. Older events are deleted permanently, also those that are stored already.
+time. Older events are deleted permanently, also those that are stored already. An archive
+of backups loses them too, with the next backup.
 
 The longest matching prefix decides. The period none makes an exception from the rules
 of shorter prefixes: set exceptions first. The table's period applies to all streams.
@@ -95,6 +97,9 @@ func (r *ruleCommand) run(cmd *cobra.Command, change client.RetentionChange) err
 		out := cmd.OutOrStdout()
 		switch {
 		case r.output.json():
+			if done.Deletes != nil {
+				fmt.Fprintln(cmd.ErrOrStderr(), archivecmd.RuleNote)
+			}
 			return printJSON(out, done)
 		case !previews && done.Deletes != nil:
 			printStreamLoss(cmd, cmd.ErrOrStderr(), c, done)
@@ -175,6 +180,7 @@ func printStreamLoss(cmd *cobra.Command, out io.Writer, c *client.Admin, plan cl
 		fmt.Fprintln(out, "It may be many more: the other streams were not examined, for lack of time or of a quorum.")
 	}
 	printGroupsAtRisk(out, loss.GroupsAtRisk)
+	fmt.Fprintln(out, archivecmd.RuleNote)
 	fmt.Fprintln(out, "Event-sourced streams need an exception: they lose their first events, and with the last their version.")
 	if s, err := nodeStatus(cmd.Context(), c); err == nil && len(s.Members) == 1 {
 		fmt.Fprintln(out, "A single node deletes a day later than the period says, and nothing until it has run for a day in total.")

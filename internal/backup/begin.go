@@ -119,7 +119,7 @@ func newHeader(all []Summary, o Options) Header {
 		if last != nil && b.ID == last.ID || len(h.BuildsOn) == resumedMax {
 			break
 		}
-		resumable := b.State == Unfinished && b.Extract == nil && slices.Equal(b.Only, o.Only) && (b.Full || !o.Full)
+		resumable := b.State == Unfinished && b.Extract == nil && b.Replacement == nil && slices.Equal(b.Only, o.Only) && (b.Full || !o.Full)
 		if resumable && h.Started.Sub(b.Started) < runLimit {
 			h.BuildsOn = append(h.BuildsOn, b.ID)
 		}

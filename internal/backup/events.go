@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/dunlindb/dunlin/internal/backup/coverage"
+	"github.com/dunlindb/dunlin/internal/backup/expiry"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -27,6 +29,28 @@ func Coverage(all []Summary) *coverage.Map {
 		}
 	}
 	return coverage.Of(backups)
+}
+
+// Expiries returns the streams and times in a span of which the backups that supply them may lack events.
+// covered is the Coverage of all.
+func Expiries(all []Summary, covered *coverage.Map, span coverage.Span, now time.Time) (found expiry.Records) {
+	byID := map[string]expiry.Records{}
+	for i := range all {
+		byID[all[i].ID] = all[i].expiries
+	}
+	for _, part := range covered.Parts(span) {
+		for _, id := range part.Suppliers {
+			found.Add(byID[id].Within(part.Span).Due(now)...)
+		}
+	}
+	return found
+}
+
+// allExpiries adds the rules that the table had during its backup.
+func (t *Table) allExpiries() expiry.Records {
+	all := expiry.OfRules(t.Definition.StreamRules)
+	all.Add(t.Expiries...)
+	return all
 }
 
 // EventsDamage says why the events of one of a location's backups are unknown, or returns "".
@@ -54,7 +78,7 @@ func (h *Header) MayHaveEvents() bool {
 }
 
 func (h *Header) identity() coverage.Backup {
-	b := coverage.Backup{ID: h.ID, Origin: h.origin(), Sequence: h.Sequence}
+	b := coverage.Backup{ID: h.ID, Origin: h.origin(), Sequence: h.Sequence, Extract: h.Extract != nil}
 	if h.Extract != nil {
 		b.Holds = coverage.Union(h.Extract.Times...)
 	}
@@ -138,15 +162,22 @@ func (r *Repository) missesBackup(ctx context.Context, scanned []Summary) (bool,
 	if err != nil {
 		return false, err
 	}
-	for _, e := range entries {
-		known := slices.ContainsFunc(scanned, func(b Summary) bool { return b.ID == e.Name && b.State.Readable() })
-		if known || !isBackupFolder(e) {
-			continue
-		}
-		now, err := r.summarize(ctx, e.Name)
-		if err != nil || now.State.Readable() {
-			return true, err
+	known := map[string]bool{}
+	for i := range scanned {
+		b := &scanned[i]
+		known[b.ID] = known[b.ID] || b.State.Readable()
+		if b.State == Archived {
+			for _, id := range b.Extract.Borrows { // such a folder never gets a manifest again
+				known[id] = true
+			}
 		}
 	}
-	return false, nil
+	var others []string
+	for _, e := range entries {
+		if isBackupFolder(e) && !known[e.Name] {
+			others = append(others, e.Name)
+		}
+	}
+	now, err := r.summarizeAll(ctx, others)
+	return slices.ContainsFunc(now, func(b Summary) bool { return b.State.Readable() }), err
 }

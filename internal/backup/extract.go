@@ -15,7 +15,7 @@ import (
 )
 
 // Extract marks a backup that Prune has made from an expired one. An extract has only the events of
-// some times, in packs of its own, and no backup builds on it.
+// some times, in packs of its own unless it says otherwise, and no backup builds on it.
 //
 // The events are copied because the expired backup's packs also hold other tables, and its chunks also
 // hold later windows. With 30 days in the cluster, one needed day can lie in chunks of 30 days.
@@ -25,13 +25,52 @@ type Extract struct {
 	Generation int          `json:"generation"`
 	Times      coverage.Set `json:"times"`
 	Made       time.Time    `json:"made"`
+
+	// Borrows are the folders of the extracts that this one replaces, if it names packs in them.
+	Borrows []string `json:"borrows,omitempty"`
+	// Damaged are the packs in other folders in which it names damaged chunks. Spares are the origins of
+	// the backups that may have intact copies of those events.
+	Damaged []string `json:"damaged,omitempty"`
+	Spares  []string `json:"spares,omitempty"`
+}
+
+// packFolders returns the folders in which an extract names packs.
+func (h *Header) packFolders() []string {
+	folders := append([]string{h.ID}, h.Extract.Borrows...)
+	for _, pack := range h.Extract.Damaged {
+		folders = append(folders, folderOf(pack))
+	}
+	return folders
+}
+
+// noteBorrowed completes the header of an extract that names some packs.
+func (h *Header) noteBorrowed(packs map[string]int64) {
+	x := new(*h.Extract)
+	x.Borrows, x.Damaged = nil, nil
+	for _, pack := range slices.Sorted(maps.Keys(packs)) {
+		switch {
+		case slices.Contains(h.Extract.Damaged, pack):
+			x.Damaged = append(x.Damaged, pack)
+		case folderOf(pack) != h.ID:
+			x.Borrows = append(x.Borrows, folderOf(pack))
+		}
+	}
+	x.Borrows = slices.Compact(x.Borrows)
+	h.Extract = x
+	h.Format = archiveFormat
+	if len(x.Borrows)+len(x.Damaged) > 0 {
+		h.Format = borrowingFormat
+	}
 }
 
 func (h *Header) origin() string {
-	if h.Extract == nil {
-		return h.ID
+	switch {
+	case h.Extract != nil:
+		return h.Extract.Origin
+	case h.Replacement != nil:
+		return h.Replacement.Origin
 	}
-	return h.Extract.Origin
+	return h.ID
 }
 
 func (h *Header) generation() int {
@@ -41,8 +80,9 @@ func (h *Header) generation() int {
 	return h.Extract.Generation
 }
 
-// extract copies the events of some times from a backup into a new extract.
-func (r *Repository) extract(ctx context.Context, from *Manifest, times coverage.Set, o *PruneOptions) (*Manifest, error) {
+// extract copies the events of some times from a backup into a new extract. It also returns the chunks
+// that it could not read. earlier are the backups before that one.
+func (r *Repository) extract(ctx context.Context, from *Manifest, times coverage.Set, earlier []Summary, o *PruneOptions) (*Manifest, []damagedChunk, error) {
 	header := Header{
 		Format: archiveFormat, ID: newID(from.Started), Sequence: from.Sequence, Cluster: from.Cluster, Started: from.Started,
 		Only:    []string{EventsTable},
@@ -50,15 +90,20 @@ func (r *Repository) extract(ctx context.Context, from *Manifest, times coverage
 	}
 	w, err := r.newWriter(ctx, header, nil)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	x := &extractor{writer: w, table: from.Table(EventsTable), times: times, open: map[int64]*openChunk{}}
-	if err := x.copyFrom(ctx, from, o.Report); err != nil {
+	err = x.copyFrom(ctx, from, o.Report)
+	if err == nil {
+		header.Extract.Spares, err = r.findSpares(ctx, from, x.damaged, earlier)
+	}
+	if err != nil {
 		r.discard(ctx, header.ID)
-		return nil, r.ExplainPruned(ctx, from, err)
+		return nil, nil, r.ExplainPruned(ctx, from, err)
 	}
 	// A failed Commit may have stored the manifest, on which another prune may rely. So nothing is discarded.
-	return w.Commit(ctx, from.eventsOnly())
+	made, err := w.Commit(ctx, from.eventsOnly())
+	return made, x.damaged, err
 }
 
 // eventsOnly returns the contents of an extract: no other table or keyspace, no type, and no user.
@@ -67,7 +112,7 @@ func (m *Manifest) eventsOnly() Contents {
 	return Contents{
 		Finished: m.Finished, Release: m.Release, Source: m.Source, Level: m.Level, Warnings: m.Warnings,
 		Keyspaces: slices.DeleteFunc(slices.Clone(m.Keyspaces), func(k schema.Keyspace) bool { return !isBuiltin(k) }),
-		Tables:    []Table{{Definition: t.Definition, Lineage: t.Lineage, Complete: t.Complete, Oldest: t.Oldest, Continuity: t.Continuity}},
+		Tables:    []Table{{Definition: t.Definition, Lineage: t.Lineage, Complete: t.Complete, Oldest: t.Oldest, Continuity: t.Continuity, Expiries: t.Expiries}},
 	}
 }
 
@@ -95,6 +140,7 @@ type extractor struct {
 	open      map[int64]*openChunk // by slot
 	openBytes int
 	stored    int // chunks
+	damaged   []damagedChunk
 }
 
 func (x *extractor) copyFrom(ctx context.Context, from *Manifest, report func(Progress)) error {
@@ -110,7 +156,7 @@ func (x *extractor) copyFrom(ctx context.Context, from *Manifest, report func(Pr
 			}
 		}
 	}
-	visitor := Visitor{Record: func(r *rowchunk.Record) error { return x.add(ctx, r) }}
+	visitor := Visitor{Record: func(r *rowchunk.Record) error { return x.add(ctx, r) }, Damaged: x.noteDamage}
 	if report != nil {
 		progress := Progress{Step: "archiving the events of " + from.ID}
 		visitor.Chunk = func(c Chunk) {
@@ -122,6 +168,15 @@ func (x *extractor) copyFrom(ctx context.Context, from *Manifest, report func(Pr
 		return err
 	}
 	if err := x.storeAll(ctx); err != nil {
+		return err
+	}
+	if len(x.damaged) > 0 {
+		// The chunks of a backup that another command has deleted are not damaged.
+		if err := repo.ExplainPruned(ctx, from, x.damaged[0].cause); !isDamage(err) {
+			return err
+		}
+	}
+	if err := x.nameDamage(ctx, from); err != nil {
 		return err
 	}
 	return x.writer.Flush(ctx)
@@ -180,9 +235,13 @@ func (x *extractor) store(ctx context.Context, slot int64) error {
 	if err != nil {
 		return err
 	}
-	x.stored++
 	c.bounds.Times = coverage.Set{c.times}
-	return x.writer.Add(ctx, Segment{Lineage: x.table.Lineage, Key: fmt.Sprintf("%012d", x.stored), Bounds: &c.bounds, Chunks: []Chunk{chunk}})
+	return x.index(ctx, chunk, &c.bounds)
+}
+
+func (x *extractor) index(ctx context.Context, chunk Chunk, bounds *Bounds) error {
+	x.stored++
+	return x.writer.Add(ctx, Segment{Lineage: x.table.Lineage, Key: fmt.Sprintf("%012d", x.stored), Bounds: bounds, Chunks: []Chunk{chunk}})
 }
 
 // openChunk is a chunk of an extract that still takes events.

@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/internal/backup/expiry"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/types"
 )
@@ -22,8 +23,11 @@ import (
 const (
 	// Format is that of a backup.
 	Format = 1
-	// archiveFormat is that of extracts and of an archive's period, and the newest that this release reads.
+	// archiveFormat is that of extracts and of an archive's period.
 	archiveFormat = 2
+	// borrowingFormat is that of an extract with chunks in the folders of other backups. The prune of release
+	// 0.6 would delete those. It is the newest format that this release reads.
+	borrowingFormat = 3
 )
 
 // Names within a backup's folder.
@@ -60,6 +64,8 @@ type Header struct {
 	BuildsOn []string `json:"builds_on,omitempty"`
 	// Extract is nil in a backup that was read from a cluster or its directories.
 	Extract *Extract `json:"extract,omitempty"`
+	// Replacement is nil unless an erasure has written the backup in place of another.
+	Replacement *Replacement `json:"replacement,omitempty"`
 }
 
 // Manifest describes a finished backup.
@@ -102,6 +108,8 @@ type Table struct {
 	Complete   *schema.Completeness `json:"complete,omitempty"`
 	Oldest     time.Time            `json:"oldest,omitzero"` // no event is earlier
 	Continuity Continuity           `json:"continuity,omitzero"`
+	// Expiries are the TTLs that backups of EventsTable have seen, and the rules that earlier ones have.
+	Expiries expiry.Records `json:"expiries,omitempty"`
 
 	// Commit fills in the rest.
 	Rows  int64 `json:"rows"`  // records, static rows included
@@ -188,7 +196,7 @@ type NewerFormatError struct {
 }
 
 func (e *NewerFormatError) Error() string {
-	return fmt.Sprintf("%s has backup format %d, and this release reads formats up to %d: use a newer release of dunlin", e.File, e.Format, archiveFormat)
+	return fmt.Sprintf("%s has backup format %d, and this release reads formats up to %d: use a newer release of dunlin", e.File, e.Format, borrowingFormat)
 }
 
 // The two JSON files carry their own checksum, in an envelope that no format will change. That
@@ -218,7 +226,7 @@ func unseal(name string, data []byte, into any) error {
 		return &DamageError{name, "its checksum does not match"}
 	}
 	var version struct{ Format int }
-	if json.Unmarshal(content, &version) == nil && version.Format > archiveFormat {
+	if json.Unmarshal(content, &version) == nil && version.Format > borrowingFormat {
 		return &NewerFormatError{name, version.Format}
 	}
 	if err := json.Unmarshal(content, into); err != nil {

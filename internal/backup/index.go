@@ -22,7 +22,7 @@ import (
 
 var indexCodec = sync.OnceValues(func() (*zstd.Encoder, *zstd.Decoder) {
 	encoder, encoderErr := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20), zstd.WithLowerEncoderMem(true))
-	decoder, decoderErr := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(1<<30))
+	decoder, decoderErr := zstd.NewReader(nil, zstd.WithDecoderConcurrency(2), zstd.WithDecoderMaxMemory(1<<30))
 	if err := errors.Join(encoderErr, decoderErr); err != nil {
 		panic("backup: invalid zstd options: " + err.Error())
 	}
@@ -74,7 +74,7 @@ func (r *Repository) readIndex(ctx context.Context, f File) ([]Segment, error) {
 
 // indexFiles returns the index files of a backup, also of one without a readable manifest.
 func (r *Repository) indexFiles(ctx context.Context, b *Summary) ([]File, error) {
-	if b.State == Finished {
+	if b.State.Readable() {
 		m, err := r.Manifest(ctx, b.ID)
 		if err != nil {
 			return nil, err
@@ -110,15 +110,17 @@ func (r *Repository) Chunks(ctx context.Context, m *Manifest, t *Table) iter.Seq
 	}
 }
 
+// segments goes on with the next index file after an error, if the caller does.
 func (r *Repository) segments(ctx context.Context, m *Manifest, t *Table) iter.Seq2[Segment, error] {
 	return func(yield func(Segment, error) bool) {
 		var rows int64
+		complete := true
 		for _, i := range t.Index {
 			segments, err := r.readIndex(ctx, m.Index[i])
-			if err != nil {
-				yield(Segment{}, err)
+			if err != nil && !yield(Segment{}, err) {
 				return
 			}
+			complete = complete && err == nil
 			for _, s := range segments {
 				if s.Lineage != t.Lineage {
 					continue
@@ -131,10 +133,37 @@ func (r *Repository) segments(ctx context.Context, m *Manifest, t *Table) iter.S
 				}
 			}
 		}
-		if rows != t.Rows {
+		if complete && rows != t.Rows {
 			yield(Segment{}, &DamageError{m.ID + "/" + indexFolder, fmt.Sprintf("it lists %d rows of %s, and the manifest %d", rows, t.Name(), t.Rows)})
 		}
 	}
+}
+
+// eachSegment visits the segments of all tables of a finished backup, in the order of its index.
+func (r *Repository) eachSegment(ctx context.Context, id string, visit func(*Segment) error) error {
+	m, err := r.Manifest(ctx, id)
+	if err != nil {
+		return asDamage(id+"/"+manifestFile, err)
+	}
+	lineages := map[string]bool{}
+	for i := range m.Tables {
+		lineages[m.Tables[i].Lineage] = true
+	}
+	for _, f := range m.Index {
+		segments, err := r.readIndex(ctx, f)
+		if err != nil {
+			return err
+		}
+		for i := range segments {
+			if !lineages[segments[i].Lineage] {
+				continue
+			}
+			if err := visit(&segments[i]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // ReadChunk returns a chunk for rowchunk.Decoder, once its checksum has matched.
@@ -155,18 +184,18 @@ func (r *Repository) ReadChunk(ctx context.Context, c Chunk) ([]byte, error) {
 func asDamage(name string, err error) error {
 	switch {
 	case errors.Is(err, objstore.ErrNotExist):
-		return &DamageError{name, "it is missing"}
+		return missingError(name)
 	case errors.Is(err, objstore.ErrShort):
 		return &DamageError{name, "it is cut off"}
 	}
-	return err
+	return asCold(name, err)
 }
 
 // PrunedError says that a backup was deleted while it was being read.
 type PrunedError struct{ ID string }
 
 func (e *PrunedError) Error() string {
-	return fmt.Sprintf(`the backup %s was pruned while it was being read: pause "dunlin backup prune", and choose another backup with --backup`, e.ID)
+	return fmt.Sprintf(`the backup %s was pruned while it was being read: pause "dunlin backup prune" and any erasure, and choose another backup with --backup`, e.ID)
 }
 
 // ExplainPruned turns an error of reading a backup into a *PrunedError if that is its cause. Prune
@@ -176,59 +205,16 @@ func (r *Repository) ExplainPruned(ctx context.Context, m *Manifest, err error) 
 	if !isDamage(err) {
 		return err
 	}
-	if _, gone := r.store.Get(ctx, m.ID+"/"+manifestFile); errors.Is(gone, objstore.ErrNotExist) {
+	switch gone, listErr := r.isDeleted(ctx, m.ID); {
+	case listErr != nil:
+		return fmt.Errorf("%v, unless a prune has deleted it: %w", err, listErr)
+	case gone:
 		return &PrunedError{m.ID}
 	}
 	return err
 }
 
 func isDamage(err error) bool { return errors.As(err, new(*DamageError)) }
-
-// packSizes remembers which packs exist. It lists the packs of a backup when one is first asked for.
-type packSizes struct {
-	store    objstore.Store
-	sizes    map[string]int64 // by the pack's full name
-	listings map[string]int   // how often each folder was listed
-}
-
-// size returns the size of a pack, or -1 if two listings lack it.
-func (p *packSizes) size(ctx context.Context, pack string) (int64, error) {
-	folder, _ := splitName(pack)
-	for {
-		if size, exists := p.sizes[pack]; exists {
-			return size, nil
-		}
-		if p.listings[folder] == 2 {
-			return -1, nil
-		}
-		entries, err := p.store.List(ctx, folder)
-		if err != nil {
-			return 0, err
-		}
-		p.listings[folder]++
-		for _, e := range entries {
-			p.sizes[folder+"/"+e.Name] = e.Size
-		}
-	}
-}
-
-// check returns a *DamageError unless a pack exists and reaches to end.
-func (p *packSizes) check(ctx context.Context, pack string, end int64) error {
-	size, err := p.size(ctx, pack)
-	switch {
-	case err != nil:
-		return err
-	case size < 0:
-		return &DamageError{pack, "it is missing"}
-	case size < end:
-		return &DamageError{pack, "it is cut off"}
-	}
-	return nil
-}
-
-func (r *Repository) newPackSizes() *packSizes {
-	return &packSizes{store: r.store, sizes: map[string]int64{}, listings: map[string]int{}}
-}
 
 func chunksOf(segments []Segment) iter.Seq[Chunk] {
 	return func(yield func(Chunk) bool) {

@@ -21,6 +21,8 @@ func newMemStore() *memStore { return &memStore{files: map[string][]byte{}} }
 
 func (m *memStore) String() string { return "memory" }
 
+func (m *memStore) Concurrency() int { return 1 }
+
 func (m *memStore) step() error {
 	if m.before == nil {
 		return nil

@@ -32,14 +32,14 @@ type Piece struct {
 	Bounds
 }
 
-// Pieces is Chunks for EventsTable, which the backup must have.
+// Pieces is Chunks for EventsTable, which the backup must have. After the error of an index file it goes on
+// with the next one, if the caller does.
 func (r *Repository) Pieces(ctx context.Context, m *Manifest) iter.Seq2[Piece, error] {
 	t := m.Table(EventsTable)
 	shape := t.Definition.Shape()
 	return func(yield func(Piece, error) bool) {
 		for s, err := range r.segments(ctx, m, t) {
-			if err != nil {
-				yield(Piece{}, err)
+			if err != nil && !yield(Piece{}, err) {
 				return
 			}
 			for _, p := range s.pieces(&shape) {

@@ -14,7 +14,7 @@ type source struct {
 type packUse map[string]int64
 
 // readSource reads the index of an earlier backup once, to learn where its lineages are and how
-// much of each pack it uses. It passes over damaged files: their rows are then read again.
+// much of each pack it uses. It passes over damaged and cold files: their rows are then read again.
 func (r *Repository) readSource(ctx context.Context, b *Summary, used packUse) (source, error) {
 	s := source{files: map[string][]File{}}
 	files, err := r.indexFiles(ctx, b)
@@ -24,7 +24,7 @@ func (r *Repository) readSource(ctx context.Context, b *Summary, used packUse) (
 	own := packUse{}
 	for _, f := range files {
 		segments, err := r.readIndex(ctx, f)
-		if err != nil && !isDamage(err) {
+		if err != nil && !isUnreadable(err) {
 			return s, err
 		}
 		for _, segment := range segments {
@@ -93,7 +93,7 @@ func (p *Previous) advance(ctx context.Context, c *cursor, key string) (*Segment
 			return nil, nil
 		}
 		segments, err := p.repo.readIndex(ctx, c.files[0])
-		if err != nil && !isDamage(err) {
+		if err != nil && !isUnreadable(err) {
 			return nil, err
 		}
 		c.files = c.files[1:]

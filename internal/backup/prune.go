@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -98,6 +100,9 @@ func (r *Repository) Prune(ctx context.Context, o PruneOptions) (Pruned, error) 
 	if isDamage(err) {
 		return Pruned{}, fmt.Errorf(`nothing was deleted, because %w. Run "dunlin backup create --full". If that is not enough, give the damaged backup up: delete its %s and %s`, err, manifestFile, startedFile)
 	}
+	if isCold(err) {
+		return Pruned{}, fmt.Errorf(`nothing was deleted, because %w. A new backup does not need such files`, err)
+	}
 	if err != nil {
 		return Pruned{}, err
 	}
@@ -127,6 +132,7 @@ func (r *Repository) deleteFiles(ctx context.Context, files []objstore.Entry, re
 		if err := r.store.Delete(ctx, f.Name); err != nil {
 			return err
 		}
+		r.manifests.forget(f.Name)
 		progress.Done++
 		progress.Bytes += f.Size
 		if report != nil {
@@ -138,10 +144,13 @@ func (r *Repository) deleteFiles(ctx context.Context, files []objstore.Entry, re
 
 // unreadManifest returns a doomed manifest of a backup that was judged to have none, or "".
 func unreadManifest(all []Summary, doomed []objstore.Entry) string {
+	judgedWith := map[string]bool{}
+	for i := range all {
+		judgedWith[all[i].ID] = all[i].State != Unfinished && all[i].State != leftover
+	}
 	for _, f := range doomed {
 		id, name := splitName(f.Name)
-		judgedWithout := func(b Summary) bool { return b.ID == id && (b.State == Unfinished || b.State == leftover) }
-		if name == manifestFile && slices.ContainsFunc(all, judgedWithout) {
+		if name == manifestFile && !judgedWith[id] {
 			return f.Name
 		}
 	}
@@ -150,27 +159,43 @@ func unreadManifest(all []Summary, doomed []objstore.Entry) string {
 
 // listFiles returns the files of the backups that are not kept, with their full names.
 func (r *Repository) listFiles(ctx context.Context, all []Summary, kept map[string]Reason) ([]objstore.Entry, error) {
-	var files []objstore.Entry
-	for _, b := range all {
-		if kept[b.ID] != "" {
-			continue
+	borrowed := borrowedFolders(all, kept)
+	files := make([][]objstore.Entry, len(all))
+	err := r.Each(ctx, len(all), func(ctx context.Context, i int) error {
+		b := &all[i]
+		if kept[b.ID] != "" || (b.State == leftover && borrowed[b.ID]) {
+			return nil
 		}
 		// A manifest that a listing leaves out would outlive its packs. Any other file that is
 		// left out only waits for the next prune.
 		entries, err := listTwice(ctx, r.store, b.ID)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		files = appendOurs(files, b.ID, entries, b.State)
+		files[i] = appendOurs(nil, b.ID, entries, b.State)
 		for _, folder := range []string{b.ID + "/" + indexFolder, b.ID + "/" + packsFolder} {
 			entries, err := r.store.List(ctx, folder)
 			if err != nil {
-				return nil, err
+				return err
 			}
-			files = appendOurs(files, folder, entries, b.State)
+			files[i] = appendOurs(files[i], folder, entries, b.State)
+		}
+		return nil
+	})
+	return slices.Concat(files...), err
+}
+
+// borrowedFolders returns the folders whose packs all stay, for the kept extracts that have replaced their owners.
+func borrowedFolders(all []Summary, kept map[string]Reason) map[string]bool {
+	borrowed := map[string]bool{}
+	for i := range all {
+		if b := &all[i]; kept[b.ID] != "" && b.Extract != nil {
+			for _, id := range b.Extract.Borrows {
+				borrowed[id] = true
+			}
 		}
 	}
-	return files, nil
+	return borrowed
 }
 
 func appendOurs(files []objstore.Entry, folder string, entries []objstore.Entry, state State) []objstore.Entry {
@@ -200,35 +225,41 @@ func (r *Repository) lookAgain(ctx context.Context, first []Summary) ([]Summary,
 	if err != nil {
 		return nil, err
 	}
-	all := slices.Clone(first)
+	seen := idsWithoutLeftovers(first)
+	var ids []string
 	for _, e := range entries {
-		i := slices.IndexFunc(all, func(s Summary) bool { return s.ID == e.Name })
-		if !isBackupFolder(e) || (i >= 0 && all[i].State != leftover) {
-			continue
-		}
-		s, err := r.summarize(ctx, e.Name)
-		if err != nil {
-			return nil, err
-		}
-		if s.State.Readable() {
-			s.State = Unfinished
-		}
-		if i >= 0 {
-			all[i] = s
-		} else {
-			all = append(all, s)
+		if isBackupFolder(e) && !seen[e.Name] {
+			ids = append(ids, e.Name)
 		}
 	}
+	others, err := r.summarizeAll(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+	for i := range others {
+		if others[i].State.Readable() {
+			others[i].State = Unfinished
+		}
+	}
+	all := slices.Concat(withoutLeftovers(slices.Clone(first)), others)
 	sortByAge(all)
 	return all, nil
+}
+
+func idsWithoutLeftovers(all []Summary) map[string]bool {
+	ids := map[string]bool{}
+	for i := range all {
+		ids[all[i].ID] = all[i].State != leftover
+	}
+	return ids
 }
 
 // keepLatecomers keeps the backups that only the second look has found, whatever their age. An
 // old one was missing from the first listings, and may well be finished and within the period.
 func keepLatecomers(kept map[string]Reason, first, all []Summary) {
+	seenFirst := idsWithoutLeftovers(first)
 	for _, b := range all {
-		seenFirst := slices.ContainsFunc(first, func(s Summary) bool { return s.ID == b.ID && s.State != leftover })
-		if !seenFirst && b.State != leftover && kept[b.ID] == "" {
+		if !seenFirst[b.ID] && b.State != leftover && kept[b.ID] == "" {
 			kept[b.ID] = KeptRunning
 		}
 	}
@@ -239,32 +270,49 @@ func keepLatecomers(kept map[string]Reason, first, all []Summary) {
 // worth more than the space.
 func (r *Repository) neededPacks(ctx context.Context, all []Summary, kept map[string]Reason) (map[string]bool, error) {
 	needed := map[string]bool{}
-	sizes := r.newPackSizes()
-	for _, b := range all {
-		if kept[b.ID] == "" || b.Extract != nil { // an extract names only its own packs
-			continue
+	var mu sync.Mutex // guards needed
+	err := r.Each(ctx, len(all), func(ctx context.Context, i int) error {
+		if kept[all[i].ID] == "" {
+			return nil
 		}
-		files, err := r.indexFiles(ctx, &b)
-		if err != nil {
+		packs, err := r.namedPacks(ctx, &all[i], kept[all[i].ID] == KeptNewest)
+		mu.Lock()
+		defer mu.Unlock()
+		for _, pack := range packs {
+			needed[pack] = true
+		}
+		return err
+	})
+	return needed, err
+}
+
+// namedPacks returns the packs that a backup names, and may check that they are there. For an extract
+// it leaves out those in its own and its borrowed folders.
+func (r *Repository) namedPacks(ctx context.Context, b *Summary, check bool) ([]string, error) {
+	if b.State == Archived || (b.Extract != nil && len(b.Extract.Damaged) > 0) {
+		return b.Extract.Damaged, nil
+	}
+	files, err := r.indexFiles(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	packs, sizes := map[string]bool{}, r.newPackSizes()
+	for _, f := range files {
+		segments, err := r.readIndex(ctx, f)
+		if err != nil && (b.State == Finished || !isDamage(err)) {
 			return nil, err
 		}
-		for _, f := range files {
-			segments, err := r.readIndex(ctx, f)
-			if err != nil && (b.State == Finished || !isDamage(err)) {
-				return nil, err
+		for c := range chunksOf(segments) {
+			packs[c.Pack] = true
+			if !check || isDropped(c.Pack) {
+				continue
 			}
-			for c := range chunksOf(segments) {
-				needed[c.Pack] = true
-				if kept[b.ID] != KeptNewest {
-					continue
-				}
-				if err := sizes.check(ctx, c.Pack, c.Offset+c.Length); err != nil {
-					return nil, err
-				}
+			if err := sizes.check(ctx, c.Pack, c.Offset+c.Length); err != nil {
+				return nil, err
 			}
 		}
 	}
-	return needed, nil
+	return slices.Collect(maps.Keys(packs)), nil
 }
 
 // planDeletion returns the files to delete, in the order in which that is safe.
@@ -279,9 +327,11 @@ func planDeletion(all []Summary, kept map[string]Reason, files []objstore.Entry,
 			result.Removed = append(result.Removed, b.ID)
 		}
 	}
+	borrowed := borrowedFolders(all, kept)
 	doomed := slices.DeleteFunc(files, func(f objstore.Entry) bool {
-		id, _, _ := strings.Cut(f.Name, "/")
-		return kept[id] != "" || needed[f.Name]
+		id := folderOf(f.Name)
+		isBorrowed := borrowed[id] && strings.HasPrefix(f.Name, id+"/"+packsFolder+"/")
+		return kept[id] != "" || needed[f.Name] || isBorrowed
 	})
 	// The started file goes first: without its manifest it would pass for a running backup.
 	rank := map[string]int{startedFile: -2, manifestFile: -1}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/backup/coverage"
+	"github.com/dunlindb/dunlin/internal/backup/expiry"
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/schema"
@@ -26,6 +27,10 @@ type PrunedEvents struct {
 	StoredBytes int64       `json:"stored_bytes"`
 	// Failures say which backups stay whole, because their events could not be copied.
 	Failures []string `json:"failures,omitempty"`
+	// Damage names the chunks that the new extracts lack. Their packs stay.
+	Damage []string `json:"damage,omitempty"`
+	// Expiries say which streams the archive has for less than its period.
+	Expiries expiry.Records `json:"expiries,omitempty"`
 }
 
 // Extracted says which events of a backup were copied into an extract.
@@ -109,7 +114,7 @@ func (a *archiver) extractExpired(ctx context.Context, all []Summary) ([]Summary
 		if !needed || kept[b.ID] != "" || !a.isDue(&b, need) {
 			continue
 		}
-		made, err := a.extract(ctx, &b, need.Times)
+		made, err := a.extract(ctx, &b, need.Times, all[:i])
 		switch {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
@@ -146,7 +151,7 @@ func (a *archiver) isDue(b *Summary, need coverage.Need) bool {
 }
 
 // extract returns the new extract, or none in a dry run.
-func (a *archiver) extract(ctx context.Context, b *Summary, times coverage.Set) ([]Summary, error) {
+func (a *archiver) extract(ctx context.Context, b *Summary, times coverage.Set, earlier []Summary) ([]Summary, error) {
 	if a.options.DryRun {
 		return nil, nil
 	}
@@ -157,9 +162,14 @@ func (a *archiver) extract(ctx context.Context, b *Summary, times coverage.Set) 
 	if err != nil {
 		return nil, err
 	}
-	made, err := a.repo.extract(ctx, from, times, a.options)
+	made, damaged, err := a.repo.extract(ctx, from, times, earlier, a.options)
 	if err != nil {
 		return nil, err
+	}
+	for i, d := range damaged {
+		if i == 0 || d.Pack != damaged[i-1].Pack {
+			a.result.Damage = append(a.result.Damage, d.String())
+		}
 	}
 	a.result.StoredBytes += made.StoredBytes
 	return []Summary{made.Summary()}, nil
@@ -180,9 +190,17 @@ func (a *archiver) retain(all []Summary) map[string]Reason {
 			delete(needs, x.From)
 		}
 	}
+	var spares []string
+	for _, b := range all {
+		if _, needed := needs[b.ID]; needed && b.Extract != nil {
+			spares = append(spares, b.Extract.Spares...)
+		}
+	}
 	for _, b := range all {
 		_, needed := needs[b.ID]
 		switch {
+		case b.State == Finished && slices.Contains(spares, b.origin()):
+			kept[b.ID] = cmp.Or(kept[b.ID], KeptSpare)
 		case a.held[b.ID]:
 			kept[b.ID] = cmp.Or(kept[b.ID], KeptUncopied)
 		case needed:
@@ -214,7 +232,10 @@ func (a *archiver) checkSuppliers(ctx context.Context, all []Summary, kept map[s
 		if err != nil {
 			return err
 		}
-		if err := a.repo.CheckFiles(ctx, m, []*Table{m.Table(EventsTable)}); err != nil {
+		isKnownLoss := func(pack string) bool {
+			return isDropped(pack) || (m.Extract != nil && slices.Contains(m.Extract.Damaged, pack))
+		}
+		if err := a.repo.checkFiles(ctx, m, []*Table{m.Table(EventsTable)}, isKnownLoss); err != nil {
 			return err
 		}
 	}
@@ -259,6 +280,9 @@ func (a *archiver) report(all []Summary, kept map[string]Reason) *PrunedEvents {
 		}
 	}
 	a.result.Expired = coverage.Union(expired...)
+	if a.period > 0 {
+		a.result.Expiries = Expiries(all, before, coverage.Since(a.start), a.options.Now)
+	}
 	return &a.result
 }
 

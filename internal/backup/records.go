@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"maps"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
@@ -23,13 +25,17 @@ type Visitor struct {
 	Record func(*rowchunk.Record) error
 	// Chunk is called after the records of each chunk. It may be nil.
 	Chunk func(Chunk)
+	// Damaged is called in place of both for a chunk that is missing or has a wrong checksum. If it is nil,
+	// such a chunk ends the read.
+	Damaged func(Chunk, error) error
 }
 
 // fetch is a chunk that is being read.
 type fetch struct {
-	chunk Chunk
-	ready chan struct{} // closed when data is set
-	data  []byte
+	chunk  Chunk
+	ready  chan struct{} // closed when data or damage is set
+	data   []byte
+	damage error
 }
 
 func (f *fetch) cost() int64 { return min(f.chunk.Length, fetchAheadBytes) }
@@ -54,11 +60,14 @@ func (r *Repository) ReadRecords(ctx context.Context, chunks iter.Seq2[Chunk, er
 			case <-ctx.Done():
 				return ctx.Err()
 			}
-			workers.Go(func() (err error) {
-				if f.data, err = r.ReadChunk(ctx, c); err == nil {
-					close(f.ready)
+			workers.Go(func() error {
+				data, err := r.ReadChunk(ctx, c)
+				if err != nil && (visit.Damaged == nil || !isDamage(err)) {
+					return err
 				}
-				return err
+				f.data, f.damage = data, err
+				close(f.ready)
+				return nil
 			})
 		}
 		return nil
@@ -82,6 +91,9 @@ func (r *Repository) ReadRecords(ctx context.Context, chunks iter.Seq2[Chunk, er
 }
 
 func (f *fetch) decode(decoder *rowchunk.Decoder, visit Visitor) error {
+	if f.damage != nil {
+		return visit.Damaged(f.chunk, f.damage)
+	}
 	_ = decoder.Reset(f.data) // Err has the same error
 	f.data = nil
 	return f.chunk.Visit(decoder, visit)
@@ -107,19 +119,34 @@ func (c Chunk) Visit(decoder *rowchunk.Decoder, visit Visitor) error {
 	return nil
 }
 
-// CheckFiles checks the index of some tables, and that their packs exist and are long enough.
-// It reads no pack.
+// CheckFiles checks the index of some tables, and that their packs exist, are long enough, and are not
+// cold. It reads no chunk.
 func (r *Repository) CheckFiles(ctx context.Context, m *Manifest, tables []*Table) error {
+	return r.checkFiles(ctx, m, tables, func(string) bool { return false })
+}
+
+// checkFiles is CheckFiles without some packs.
+func (r *Repository) checkFiles(ctx context.Context, m *Manifest, tables []*Table, except func(pack string) bool) error {
 	packs := r.newPackSizes()
+	cold := map[string]bool{}
 	for _, t := range tables {
 		for c, err := range r.Chunks(ctx, m, t) {
 			if err != nil {
 				return err
 			}
-			if err := packs.check(ctx, c.Pack, c.Offset+c.Length); err != nil {
+			if except(c.Pack) {
+				continue
+			}
+			switch err := packs.check(ctx, c.Pack, c.Offset+c.Length); {
+			case isCold(err):
+				cold[c.Pack] = true
+			case err != nil:
 				return err
 			}
 		}
+	}
+	if len(cold) > 0 {
+		return &ColdError{Files: slices.Sorted(maps.Keys(cold))}
 	}
 	return nil
 }

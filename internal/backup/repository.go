@@ -8,19 +8,59 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/dunlindb/dunlin/internal/backup/coverage"
+	"github.com/dunlindb/dunlin/internal/backup/expiry"
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
 )
 
-// Repository is a location with backups of one cluster. It is safe for concurrent use.
+// Repository is one command's view of a location with backups of one cluster. It reads each manifest
+// only once. It is safe for concurrent use.
 type Repository struct {
-	store objstore.Store
+	store     objstore.Store
+	manifests manifestCache
+	// OnList gets the progress of reading the manifests, on any goroutine. It may be nil.
+	OnList func(Progress)
 }
 
 // Open returns the repository in a store. It reads and writes nothing.
-func Open(store objstore.Store) *Repository { return &Repository{store: store} }
+func Open(store objstore.Store) *Repository {
+	return &Repository{store: store, manifests: manifestCache{files: map[string][]byte{}}}
+}
+
+// Reopen returns the repository for another command.
+func (r *Repository) Reopen() *Repository { return Open(r.store) }
+
+// Each calls a function with each number below n, as many at a time as hide the store's latency. It returns
+// the first error. Its goroutines end before it returns.
+func (r *Repository) Each(ctx context.Context, n int, do func(ctx context.Context, i int) error) error {
+	return inParallel(ctx, n, r.store.Concurrency(), do)
+}
+
+func inParallel(ctx context.Context, n, limit int, do func(ctx context.Context, i int) error) error {
+	var next atomic.Int64
+	work := func(ctx context.Context) error {
+		for i := int(next.Add(1)) - 1; i < n; i = int(next.Add(1)) - 1 {
+			if err := do(ctx, i); err != nil {
+				next.Store(int64(n))
+				return err
+			}
+		}
+		return nil
+	}
+	if min(n, limit) <= 1 {
+		return work(ctx)
+	}
+	workers, ctx := errgroup.WithContext(ctx)
+	for range min(n, limit) {
+		workers.Go(func() error { return work(ctx) })
+	}
+	return workers.Wait()
+}
 
 // String is the repository's location.
 func (r *Repository) String() string { return r.store.String() }
@@ -54,6 +94,7 @@ type Summary struct {
 
 	events     *coverage.Backup // nil: it has none
 	continuity Continuity
+	expiries   expiry.Records
 }
 
 // Summary sums a manifest up.
@@ -63,6 +104,7 @@ func (m *Manifest) Summary() Summary {
 	s.events = m.describeEvents()
 	if s.events != nil {
 		s.continuity = m.Table(EventsTable).Continuity
+		s.expiries = m.Table(EventsTable).allExpiries()
 	}
 	if m.Extract != nil {
 		s.State = Archived
@@ -86,27 +128,40 @@ func (r *Repository) scan(ctx context.Context) ([]Summary, error) {
 	if err != nil {
 		return nil, err
 	}
-	var all []Summary
+	var ids []string
 	for _, e := range entries {
 		if !e.Folder && (e.Name == manifestFile || e.Name == startedFile) && idPattern.MatchString(path.Base(r.String())) {
 			return nil, fmt.Errorf("%s is the folder of one backup, which may need files of others: give the location above it. To restore, export or verify this backup alone, add --backup", r)
 		}
-		if !isBackupFolder(e) {
-			continue
+		if isBackupFolder(e) {
+			ids = append(ids, e.Name)
 		}
-		s, err := r.summarize(ctx, e.Name)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, s)
+	}
+	all, err := r.summarizeAll(ctx, ids)
+	if err != nil {
+		return nil, err
 	}
 	all, err = r.addUnlistedBases(ctx, all)
 	sortByAge(all)
 	return all, err
 }
 
+// summarizeAll is summarize for many backups.
+func (r *Repository) summarizeAll(ctx context.Context, ids []string) ([]Summary, error) {
+	all := make([]Summary, len(ids))
+	var done atomic.Int64
+	err := r.Each(ctx, len(ids), func(ctx context.Context, i int) (err error) {
+		all[i], err = r.summarize(ctx, ids[i])
+		if r.OnList != nil {
+			r.OnList(Progress{Step: "reading manifests", Done: done.Add(1), Total: int64(len(ids))})
+		}
+		return err
+	})
+	return all, err
+}
+
 // sortByAge puts the oldest first. Backups that started side by side share a sequence number.
-// An extract follows the backup that it was made from.
+// An extract follows the backup that it was made from, and so does a replacement, by its id.
 func sortByAge(backups []Summary) {
 	slices.SortFunc(backups, func(a, b Summary) int {
 		return cmp.Or(cmp.Compare(a.Sequence, b.Sequence), a.Started.Compare(b.Started),
@@ -116,20 +171,20 @@ func sortByAge(backups []Summary) {
 
 // readSummary is summarize by reads alone. It also returns the files that the reads did not find.
 func (r *Repository) readSummary(ctx context.Context, id string) (_ Summary, absent []string, _ error) {
-	m, manifestErr := r.Manifest(ctx, id)
+	m, manifestErr := r.currentManifest(ctx, id)
 	switch {
 	case manifestErr == nil:
 		return m.Summary(), nil, nil
 	case errors.Is(manifestErr, objstore.ErrNotExist):
 		absent = append(absent, manifestFile)
-	case !isDamage(manifestErr):
+	case !isUnreadable(manifestErr):
 		return Summary{}, nil, manifestErr
 	}
 	header, headerErr := r.header(ctx, id)
 	switch {
 	case errors.Is(headerErr, objstore.ErrNotExist):
 		absent = append(absent, startedFile)
-	case headerErr != nil && !isDamage(headerErr):
+	case headerErr != nil && !isDamage(headerErr): // also if it is cold: the next backup needs its sequence number
 		return Summary{}, nil, headerErr
 	}
 	s := Summary{Header: header, State: Unfinished}
@@ -138,7 +193,7 @@ func (r *Repository) readSummary(ctx context.Context, id string) (_ Summary, abs
 		s.Header = Header{ID: id, Started: started}
 	}
 	switch {
-	case isDamage(manifestErr):
+	case isUnreadable(manifestErr):
 		s.State, s.Damage = Damaged, manifestErr.Error()
 	case isDamage(headerErr):
 		s.State, s.Damage = Damaged, headerErr.Error()
@@ -146,58 +201,6 @@ func (r *Repository) readSummary(ctx context.Context, id string) (_ Summary, abs
 		s.State = leftover
 	}
 	return s, absent, nil
-}
-
-func (r *Repository) readSealed(ctx context.Context, name string, into any) error {
-	_, err := readTwice(func() ([]byte, error) {
-		data, err := r.store.Get(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		return data, unseal(name, data, into)
-	})
-	return err
-}
-
-func (r *Repository) putSealed(ctx context.Context, name string, v any) error {
-	data, err := seal(v)
-	if err != nil {
-		return err
-	}
-	return r.store.Put(ctx, name, data)
-}
-
-func (r *Repository) header(ctx context.Context, id string) (h Header, err error) {
-	name := id + "/" + startedFile
-	err = r.readSealed(ctx, name, &h)
-	if err == nil && h.ID != id {
-		err = &DamageError{name, "it belongs to the backup " + h.ID}
-	}
-	return h, err
-}
-
-// Manifest reads the manifest of a backup. For an unfinished one the error wraps objstore.ErrNotExist.
-func (r *Repository) Manifest(ctx context.Context, id string) (*Manifest, error) {
-	name := id + "/" + manifestFile
-	var m Manifest
-	if err := r.readSealed(ctx, name, &m); err != nil {
-		return nil, err
-	}
-	if m.ID != id {
-		return nil, &DamageError{name, "it belongs to the backup " + m.ID}
-	}
-	for _, f := range m.Index {
-		folder, number := splitName(f.Name)
-		if folder != id+"/"+indexFolder || !numbered.MatchString(number) {
-			return nil, &DamageError{name, fmt.Sprintf("it names an impossible index file, %q", f.Name)}
-		}
-	}
-	for _, t := range m.Tables {
-		if t.Definition == nil || slices.ContainsFunc(t.Index, func(i int) bool { return i < 0 || i >= len(m.Index) }) {
-			return nil, &DamageError{name, "it describes an impossible table"}
-		}
-	}
-	return &m, nil
 }
 
 // Find returns the manifest of the backup with an id, or with an id that starts so. Without an

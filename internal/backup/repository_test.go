@@ -45,7 +45,7 @@ func backUp(ctx context.Context, r *Repository, o Options, values string) (*Mani
 		var chunk Chunk
 		var reused bool
 		if err == nil && old != nil && old.Key == segment.Key && bytes.Equal(old.State, segment.State) {
-			chunk, reused, err = w.Reuse(ctx, old.Chunks[0])
+			chunk, reused, err = w.Reuse(ctx, old.Chunks[0], false)
 		}
 		if err == nil && !reused {
 			chunk, err = w.Store(ctx, chunkOf(segment.Key, values[i]), 1)
@@ -391,7 +391,7 @@ func TestForeignAndNewerBackupsAreLeftAlone(t *testing.T) {
 	_, err := backUp(t.Context(), Open(s), other, "b")
 	wantErrorWith(t, err, "another cluster")
 
-	s.files[m.ID+"/"+manifestFile] = envelop([]byte(`{"format":3,"tables":"something else"}`))
+	s.files[m.ID+"/"+manifestFile] = envelop([]byte(`{"format":4,"tables":"something else"}`))
 	_, createErr := backUp(t.Context(), Open(s), onDay(1), "b")
 	_, findErr := Open(s).Find(t.Context(), "", nil)
 	_, pruneErr := Open(s).Prune(t.Context(), PruneOptions{})

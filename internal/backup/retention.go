@@ -22,6 +22,7 @@ const (
 	KeptEvents   Reason = "archived events"
 	KeptUncopied Reason = "its events, or those of a later backup, could not be archived"
 	KeptOrphan   Reason = "archived events whose manifest is missing"
+	KeptSpare    Reason = "it may have intact copies of events that are damaged in an extract"
 )
 
 // retain decides which backups stay. They are sorted by age, and as Prune has first seen them.

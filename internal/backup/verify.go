@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/dunlindb/dunlin/internal/backup/coverage"
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
 )
@@ -27,38 +28,56 @@ type Verified struct {
 	Rows int64  `json:"rows"`
 	// Damage has a line for each damaged file; empty: the backup is intact.
 	Damage []string `json:"damage,omitempty"`
+	// Cold are the files in a cold storage class, which cannot be read at once.
+	Cold []string `json:"cold,omitempty"`
+	// Extract says that the backup is an extract, which is the only copy of its events. Affected are the
+	// times of its events that cannot be read.
+	Extract  bool         `json:"extract,omitempty"`
+	Affected coverage.Set `json:"affected,omitempty"`
 }
+
+// Intact reports whether all files can be read.
+func (v *Verified) Intact() bool { return len(v.Damage)+len(v.Cold) == 0 }
 
 // readers is how many chunks Verify reads at once, to hide the latency of S3.
 const readers = 4
 
-// Verify checks the manifests and index files of finished backups, and that their packs exist.
-// Damage is a result, not an error. With Read it runs goroutines, which end before it returns.
+// Verify checks the manifests and index files of finished backups, and that their packs exist and are not
+// cold. Damage is a result, not an error. Its goroutines end before it returns.
 func (r *Repository) Verify(ctx context.Context, o VerifyOptions) ([]Verified, error) {
 	all, err := r.toVerify(ctx, o.ID)
 	if err != nil {
 		return nil, err
 	}
-	v := &verifier{repo: r, options: o, sizes: r.newPackSizes(), intact: map[string]spans{}}
-	for _, b := range all {
-		v.progress.Total += b.Bytes
+	run := &verification{repo: r, options: o, intact: map[string]spans{}}
+	// Backups share packs, and follow one another so that each is listed and read once. Extracts share none.
+	groups := [][]int{nil}
+	for i, b := range all {
+		run.progress.Total += b.Bytes
+		if b.Extract == nil {
+			groups[0] = append(groups[0], i)
+		} else {
+			groups = append(groups, []int{i})
+		}
 	}
-	var results []Verified
-	for _, b := range all {
-		v.damage = nil
-		if err := v.backup(ctx, &b); err != nil {
-			return nil, err
-		}
-		if len(v.damage) > 0 && r.pruned(ctx, &b) {
-			continue
-		}
-		result := Verified{ID: b.ID, Rows: b.Rows}
-		for _, d := range v.damage {
-			result.Damage = append(result.Damage, d.Error())
-		}
-		results = append(results, result)
+	limit := r.store.Concurrency()
+	if o.Read {
+		limit = max(limit/(2*readers), 1)
 	}
-	return results, nil
+	results := make([]Verified, len(all))
+	err = inParallel(ctx, len(groups), limit, func(ctx context.Context, group int) (err error) {
+		v := &verifier{verification: run, sizes: r.newPackSizes()}
+		for _, i := range groups[group] {
+			if results[i], err = v.verify(ctx, &all[i]); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(results, func(v Verified) bool { return v.ID == "" }), nil
 }
 
 func (r *Repository) toVerify(ctx context.Context, id string) ([]Summary, error) {
@@ -83,68 +102,103 @@ func (r *Repository) toVerify(ctx context.Context, id string) ([]Summary, error)
 	return all, nil
 }
 
-// pruned reports whether a backup was deleted while it was being verified.
-func (r *Repository) pruned(ctx context.Context, b *Summary) bool {
-	now, err := r.summarize(ctx, b.ID)
-	return err == nil && now.State == leftover
-}
-
-type verifier struct {
+// verification is one call of Verify.
+type verification struct {
 	repo    *Repository
 	options VerifyOptions
-	sizes   *packSizes
 
-	mu       sync.Mutex       // guards the fields below
+	mu       sync.Mutex       // guards the fields below, and those of each verifier's current backup
 	intact   map[string]spans // of each pack: backups share most chunks, which are read once
-	damage   []*DamageError   // of the current backup
 	progress Progress
 }
 
-// note records damage, once for each file, and returns other errors.
-func (v *verifier) note(err error) error {
-	var damage *DamageError
-	if !errors.As(err, &damage) {
+// verifier checks backups, one after the other.
+type verifier struct {
+	*verification
+	sizes *packSizes
+
+	current Verified
+	noted   map[string]bool // its unreadable files
+}
+
+// verify returns the zero value for a backup that was deleted meanwhile.
+func (v *verifier) verify(ctx context.Context, b *Summary) (Verified, error) {
+	v.current = Verified{ID: b.ID, Rows: b.Rows, Extract: b.Extract != nil}
+	v.noted = map[string]bool{}
+	if err := v.backup(ctx, b); err != nil || v.current.Intact() {
+		return v.current, err
+	}
+	if b.State.Readable() {
+		if gone, err := v.repo.isDeleted(ctx, b.ID); gone || err != nil {
+			return Verified{}, err
+		}
+	}
+	return v.current, nil
+}
+
+// note records a file that is damaged or cold, once, with the times of the events that this costs. It
+// returns other errors.
+func (v *verifier) note(err error, times coverage.Set) error {
+	file, unreadable := UnreadableFile(err)
+	if !unreadable {
 		return err
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if !slices.ContainsFunc(v.damage, func(d *DamageError) bool { return d.File == damage.File }) {
-		v.damage = append(v.damage, damage)
+	v.current.Affected = coverage.Union(slices.Concat(v.current.Affected, times)...)
+	switch {
+	case v.noted[file]:
+	case isCold(err):
+		v.current.Cold = append(v.current.Cold, file)
+	default:
+		v.current.Damage = append(v.current.Damage, err.Error())
 	}
+	v.noted[file] = true
 	return nil
 }
 
 func (v *verifier) backup(ctx context.Context, b *Summary) error {
+	var times coverage.Set
+	if b.Extract != nil {
+		times = b.Extract.Times
+	}
 	_, err := v.repo.header(ctx, b.ID)
-	if err := v.note(err); err != nil && !errors.Is(err, objstore.ErrNotExist) {
+	if err := v.note(err, nil); err != nil && !errors.Is(err, objstore.ErrNotExist) {
 		return err
 	}
 	m, err := v.repo.Manifest(ctx, b.ID)
 	if err != nil {
-		return v.note(asDamage(b.ID+"/"+manifestFile, err))
+		return v.note(asDamage(b.ID+"/"+manifestFile, err), times)
 	}
 	for i := range m.Tables {
-		if err := v.table(ctx, m, &m.Tables[i]); err != nil {
+		if err := v.table(ctx, m, &m.Tables[i], times); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (v *verifier) table(ctx context.Context, m *Manifest, t *Table) error {
+// table checks the chunks of a table. times are those of an extract.
+func (v *verifier) table(ctx context.Context, m *Manifest, t *Table, times coverage.Set) error {
 	reads, readCtx := errgroup.WithContext(ctx)
 	reads.SetLimit(readers)
-	for c, err := range v.repo.Chunks(readCtx, m, t) {
-		if err == nil {
-			err = v.sizes.check(readCtx, c.Pack, c.Offset+c.Length)
+	for s, err := range v.repo.segments(readCtx, m, t) {
+		if err != nil {
+			reads.Go(func() error { return v.note(err, times) })
 		}
-		switch {
-		case err != nil:
-			reads.Go(func() error { return v.note(err) })
-		case v.options.Read && !v.isIntact(c):
-			reads.Go(func() error { return v.note(v.read(readCtx, t, c)) })
-		default:
-			v.passed(t, c, false)
+		var own coverage.Set
+		if s.Bounds != nil {
+			own = s.Bounds.Times
+		}
+		for _, c := range s.Chunks {
+			switch err := v.sizes.check(readCtx, c.Pack, c.Offset+c.Length); {
+			case err != nil:
+				reads.Go(func() error { return v.note(err, own) })
+			case v.options.Read && !v.isIntact(c):
+				reads.Go(func() error { return v.note(v.read(readCtx, t, c), own) })
+			default:
+				v.passed(t, c, false)
+			}
 		}
 		if readCtx.Err() != nil {
 			break
@@ -211,6 +265,10 @@ type spans [][2]int64
 
 func (s spans) contains(start, end int64) bool {
 	return slices.ContainsFunc(s, func(span [2]int64) bool { return span[0] <= start && end <= span[1] })
+}
+
+func (s spans) overlaps(start, end int64) bool {
+	return slices.ContainsFunc(s, func(span [2]int64) bool { return span[0] < end && start < span[1] })
 }
 
 func (s spans) add(start, end int64) spans {

@@ -71,20 +71,22 @@ func (r *Repository) addUnlistedBases(ctx context.Context, all []Summary) ([]Sum
 	for _, b := range all {
 		seen[b.ID] = true
 	}
-	for i := 0; i < len(all); i++ { // all grows
-		for _, id := range all[i].BuildsOn {
-			if seen[id] || !idPattern.MatchString(id) {
-				continue
-			}
-			seen[id] = true
-			base, err := r.summarize(ctx, id)
-			if err != nil {
-				return nil, err
-			}
-			if base.State != leftover { // else it was pruned
-				all = append(all, base)
+	for added := all; len(added) > 0; {
+		var ids []string
+		for i := range added {
+			for _, id := range added[i].BuildsOn {
+				if !seen[id] && idPattern.MatchString(id) {
+					seen[id] = true
+					ids = append(ids, id)
+				}
 			}
 		}
+		bases, err := r.summarizeAll(ctx, ids)
+		if err != nil {
+			return nil, err
+		}
+		added = withoutLeftovers(bases) // the others were pruned
+		all = append(all, added...)
 	}
 	return all, nil
 }

@@ -1,12 +1,16 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/backup/expiry"
 )
 
 const (
@@ -25,6 +29,9 @@ type Writer struct {
 	used    packUse    // by the sources
 	sizes   *packSizes // of their packs
 	follows *Summary   // see lastRecorded
+	// expiries are those of all earlier backups. A rule may be gone by now, and its deletes stay.
+	expiries  expiry.Records
+	coldPacks map[string]bool // that Reuse has refused
 
 	pack      []byte // not stored yet
 	packCount int    // stored
@@ -45,7 +52,11 @@ type lineage struct {
 func (r *Repository) newWriter(ctx context.Context, h Header, all []Summary) (*Writer, error) {
 	w := &Writer{repo: r, header: h, used: packUse{}, sizes: r.newPackSizes(), lineages: map[string]*lineage{}, ends: map[string]int64{}}
 	w.follows = lastRecorded(all)
+	w.coldPacks = map[string]bool{}
 	for _, b := range slices.Backward(all) {
+		if b.State == Finished {
+			w.expiries.Add(b.expiries...)
+		}
 		if !slices.Contains(h.BuildsOn, b.ID) {
 			continue
 		}
@@ -60,6 +71,12 @@ func (r *Repository) newWriter(ctx context.Context, h Header, all []Summary) (*W
 
 // Header is what the backup's started file says.
 func (w *Writer) Header() Header { return w.header }
+
+// Expiries returns what earlier backups have recorded in Table.Expiries, and their rules.
+func (w *Writer) Expiries() expiry.Records { return slices.Clone(w.expiries) }
+
+// ColdPacks is the number of earlier packs that Reuse has refused for their storage class.
+func (w *Writer) ColdPacks() int { return len(w.coldPacks) }
 
 // Store adds a chunk to the current pack, and does not refer to data afterwards. The chunk is
 // part of the backup once a segment names it.
@@ -76,17 +93,32 @@ func (w *Writer) Store(ctx context.Context, data []byte, rows int64) (Chunk, err
 
 // Reuse returns where this backup has a chunk of a previous segment. That is usually where it
 // was. A chunk in a pack that is mostly garbage is copied, so that prune, which deletes only
-// whole packs, can free it. If ok is false, the chunk is lost and its rows must be read again.
-func (w *Writer) Reuse(ctx context.Context, c Chunk) (_ Chunk, ok bool, err error) {
+// whole packs, can free it. If ok is false, the chunk is lost or cold, and its rows must be read again.
+//
+// retires says that the chunk's table drops its old windows. The pack then empties by itself, and copies
+// would cost as much as the new rows: only the last eighth is worth one.
+func (w *Writer) Reuse(ctx context.Context, c Chunk, retires bool) (_ Chunk, ok bool, err error) {
 	size, err := w.sizes.size(ctx, c.Pack)
 	if err != nil || size < c.Offset+c.Length {
 		return Chunk{}, false, err
 	}
-	if 2*w.used[c.Pack] >= size {
+	warm, err := w.sizes.staysWarm(ctx, c.Pack)
+	if err != nil {
+		return Chunk{}, false, err
+	}
+	if !warm {
+		w.coldPacks[c.Pack] = true
+		return Chunk{}, false, nil
+	}
+	share := int64(2)
+	if retires {
+		share = 8
+	}
+	if share*w.used[c.Pack] >= size {
 		return c, true, nil
 	}
 	data, err := w.repo.ReadChunk(ctx, c)
-	if isDamage(err) {
+	if isUnreadable(err) {
 		return Chunk{}, false, nil
 	}
 	if err == nil {
@@ -176,21 +208,33 @@ func (w *Writer) Commit(ctx context.Context, contents Contents) (*Manifest, erro
 	if contents.Finished.Sub(w.header.Started) > runLimit {
 		return nil, fmt.Errorf("the backup took more than %d days, and a prune may have deleted parts of it: back up fewer tables at a time with --table", runLimit/(24*time.Hour))
 	}
-	sizes := w.repo.newPackSizes()
-	for pack, end := range w.ends {
-		if err := sizes.check(ctx, pack, end); err != nil {
-			return nil, fmt.Errorf("files were changed during the backup, run it again: %w", err)
-		}
+	if err := w.checkFiles(ctx); err != nil {
+		return nil, fmt.Errorf("files were changed during the backup, run it again: %w", err)
 	}
 	m := &Manifest{Header: w.header, Contents: contents, StoredBytes: w.stored, Index: w.index}
 	m.Finished = m.Finished.UTC()
 	m.Tables = slices.Clone(m.Tables)
 	for i := range m.Tables {
 		t := &m.Tables[i]
-		if l := w.lineages[t.Lineage]; l != nil {
-			t.Rows, t.Bytes, t.Index = l.rows, l.bytes, l.index
-		}
+		l := cmp.Or(w.lineages[t.Lineage], &lineage{})
+		t.Rows, t.Bytes, t.Index = l.rows, l.bytes, l.index
+	}
+	if m.Extract != nil {
+		m.noteBorrowed(w.ends)
 	}
 	m.noteRewind(w.follows)
 	return m, w.repo.putSealed(ctx, m.ID+"/"+manifestFile, m)
+}
+
+// checkFiles makes sure that the backup's packs are there, and that no erasure has abandoned the backup.
+// A copy of another backup answers only for its own packs: it has the damage that the original has.
+func (w *Writer) checkFiles(ctx context.Context) error {
+	if _, err := w.repo.header(ctx, w.header.ID); err != nil {
+		return asDamage(w.header.ID+"/"+startedFile, err)
+	}
+	ends := maps.Clone(w.ends)
+	if isCopy := w.header.origin() != w.header.ID; isCopy {
+		maps.DeleteFunc(ends, func(pack string, _ int64) bool { return folderOf(pack) != w.header.ID || isDropped(pack) })
+	}
+	return w.repo.checkPacks(ctx, ends)
 }

@@ -1,9 +1,11 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -16,8 +18,9 @@ import (
 type Archive struct {
 	Coverage *coverage.Map
 
-	repo   *backup.Repository
-	damage []string // of manifests
+	repo    *backup.Repository
+	backups []backup.Summary
+	damage  []string // of manifests
 }
 
 // Open reads the manifests of a location. The location needs no period.
@@ -31,7 +34,7 @@ func Open(ctx context.Context, repo *backup.Repository) (*Archive, error) {
 
 // Of returns the archive that some backups form.
 func Of(repo *backup.Repository, backups []backup.Summary) (*Archive, error) {
-	a := &Archive{Coverage: backup.Coverage(backups), repo: repo}
+	a := &Archive{Coverage: backup.Coverage(backups), repo: repo, backups: backups}
 	for _, b := range backups {
 		if damage := b.EventsDamage(backups); damage != "" {
 			a.damage = append(a.damage, damage)
@@ -49,11 +52,20 @@ func Of(repo *backup.Repository, backups []backup.Summary) (*Archive, error) {
 // Options are common to all searches.
 type Options struct {
 	Now       time.Time // by which events have expired
-	AllowGaps bool      // a gap is no error, and Plan.Gaps has it
+	AllowGaps bool      // a gap is no error, and Plan.Gaps has it. Nor is a damaged or cold file
+	// Skipped is called at the end of a search that has left out such files. It may be nil.
+	Skipped func([]Skipped)
 	// Planned is called once, before any chunk is read. It may be nil.
 	Planned func(Plan)
 	// Progress is called after each chunk, never concurrently. It may be nil.
 	Progress func(backup.Progress)
+}
+
+// Skipped is a file that a search could not read, whole or in part.
+type Skipped struct {
+	File  string
+	Times coverage.Span // of the events that may be missing
+	Cause error
 }
 
 // GapError says that the location has no answer for some times of a search.
@@ -88,6 +100,33 @@ func (a *Archive) explain(ctx context.Context, m *backup.Manifest, times coverag
 
 func prunedError(id string, times coverage.Set) error {
 	return fmt.Errorf("cannot read the events %s, because a prune has just removed the backup %s: run the command again", times, id)
+}
+
+// skip returns nil if the search goes on after an error of reading a backup.
+func (s *search) skip(ctx context.Context, m *backup.Manifest, times coverage.Span, err error) error {
+	err = s.explain(ctx, m, coverage.Set{times}, err)
+	file, unreadable := backup.UnreadableFile(err)
+	if !unreadable || !s.AllowGaps {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	skipped, known := s.skipped[file]
+	if known {
+		times = coverage.Union(times, skipped.Times).Bounds()
+	}
+	s.skipped[file] = Skipped{File: file, Times: times, Cause: errors.Unwrap(err)}
+	return nil
+}
+
+// reportSkipped must follow every search that plan has returned.
+func (s *search) reportSkipped() {
+	if len(s.skipped) == 0 || s.Skipped == nil {
+		return
+	}
+	s.Skipped(slices.SortedFunc(maps.Values(s.skipped), func(a, b Skipped) int {
+		return cmp.Or(cmp.Compare(a.Times.From, b.Times.From), cmp.Compare(a.File, b.File))
+	}))
 }
 
 func (a *Archive) manifest(ctx context.Context, id string, times coverage.Set) (*backup.Manifest, error) {

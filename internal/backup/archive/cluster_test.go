@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -37,7 +38,7 @@ func days(from, to time.Duration) coverage.Span {
 
 // cluster is a create.Source in memory, with windows of a day, and the location of its backups.
 type cluster struct {
-	t      *testing.T
+	t      testing.TB
 	store  *memStore
 	now    time.Time
 	table  schema.Table
@@ -46,19 +47,26 @@ type cluster struct {
 	rows   map[string]round.Event // by segment.Key
 	saved  []string               // the data of all events, in their order
 
+	keys []string // of rows, sorted, as of the last call of Catalog
+	// written has the timestamps that differ from an event's time, and expires the ends of TTLs.
+	written, expires map[event.ID]time.Time
+	uncut            bool // it makes layers as release 0.6 does
+	segmentSize      int
+
 	lastReport time.Time
 	// onCatalog may change a catalog before a backup gets it.
 	onCatalog func(*protocol.Catalog)
 }
 
-func newCluster(t *testing.T) *cluster {
-	c := &cluster{t: t, store: &memStore{files: map[string][]byte{}}, now: firstDay.Add(3 * time.Hour), rows: map[string]round.Event{}}
+func newCluster(t testing.TB) *cluster {
+	c := &cluster{t: t, store: &memStore{files: map[string][]byte{}, cold: map[string]bool{}}, now: firstDay.Add(3 * time.Hour), rows: map[string]round.Event{}}
+	c.written, c.expires, c.segmentSize = map[event.ID]time.Time{}, map[event.ID]time.Time{}, 256
 	c.table = *schema.Builtin(1, "dc").Tables[0]
 	c.table.Window = schema.Seconds(day)
 	return c
 }
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -68,9 +76,10 @@ func must(t *testing.T, err error) {
 func (c *cluster) Concurrency() int { return 1 }
 
 func (c *cluster) Catalog(context.Context) (*protocol.Catalog, error) {
+	c.keys = slices.Sorted(maps.Keys(c.rows))
 	catalog := &protocol.Catalog{
 		Cluster: uuid.UUID{1}, Time: c.now, Tables: []*schema.Table{new(c.table), schema.Builtin(1, "dc").Tables[1]},
-		Users: []access.User{{Name: "harbourmaster"}}, LastReport: c.lastReport,
+		Users: []access.User{{Name: "harbourmaster"}}, LastReport: c.lastReport, Skips: !c.legacy,
 	}
 	if !c.legacy {
 		catalog.Events = new(c.record)
@@ -85,23 +94,29 @@ func (c *cluster) Segment(_ context.Context, q *protocol.Request) (*protocol.Res
 	if q.Table != c.table.ID {
 		return &protocol.Response{}, nil
 	}
-	o := segment.Options{Table: q.Table, Size: q.Size, Previous: q.Previous, Started: q.Started, Span: q.Span}
+	o := segment.Options{Table: q.Table, Size: q.Size, Previous: q.Previous, Started: q.Started, Span: q.Span, Cut: q.Cut && !c.uncut}
 	if !c.legacy {
 		o.Shape = new(c.table.Shape())
 	}
 	b := segment.NewBuilder(o)
 	var stopped segment.Key
-	for _, key := range slices.Sorted(maps.Keys(c.rows)) {
-		if key <= string(q.After) || !q.Includes(segment.Key(key)) {
-			continue
+	defer b.Release()
+	first, _ := slices.BinarySearch(c.keys, string(q.After)+"\x00")
+	for _, key := range c.keys[first:] {
+		if !q.Includes(segment.Key(key)) {
+			break
 		}
 		if b.Full() {
 			stopped = b.Last()
 			break
 		}
-		at := c.rows[key].ID.Time().UnixMicro()
-		row := record.Row{Cells: []record.Cell{{Column: schema.EventsData, Timestamp: at, Value: c.rows[key].Data}}}
-		b.Add(segment.Key(key), row.Append(nil), at)
+		e := c.rows[key]
+		cell := record.Cell{Column: schema.EventsData, Timestamp: cmp.Or(c.written[e.ID], e.ID.Time()).UnixMicro(), Value: e.Data}
+		if end, hasTTL := c.expires[e.ID]; hasTTL {
+			cell.TTL, cell.Expiry = 1, end.Unix()
+		}
+		row := record.Row{Cells: []record.Cell{cell}}
+		b.Add(segment.Key(key), row.Append(nil), cell.Timestamp)
 	}
 	parts, end := b.Finish(stopped)
 	return protocol.NewResponse(&c.table, parts, end)
@@ -109,22 +124,28 @@ func (c *cluster) Segment(_ context.Context, q *protocol.Request) (*protocol.Res
 
 // write lets a day pass, with six events in three streams.
 func (c *cluster) write() {
-	shape := c.table.Shape()
 	for i := range 6 {
 		e := round.Event{ID: event.LineID(c.now.Add(2*time.Hour), 0, 0), Stream: fmt.Append(nil, "s", i%3)}
 		e.Data = fmt.Appendf(nil, `"%s"`, e.ID.Time().Format("Jan02T15"))
-		suffix, err := shape.AppendSuffix(nil, e.ID[:])
-		must(c.t, err)
-		c.rows[string(segment.AppendRowKey(nil, token.Of(e.Stream), e.Stream, suffix))] = e
+		c.put(e)
 		c.saved = append(c.saved, string(e.Data))
 		c.now = c.now.Add(4 * time.Hour)
 	}
 }
 
-// retire drops the windows that have ended two days ago.
-func (c *cluster) retire() {
+func (c *cluster) put(e round.Event) {
 	shape := c.table.Shape()
-	c.table.Floor, _ = shape.WindowAt(c.now.Add(-2 * day))
+	suffix, err := shape.AppendSuffix(nil, e.ID[:])
+	must(c.t, err)
+	c.rows[string(segment.AppendRowKey(nil, token.Of(e.Stream), e.Stream, suffix))] = e
+}
+
+// retire drops the windows that have ended two days ago.
+func (c *cluster) retire() { c.retireBefore(c.now.Add(-2 * day)) }
+
+func (c *cluster) retireBefore(at time.Time) {
+	shape := c.table.Shape()
+	c.table.Floor, _ = shape.WindowAt(at)
 	c.record.Cutoff = c.table.FloorTime()
 	c.record.Since = slices.MaxFunc([]time.Time{c.record.Since, c.record.Cutoff}, time.Time.Compare)
 	maps.DeleteFunc(c.rows, func(_ string, e round.Event) bool { return e.ID.Time().Before(c.record.Cutoff) })
@@ -141,12 +162,17 @@ func (c *cluster) repo() *backup.Repository { return backup.Open(c.store) }
 
 func (c *cluster) backUp(o create.Options) string {
 	c.t.Helper()
-	o.SegmentSize = 256
+	return c.create(o).ID
+}
+
+func (c *cluster) create(o create.Options) *create.Result {
+	c.t.Helper()
+	o.SegmentSize = c.segmentSize
 	o.Reported = true
 	made, err := create.Create(c.t.Context(), c, c.repo(), o)
 	must(c.t, err)
 	c.lastReport = c.now
-	return made.ID
+	return made
 }
 
 // live returns the ids of some daily backups.
@@ -173,6 +199,11 @@ func (c *cluster) prune(period *time.Duration) {
 
 // search returns the data of a log query's matches.
 func (c *cluster) search(text string, request LogsRequest) (found []string, plan Plan, err error) {
+	return c.searchWith(text, request, Options{Now: c.now})
+}
+
+func (c *cluster) searchWith(text string, request LogsRequest, o Options) (found []string, plan Plan, err error) {
+	o.Planned = func(p Plan) { plan = p }
 	q, err := logql.Parse(text)
 	must(c.t, err)
 	a, err := Open(c.t.Context(), c.repo())
@@ -180,7 +211,7 @@ func (c *cluster) search(text string, request LogsRequest) (found []string, plan
 		return nil, plan, err
 	}
 	request.Program = q.Programs()[0]
-	err = a.Logs(c.t.Context(), request, Options{Planned: func(p Plan) { plan = p }}, func(e round.Event) error {
+	err = a.Logs(c.t.Context(), request, o, func(e round.Event) error {
 		found = append(found, string(e.Data))
 		return nil
 	})
@@ -216,6 +247,7 @@ func (c *cluster) expectAll() {
 // fork returns the cluster with a copy of its location.
 func (c *cluster) fork() *cluster {
 	forked := *c
-	forked.store = &memStore{files: maps.Clone(c.store.files)}
+	forked.store = &memStore{files: maps.Clone(c.store.files), cold: maps.Clone(c.store.cold)}
+	forked.rows, forked.saved = maps.Clone(c.rows), slices.Clone(c.saved)
 	return &forked
 }

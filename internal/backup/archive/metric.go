@@ -19,6 +19,7 @@ func (a *Archive) Metric(ctx context.Context, q *logql.Query, grid logql.Grid, o
 	if err != nil {
 		return nil, 0, err
 	}
+	defer s.reportSkipped()
 	cells := make([]*logql.Cells, len(selections))
 	for i, program := range q.Programs() {
 		cells[i] = logql.NewCells(program, grid)

@@ -3,9 +3,13 @@ package archive
 import (
 	"context"
 	"iter"
+	"slices"
+	"sync"
+	"sync/atomic"
 
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/coverage"
+	"github.com/dunlindb/dunlin/internal/backup/expiry"
 )
 
 // Plan says what a search will read, and what its result may lack.
@@ -14,6 +18,8 @@ type Plan struct {
 	Backups int
 	// Gaps and Partial are those of coverage.Map, within the search's times.
 	Gaps, Partial coverage.Set
+	// Expiries are the rules and TTLs that may have taken events of the search's streams and times.
+	Expiries expiry.Records
 	// End is the start of the newest backup, if the search reaches beyond it; otherwise 0.
 	End int64
 }
@@ -36,15 +42,19 @@ type part struct {
 	tasks []task
 	// unlisted says that the tasks were too many to keep, so the scan reads the index again.
 	unlisted bool
+	bytes    int64
 }
 
 // search is one query or export.
 type search struct {
 	*Archive
 	Options
-	parts    [][]*part // by selection, in the order of time
-	listed   int       // tasks
+	parts    [][]*part    // by selection, in the order of time
+	listed   atomic.Int64 // tasks
 	progress backup.Progress
+
+	mu      sync.Mutex         // guards skipped
+	skipped map[string]Skipped // by file
 }
 
 // plan checks the coverage of some selections, and finds their chunks.
@@ -53,6 +63,11 @@ func (a *Archive) plan(ctx context.Context, o Options, selections ...*selection)
 	for _, selected := range selections {
 		plan.Gaps = coverage.Union(append(plan.Gaps, a.Coverage.Gaps(selected.span)...)...)
 		plan.Partial = coverage.Union(append(plan.Partial, a.Coverage.Partial.Within(selected.span)...)...)
+		for _, r := range backup.Expiries(a.backups, a.Coverage, selected.span, o.Now) {
+			if r.Concerns(selected.names, selected.prefix) {
+				plan.Expiries.Add(r)
+			}
+		}
 		if selected.span.To > a.Coverage.End {
 			plan.End = a.Coverage.End
 		}
@@ -60,18 +75,21 @@ func (a *Archive) plan(ctx context.Context, o Options, selections ...*selection)
 	if len(plan.Gaps) > 0 && !o.AllowGaps {
 		return nil, a.gapError(plan.Gaps)
 	}
-	s := &search{Archive: a, Options: o, parts: make([][]*part, len(selections))}
-	backups := map[string]bool{}
+	s := &search{Archive: a, Options: o, parts: make([][]*part, len(selections)), skipped: map[string]Skipped{}}
 	for i, selected := range selections {
 		for _, supplied := range a.Coverage.Parts(selected.span) {
-			p := &part{Part: supplied, selection: selected}
-			if err := s.measure(ctx, p); err != nil {
-				return nil, err
-			}
-			s.parts[i] = append(s.parts[i], p)
-			for _, id := range p.Suppliers {
-				backups[id] = true
-			}
+			s.parts[i] = append(s.parts[i], &part{Part: supplied, selection: selected})
+		}
+	}
+	parts := slices.Concat(s.parts...)
+	if err := a.repo.Each(ctx, len(parts), func(ctx context.Context, i int) error { return s.measure(ctx, parts[i]) }); err != nil {
+		return nil, err
+	}
+	backups := map[string]bool{}
+	for _, p := range parts {
+		s.progress.Total += p.bytes
+		for _, id := range p.Suppliers {
+			backups[id] = true
 		}
 	}
 	plan.Bytes, plan.Backups = s.progress.Total, len(backups)
@@ -81,15 +99,14 @@ func (a *Archive) plan(ctx context.Context, o Options, selections ...*selection)
 	return s, nil
 }
 
-// measure adds a part's bytes to the total, and keeps its tasks while there is room.
+// measure adds up a part's bytes, and keeps its tasks while there is room.
 func (s *search) measure(ctx context.Context, p *part) error {
 	for t, err := range s.readTasks(ctx, p) {
 		if err != nil {
 			return err
 		}
-		s.progress.Total += t.Length
-		s.listed++
-		if s.listed > tasksMax {
+		p.bytes += t.Length
+		if s.listed.Add(1) > tasksMax {
 			p.tasks, p.unlisted = nil, true
 			continue
 		}
@@ -109,8 +126,11 @@ func (s *search) readTasks(ctx context.Context, p *part) iter.Seq2[task, error] 
 			}
 			for piece, err := range s.repo.Pieces(ctx, m) {
 				if err != nil {
-					yield(task{}, s.explain(ctx, m, coverage.Set{p.Span}, err))
-					return
+					if err := s.skip(ctx, m, p.Span, err); err != nil {
+						yield(task{}, err)
+						return
+					}
+					continue
 				}
 				times := piece.Times.Within(p.Span).Bounds()
 				needed := !times.Empty() && p.mayWant(&piece.Bounds)

@@ -32,9 +32,33 @@ func TestNoHistoryLosesAnEvent(t *testing.T) {
 				if draw.IntN(2) == 0 {
 					c.prune(new(year))
 				}
+				c.mishap(draw)
 			}
 			c.expectAll()
 		})
+	}
+}
+
+// mishap erases an event, or has a pack unreadable for a backup and a prune. Neither may cost another event.
+func (c *cluster) mishap(draw *rand.Rand) {
+	packs := c.store.packs()
+	pack := packs[draw.IntN(len(packs))]
+	switch draw.IntN(6) {
+	case 0:
+		c.eraseEverywhere(c.saved[draw.IntN(len(c.saved))])
+	case 1:
+		intact := c.store.files[pack]
+		c.store.garble(pack)
+		_, _ = c.tryPrune(new(year))
+		if c.store.files[pack] != nil {
+			c.store.files[pack] = intact
+		}
+	case 2:
+		c.store.cold[pack] = true
+		c.now = c.now.Add(1000)
+		c.backUp(create.Options{})
+		_, _ = c.tryPrune(new(year))
+		clear(c.store.cold)
 	}
 }
 
@@ -149,7 +173,6 @@ func (c *cluster) interject(operation int64, run func()) {
 
 func TestPruneBesideABackupAndAnotherPrune(t *testing.T) {
 	atEachOperation(withWork(t), func(c *cluster) { c.prune(nil) }, func(c *cluster, n int64) {
-		c.rows, c.saved = maps.Clone(c.rows), slices.Clone(c.saved)
 		c.interject(n, func() {
 			c.live(1)
 			_, _ = c.tryPrune(nil)

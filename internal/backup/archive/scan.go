@@ -100,12 +100,12 @@ func (s *scanner) needs(times coverage.Span) bool {
 func (s *scanner) read(ctx context.Context, t *task) error {
 	data, err := s.repo.ReadChunk(ctx, t.Chunk)
 	if err != nil {
-		return s.explain(ctx, t.from, coverage.Set{t.times}, err)
+		return s.skip(ctx, t.from, t.times, err)
 	}
 	w := <-s.workers
 	defer func() { s.workers <- w }()
 	if err := w.examine(data, t.Chunk, s.part, s.Now.Unix()); err != nil {
-		return s.explain(ctx, t.from, coverage.Set{t.times}, err)
+		return s.skip(ctx, t.from, t.times, err)
 	}
 	s.turn <- struct{}{}
 	defer func() { <-s.turn }()

@@ -24,6 +24,7 @@ func (a *Archive) Logs(ctx context.Context, q LogsRequest, o Options, visit func
 	if err != nil {
 		return err
 	}
+	defer s.reportSkipped()
 	workers := newWorkers(func() filter {
 		matches := matcher(q.Program)
 		return func(e *round.Event) bool { return matches(e) && q.Span.Has(query.TimeOf(e.Stream, e.ID).UnixNano()) }
@@ -63,6 +64,7 @@ func (a *Archive) Events(ctx context.Context, span coverage.Span, prefix string,
 	if err != nil {
 		return err
 	}
+	defer s.reportSkipped()
 	workers := newWorkers(func() filter { return func(*round.Event) bool { return true } })
 	direct := sink{add: func(events []round.Event, _ int) error {
 		for _, e := range events {

@@ -52,7 +52,7 @@ func TestUnlistedTasksAreReadAgain(t *testing.T) {
 	must(t, err)
 	p := s.parts[0][0]
 	want, got := len(p.tasks), 0
-	s.listed = tasksMax - 1
+	s.listed.Store(tasksMax - 1)
 	must(t, s.measure(t.Context(), p))
 	must(t, s.inBatches(t.Context(), p, func(tasks []task) error {
 		got += len(tasks)

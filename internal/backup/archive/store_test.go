@@ -15,14 +15,21 @@ import (
 // memStore is a store in a map, for concurrent use.
 type memStore struct {
 	// before gets the number of each operation, from 1, and may fail it or use the store.
-	before     func(operation int64) error
-	operations atomic.Int64
+	before      func(operation int64) error
+	operations  atomic.Int64
+	concurrency int
 
-	mu    sync.Mutex
-	files map[string][]byte
+	mu        sync.Mutex
+	files     map[string][]byte
+	cold      map[string]bool
+	lastPut   string
+	lastPutAt int64          // its operation
+	reads     map[string]int // by name; nil: they are not counted
 }
 
 func (m *memStore) String() string { return "memory" }
+
+func (m *memStore) Concurrency() int { return max(m.concurrency, 1) }
 
 func (m *memStore) do(operation func()) error {
 	if n := m.operations.Add(1); m.before != nil {
@@ -37,7 +44,13 @@ func (m *memStore) do(operation func()) error {
 }
 
 func (m *memStore) Put(_ context.Context, name string, data []byte) error {
-	return m.do(func() { m.files[name] = bytes.Clone(data) })
+	return m.do(func() {
+		if m.files[name] != nil {
+			panic(name + " was written twice")
+		}
+		m.files[name] = bytes.Clone(data)
+		m.lastPut, m.lastPutAt = name, m.operations.Load()
+	})
 }
 
 func (m *memStore) Delete(_ context.Context, name string) error {
@@ -45,11 +58,22 @@ func (m *memStore) Delete(_ context.Context, name string) error {
 }
 
 func (m *memStore) Get(_ context.Context, name string) (data []byte, err error) {
-	err = m.do(func() { data = m.files[name] })
-	if err == nil && data == nil {
+	var cold bool
+	err = m.do(func() {
+		data, cold = m.files[name], m.cold[name]
+		if m.reads != nil && data != nil {
+			m.reads[name]++
+		}
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case data == nil:
 		return nil, objstore.ErrNotExist
+	case cold:
+		return nil, objstore.ErrCold
 	}
-	return data, err
+	return data, nil
 }
 
 func (m *memStore) GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
@@ -67,6 +91,8 @@ func (m *memStore) List(_ context.Context, folder string) (entries []objstore.En
 			switch first, _, isFolder := strings.Cut(rest, "/"); {
 			case within && isFolder:
 				entries = append(entries, objstore.Entry{Name: first, Folder: true})
+			case within && m.cold[name]:
+				entries = append(entries, objstore.Entry{Name: first, Size: int64(len(m.files[name])), Tier: objstore.Cold})
 			case within:
 				entries = append(entries, objstore.Entry{Name: first, Size: int64(len(m.files[name]))})
 			}
@@ -76,6 +102,16 @@ func (m *memStore) List(_ context.Context, folder string) (entries []objstore.En
 }
 
 func (m *memStore) names() []string { return slices.Sorted(maps.Keys(m.files)) }
+
+func (m *memStore) packs() []string {
+	return slices.DeleteFunc(m.names(), func(name string) bool { return !strings.Contains(name, "/packs/") })
+}
+
+// flip changes one bit of a file.
+func (m *memStore) flip(name string, offset int) {
+	m.files[name] = bytes.Clone(m.files[name])
+	m.files[name][offset] ^= 1
+}
 
 // garble changes every byte of a file.
 func (m *memStore) garble(name string) { m.files[name] = bytes.Repeat([]byte{'x'}, len(m.files[name])) }

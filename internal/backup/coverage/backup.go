@@ -3,9 +3,10 @@ package coverage
 // Backup is what the rule needs of a finished backup that has the events.
 type Backup struct {
 	ID string
-	// Origin is the backup that has read the events from the cluster. It differs from ID in an extract,
-	// whose other fields, apart from Holds, are those of the origin.
+	// Origin is the backup that has read the events from the cluster. It differs from ID in an extract
+	// and in a replacement, whose other fields, apart from Holds, are those of the origin.
 	Origin   string
+	Extract  bool
 	Sequence uint64
 	// Holds are the times of which the backup has what the table had: all from Cutoff on, or fewer in an extract.
 	Holds Set
@@ -31,8 +32,6 @@ type Record struct {
 	LostIn, ReopenedIn string
 }
 
-func (b *Backup) isExtract() bool { return b.Origin != b.ID }
-
 func (b *Backup) windowStart(at int64) int64 { return at - at%b.Window }
 
 func (b *Backup) windowEnd(at int64) int64 {
@@ -45,6 +44,7 @@ type epoch struct{ lineage, lostIn string }
 // entry is a backup, with what the other backups tell about it.
 type entry struct {
 	Backup
+	bounds     Span // of Holds
 	epoch      epoch
 	highest    int64 // the highest cutoff so far
 	since      int64 // the table was complete from this time on
@@ -72,7 +72,7 @@ func newHistory() *history {
 }
 
 func (h *history) add(b Backup) *entry {
-	e := &entry{Backup: b, epoch: epoch{lineage: b.Lineage}, highest: b.Cutoff}
+	e := &entry{Backup: b, bounds: b.Holds.Bounds(), epoch: epoch{lineage: b.Lineage}, highest: b.Cutoff}
 	if b.Damaged {
 		return e
 	}

@@ -56,7 +56,14 @@ func Of(backups []Backup) *Map {
 
 func (e *entry) unreplaced(later []*entry) Set {
 	times := e.Holds
+	bounds := times.Bounds()
 	for _, newer := range later {
+		if len(times) == 0 {
+			break
+		}
+		if !bounds.Overlaps(newer.bounds) { // as with nearly all pairs of thousands of extracts
+			continue
+		}
 		replaced := Since(newer.replacesFrom(e))
 		for _, held := range newer.Holds {
 			times = times.Without(held.Within(replaced))
@@ -92,7 +99,7 @@ func (e *entry) partialFrom() int64 { return max(e.highest, min(e.Oldest, e.wind
 
 // maySupply bounds the times of a damaged backup by its readable neighbors.
 func (m *Map) maySupply(i int) Set {
-	if m.entries[i].isExtract() {
+	if m.entries[i].Extract {
 		return m.entries[i].Holds
 	}
 	span := Since(0)
@@ -106,7 +113,7 @@ func (m *Map) maySupply(i int) Set {
 			previous = e
 			span.From = e.Cutoff
 		}
-		if e.isExtract() {
+		if e.Extract {
 			extracted = append(extracted, e.Holds.Within(Span{0, e.Started})...)
 		}
 	}
@@ -149,15 +156,15 @@ func (m *Map) Parts(span Span) (parts []Part) {
 	slices.Sort(cuts)
 	cuts = slices.Compact(cuts)
 	for i := 1; i < len(cuts); i++ {
-		part := Part{Span: Span{cuts[i-1], cuts[i]}}
-		for _, e := range slices.Backward(m.entries) {
-			if e.supplies.Has(part.From) {
-				part.Suppliers = append(part.Suppliers, e.ID)
+		parts = append(parts, Part{Span: Span{cuts[i-1], cuts[i]}})
+	}
+	for _, e := range slices.Backward(m.entries) {
+		for _, s := range e.supplies.Within(span) {
+			first, _ := slices.BinarySearch(cuts, s.From)
+			for i := first; cuts[i] < s.To; i++ {
+				parts[i].Suppliers = append(parts[i].Suppliers, e.ID)
 			}
 		}
-		if len(part.Suppliers) > 0 {
-			parts = append(parts, part)
-		}
 	}
-	return parts
+	return slices.DeleteFunc(parts, func(p Part) bool { return len(p.Suppliers) == 0 })
 }

@@ -53,7 +53,7 @@ func parseBackup(t *testing.T, line string, earlier []Backup) Backup {
 		f[name] = cmp.Or(value, "yes")
 	}
 	b := Backup{
-		ID: words[0], Origin: cmp.Or(f["of"], words[0]), Sequence: uint64(len(earlier) + 1),
+		ID: words[0], Origin: cmp.Or(f["of"], words[0]), Extract: f["of"] != "", Sequence: uint64(len(earlier) + 1),
 		Started: days(t, f["at"]), Finished: days(t, f["at"]), Trusted: f["untrusted"] == "" && f["damaged"] == "", Damaged: f["damaged"] != "",
 		Lineage: f["lineage"], Window: days(t, cmp.Or(f["window"], "1")), Cutoff: days(t, f["cutoff"]), Oldest: days(t, f["oldest"]),
 	}
@@ -97,7 +97,7 @@ func showNeeds(m *Map, start int64) string {
 		if needed {
 			text += "\nkeep " + e.ID + cmp.Or(show(need.Times...), " as evidence")
 		}
-		if need.Shrink && e.isExtract() {
+		if need.Shrink && e.Extract {
 			text += " and shrink it"
 		}
 	}

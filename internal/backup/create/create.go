@@ -57,6 +57,8 @@ type Result struct {
 	ReusedBytes int64
 	// SkippedRows is how many of its rows were not read, and SkippedBytes their size before compression.
 	SkippedRows, SkippedBytes int64
+	// ColdPacks is how many packs of earlier backups were in a cold storage class. Their rows were stored again.
+	ColdPacks int
 }
 
 const (
@@ -82,6 +84,7 @@ type job struct {
 	// lossBefore has, by table id, the last loss of events before the table was first read.
 	lossBefore map[uint32]schema.Version
 	continuity backup.Continuity
+	ttls       ttlWatch
 
 	began          time.Time
 	nextCheckpoint time.Time
@@ -111,6 +114,7 @@ func Create(ctx context.Context, source Source, repo *backup.Repository, opts Op
 		indexed:  map[uint32]segment.Key{}, oldest: oldestWindows{}, lossBefore: map[uint32]schema.Version{}, began: time.Now(),
 		continuity: backup.Continuity{LastReport: catalog.LastReport, Reported: opts.Reported && len(opts.Tables) == 0},
 	}
+	j.ttls = newTTLWatch(writer.Expiries())
 	j.nextCheckpoint = j.began.Add(minCheckpointInterval)
 	if err := j.copyTables(ctx, names); err != nil {
 		j.salvage(ctx, err)
@@ -234,7 +238,7 @@ func (j *job) copyTable(ctx context.Context, t *schema.Table) error {
 	c := &tableCopy{job: j, table: t, lineage: lineageOf(t)}
 	// A table that was dropped during its copy and then undropped continues where it was.
 	c.planner = lookahead{
-		planner: planner{previous: j.writer.Previous(c.lineage), after: j.indexed[t.ID]},
+		planner: planner{previous: j.writer.Previous(c.lineage), after: j.indexed[t.ID], windowed: t.Windowed()},
 		skips:   j.catalog.Skips && !j.opts.Full,
 		totals:  map[token.RangeID]segment.Recorded{},
 	}
@@ -289,7 +293,7 @@ func (j *job) commit(ctx context.Context, names []string) (*Result, error) {
 		return nil, err
 	}
 	p := &j.progress
-	return &Result{Manifest: manifest, ReusedBytes: p.reused, SkippedRows: p.skippedRows, SkippedBytes: p.skippedBytes}, nil
+	return &Result{Manifest: manifest, ReusedBytes: p.reused, SkippedRows: p.skippedRows, SkippedBytes: p.skippedBytes, ColdPacks: j.writer.ColdPacks()}, nil
 }
 
 // contents returns the manifest's contents without the tables.

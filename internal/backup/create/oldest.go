@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/backup"
+	"github.com/dunlindb/dunlin/internal/backup/coverage"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -30,6 +31,7 @@ func (j *job) describe(t *schema.Table) backup.Table {
 	if t.FullName() == backup.EventsTable {
 		table.Complete = j.catalog.Events
 		table.Oldest = j.oldestTime(t)
+		table.Expiries = j.ttls.found.Within(coverage.Since(coverage.At(t.FloorTime())))
 		table.Continuity = j.continuity
 		table.Continuity.LostMeanwhile = j.lossBefore[t.ID] != j.catalog.LastLoss()
 	}

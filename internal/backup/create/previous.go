@@ -18,6 +18,7 @@ type planner struct {
 	previous *backup.Previous // nil: there is nothing more to build on
 	after    segment.Key      // where the next span begins
 	done     bool
+	windowed bool // the table has time windows
 }
 
 // next returns the next span. It must not be called once the planner is done.
@@ -45,7 +46,7 @@ func (p *planner) lookUp(ctx context.Context) (*task, error) {
 	if stored == nil {
 		return nil, err
 	}
-	t := taskOf(stored)
+	t := taskOf(stored, p.windowed)
 	if t == nil {
 		p.previous = nil // another program has written this index
 	}
@@ -53,39 +54,24 @@ func (p *planner) lookUp(ctx context.Context) (*task, error) {
 }
 
 // taskOf returns the task that checks a stored segment, or nil if its state is not this package's.
-func taskOf(stored *backup.Segment) *task {
+func taskOf(stored *backup.Segment, windowed bool) *task {
 	after, err := hex.DecodeString(stored.Key)
 	var s segment.State
 	if err != nil || indexKey(after) != stored.Key || json.Unmarshal(stored.State, &s) != nil {
 		return nil
 	}
-	t := &task{span: segment.Span{After: after, Until: s.Until}, layers: s.Layers, chunks: stored.Chunks}
-	if t.span.Check() != nil || segment.CheckLayers(t.layers) != nil || len(t.layers) != len(t.chunks) {
+	t := &task{span: segment.Span{After: after, Until: s.Until}}
+	if t.span.Check() != nil || segment.CheckLayers(s.Layers) != nil || len(s.Layers) != len(stored.Chunks) {
 		return nil
 	}
-	keep := layersToKeep(t.chunks)
-	t.layers, t.merged = s.Layers[:keep], s.Layers[keep:]
+	merged := layersToMerge(s.Layers, stored.Chunks, windowed)
+	for i, l := range s.Layers {
+		if slices.Contains(merged, i) {
+			t.merged = append(t.merged, l)
+			continue
+		}
+		t.layers = append(t.layers, l)
+		t.chunks = append(t.chunks, stored.Chunks[i])
+	}
 	return t
-}
-
-// maxLayers is how many layers a segment collects before its newest ones are merged.
-const maxLayers = 16
-
-// layersToKeep returns how many of a segment's layers to offer for reuse. The others come back as
-// one. As in size-tiered compaction, a layer joins the merge only if the newer ones are together at
-// least half as large, so a row is stored again a logarithmic number of times.
-func layersToKeep(chunks []backup.Chunk) int {
-	if len(chunks) <= maxLayers {
-		return len(chunks)
-	}
-	keep := maxLayers - 1
-	var merged int64
-	for _, c := range chunks[keep:] {
-		merged += c.Length
-	}
-	for keep > 0 && chunks[keep-1].Length <= 2*merged {
-		keep--
-		merged += chunks[keep].Length
-	}
-	return keep
 }

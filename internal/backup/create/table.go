@@ -128,6 +128,7 @@ func (c *tableCopy) request(t *task) *protocol.Request {
 	q := &protocol.Request{
 		Cluster: c.catalog.Cluster, Catalog: c.catalog.Version, Table: c.table.ID, Level: c.opts.Level,
 		Span: t.span, Previous: t.layers, Recorded: t.recorded, Started: c.writer.Header().Started.UnixMicro(),
+		Cut: c.catalog.Skips,
 	}
 	if !c.catalog.Skips {
 		q.Previous = withoutContents(t.layers)
@@ -177,6 +178,7 @@ func (c *tableCopy) receive(ctx context.Context, o outcome) error {
 	t.finished = true
 	t.result = c.segmentOf(t.span, o.response.Layers, chunks)
 	c.oldest.add(c.table.ID, o.response.Layers)
+	c.ttls.add(c.table, o.response.Layers)
 	c.progress.add(t.span, o.response.Layers, chunks)
 	return c.index(ctx)
 }
@@ -201,7 +203,7 @@ func (c *tableCopy) store(ctx context.Context, t *task, layers []protocol.Stored
 		if l.Kept < 0 {
 			continue
 		}
-		chunk, ok, err := c.writer.Reuse(ctx, t.chunks[l.Kept])
+		chunk, ok, err := c.writer.Reuse(ctx, t.chunks[l.Kept], c.table.Floor > 0)
 		if err != nil {
 			return nil, false, err
 		}

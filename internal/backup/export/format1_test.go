@@ -29,9 +29,9 @@ func openFormat1(t *testing.T) (*backup.Repository, *backup.Manifest) {
 func TestFormat1IsIntact(t *testing.T) {
 	repo, m := openFormat1(t)
 	results, err := repo.Verify(t.Context(), backup.VerifyOptions{Read: true})
-	const want = "[{20261226T051740Z-0141e518 19 []} {20261226T051741Z-717db3a7 21 []}]"
-	if err != nil || fmt.Sprint(results) != want {
-		t.Errorf("got %v (%v), want %s", results, err, want)
+	want := []backup.Verified{{ID: "20261226T051740Z-0141e518", Rows: 19}, {ID: "20261226T051741Z-717db3a7", Rows: 21}}
+	if err != nil || fmt.Sprint(results) != fmt.Sprint(want) {
+		t.Errorf("got %v (%v), want %v", results, err, want)
 	}
 	if len(m.Tables) != 8 || len(m.Keyspaces) != 2 || len(m.Types) != 1 || len(m.Users) != 1 {
 		t.Fatalf("%d tables, %d keyspaces, %d types and %d users", len(m.Tables), len(m.Keyspaces), len(m.Types), len(m.Users))

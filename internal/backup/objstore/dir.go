@@ -19,6 +19,9 @@ type Dir string
 // String implements Store.
 func (d Dir) String() string { return string(d) }
 
+// Concurrency implements Store. The directory may be on a network file system.
+func (d Dir) Concurrency() int { return 8 }
+
 func (d Dir) path(name string) string { return filepath.Join(string(d), filepath.FromSlash(name)) }
 
 // Put writes a temporary file, syncs it, renames it, and syncs its directory. A crash may leave

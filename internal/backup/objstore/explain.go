@@ -72,7 +72,7 @@ func (s *s3Store) explainResponse(operation string, response minio.ErrorResponse
 	case code == "AuthorizationHeaderMalformed", code == "PermanentRedirect", response.StatusCode == http.StatusMovedPermanently && response.Region != "":
 		return fmt.Errorf("%s: set AWS_REGION, and any --endpoint, to the bucket's region", reason)
 	case code == "InvalidObjectState":
-		return fmt.Errorf("%s: the object is archived; keep backups in a storage class that can be read at once", reason)
+		return ErrCold
 	}
 	return fmt.Errorf("%s responded with %s: %.300s", server, response.Code, reason)
 }

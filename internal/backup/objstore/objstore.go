@@ -34,6 +34,8 @@ type Reader interface {
 	// List returns what is directly in a folder, sorted by name. The top folder is "".
 	// A folder that does not exist is empty.
 	List(ctx context.Context, folder string) ([]Entry, error)
+	// Concurrency is how many small requests at a time hide the store's latency.
+	Concurrency() int
 	// String is the location as a user writes it.
 	String() string
 }
@@ -43,12 +45,24 @@ type Entry struct {
 	Name   string // within its folder
 	Size   int64
 	Folder bool
+	Tier   Tier
 }
+
+// Tier says whether an object's storage class allows a read at once.
+type Tier int
+
+// The tiers.
+const (
+	Warm      Tier = iota
+	Automatic      // S3 may have made the object cold, and its listings do not tell
+	Cold           // a read fails with ErrCold, except for some days after S3 has restored the object
+)
 
 // Errors that say something about an object, and not about the way to it.
 var (
 	ErrNotExist = fs.ErrNotExist
 	ErrShort    = errors.New("the file is cut off")
+	ErrCold     = errors.New("the object is in a cold storage class, such as Glacier")
 )
 
 // CredentialsError says that Open has found no usable credentials for S3.

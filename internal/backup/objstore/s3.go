@@ -134,6 +134,14 @@ func (s *s3Store) get(ctx context.Context, name string, options minio.GetObjectO
 	return data, err
 }
 
+// S3Concurrency reads 9,000 manifests in 4 s, at 30 ms each. S3 takes 5,500 reads a second for a prefix.
+const S3Concurrency = 64
+
+func (s *s3Store) Concurrency() int { return S3Concurrency }
+
+// tiers has the storage classes that are not Warm. GLACIER_IR is.
+var tiers = map[string]Tier{"GLACIER": Cold, "DEEP_ARCHIVE": Cold, "INTELLIGENT_TIERING": Automatic}
+
 func (s *s3Store) List(ctx context.Context, folder string) (entries []Entry, err error) {
 	err = s.retry(ctx, "list", folder, func(ctx context.Context) (err error) {
 		entries, err = s.list(ctx, folder)
@@ -154,7 +162,7 @@ func (s *s3Store) list(ctx context.Context, folder string) ([]Entry, error) {
 		}
 		name, isFolder := strings.CutSuffix(strings.TrimPrefix(object.Key, prefix), "/")
 		if name != "" { // some tools make an object for the folder itself
-			entries = append(entries, Entry{Name: name, Size: object.Size, Folder: isFolder})
+			entries = append(entries, Entry{Name: name, Size: object.Size, Folder: isFolder, Tier: tiers[object.StorageClass]})
 		}
 	}
 	// The iterator ends without an error when the context does. A partial listing must never

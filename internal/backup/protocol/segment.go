@@ -28,7 +28,13 @@ type Request struct {
 	Recorded segment.Recorded `json:"recorded,omitempty"`
 	// Size asks for a new segment that is smaller than usual.
 	Size int `json:"size,omitempty"`
+	// Cut is segment.Options.Cut. It travels as CutParameter, which older nodes ignore: they would refuse a
+	// field. Older commands must not get such layers, because they merge all but 16 in each backup.
+	Cut bool `json:"-"`
 }
+
+// CutParameter is "true" in the URL of a request with Cut.
+const CutParameter = "cut"
 
 // MaxRequestBytes limits an encoded request. Each of its two keys may have a partition key and
 // clustering values of 64 KiB, and the layers may have segment.MaxGroups groups.

@@ -159,7 +159,11 @@ func (c *Cluster) Catalog(ctx context.Context) (catalog *protocol.Catalog, err e
 
 // Segment implements create.Source.
 func (c *Cluster) Segment(ctx context.Context, q *protocol.Request) (response *protocol.Response, err error) {
-	err = c.call(ctx, jsonMessage(protocol.SegmentsPath, q), func(base string, body []byte) (err error) {
+	request := jsonMessage(protocol.SegmentsPath, q)
+	if q.Cut {
+		request.path += "?" + protocol.CutParameter + "=true"
+	}
+	err = c.call(ctx, request, func(base string, body []byte) (err error) {
 		response, err = protocol.DecodeResponse(body, q)
 		if err == nil {
 			c.pool.noteReads(base, response.Reads)

@@ -2,14 +2,9 @@ package segment
 
 import (
 	"bytes"
-	"cmp"
-	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash"
 	"iter"
-	"math"
 	"slices"
 	"sync"
 
@@ -28,15 +23,15 @@ const (
 
 	sumSize = 16
 	// rowOverhead is the memory that a builder needs for a row besides its bytes.
-	rowOverhead = 16
+	rowOverhead = 24
 	// tinyBytes is the size up to which a builder allocates only what it needs. A cluster may have
 	// thousands of tables with no more.
 	tinyBytes = 32 << 10
 )
 
-// Layer describes the rows of a segment whose newest timestamp is above the previous layer's
-// Newest, and at most its own.
+// Layer describes the rows of a segment that share a chunk. layers.go says which rows those are.
 type Layer struct {
+	// Newest is not below the newest timestamp of any row.
 	Newest int64 `json:"newest"`
 	// Sum is the checksum of the rows. Without one the layer never matches, and is stored again.
 	Sum []byte `json:"sum,omitempty"`
@@ -73,6 +68,8 @@ type Options struct {
 	Shape   *record.Shape
 	Span    Span
 	Dropped int
+	// Cut makes new layers of a table with windows small, so that a dropped window costs little.
+	Cut bool
 	// Skipped are windows, in ascending order, of which the builder gets no rows. The caller has
 	// shown that the span has exactly the rows of Previous in them, and must ask Whole afterwards.
 	Skipped []uint32
@@ -91,8 +88,10 @@ type Builder struct {
 }
 
 type row struct {
-	end    int   // in entries
-	newest int64 // timestamp
+	end    int    // in entries
+	newest int64  // timestamp
+	window uint32 // as in Group
+	layer  int32  // a Part's number
 }
 
 // NewBuilder returns a builder of a segment without rows.
@@ -121,12 +120,27 @@ func (b *Builder) Add(key Key, fragment []byte, newest int64) {
 		b.grow(size)
 	}
 	b.entries = record.AppendEntry(b.entries, key, fragment)
-	b.rows = append(b.rows, row{end: len(b.entries), newest: newest})
+	b.rows = append(b.rows, row{end: len(b.entries), newest: newest, window: b.windowOf(key)})
 	b.last = append(b.last[:0], key...)
 	b.did(fragment)
 	if b.sized == 0 && b.Size() >= b.opts.Size {
 		b.sized = len(b.rows)
 	}
+}
+
+func (b *Builder) isWindowed() bool { return b.opts.Shape != nil && b.opts.Shape.Window > 0 }
+
+// windowOf returns 0 for a malformed key, for which contentOf then gives no content.
+func (b *Builder) windowOf(key Key) uint32 {
+	if !b.isWindowed() {
+		return 0
+	}
+	position, err := key.Parse()
+	if err == nil && position.Suffix == nil {
+		return staticWindow
+	}
+	window, _ := b.opts.Shape.WindowOf(position.Suffix)
+	return window
 }
 
 // did counts a pass over a row, in which each KiB is as much work as a small row.
@@ -169,14 +183,14 @@ type Part struct {
 	Skipped Volume
 
 	builder *Builder
-	oldest  int64 // inclusive
+	number  int32
 }
 
 // Rows yields the key and the encoded row of each row that was read of the layer, in key order.
 func (p *Part) Rows() iter.Seq2[Key, []byte] {
 	return func(yield func(Key, []byte) bool) {
 		for i, r := range p.builder.rows {
-			if r.newest < p.oldest || r.newest > p.Newest {
+			if r.layer != p.number {
 				continue
 			}
 			key, fragment, _, _ := record.NextEntry(p.builder.entry(i)) // Add has written it
@@ -225,85 +239,4 @@ func (b *Builder) cut(stopped Key) (parts []Part, end Key) {
 	parts, _ = b.compare()
 	key, _, _, _ := record.NextEntry(b.entry(b.sized - 1)) // Add has written it
 	return parts, bytes.Clone(key)
-}
-
-// compare keeps the previous layers that are unchanged, and makes new ones of the rows in the
-// intervals between them.
-func (b *Builder) compare() (parts []Part, kept int) {
-	previous := b.opts.Previous
-	limits := make([]int64, len(previous))
-	for i, l := range previous {
-		limits[i] = l.Newest
-	}
-	for i, p := range b.divide(limits) {
-		if b.unchanged(&p, &previous[i]) {
-			p.Kept = i
-			parts = append(parts, p)
-		}
-	}
-	kept = len(parts)
-	for _, p := range b.divide(b.gaps(parts), parts...) {
-		if p.Count > 0 {
-			parts = append(parts, p)
-		}
-	}
-	slices.SortFunc(parts, func(a, b Part) int { return cmp.Compare(a.Newest, b.Newest) })
-	return parts, kept
-}
-
-// unchanged reports whether a part has the rows of the previous layer with the same interval.
-func (b *Builder) unchanged(p *Part, previous *Layer) bool {
-	if b.hasSkippedRows(previous) {
-		return b.complete(p, previous)
-	}
-	return p.Count > 0 && bytes.Equal(p.Sum, previous.Sum)
-}
-
-// gaps returns the upper limits of the timestamp intervals that new layers may cover.
-func (b *Builder) gaps(kept []Part) []int64 {
-	limits := []int64{b.opts.Started, math.MaxInt64}
-	for _, p := range kept {
-		limits = append(limits, p.Newest)
-	}
-	slices.Sort(limits)
-	return slices.Compact(limits)
-}
-
-// divide returns a part for each limit, with the rows above the limit before it and up to its own.
-// Rows of the parts in except are left out.
-func (b *Builder) divide(limits []int64, except ...Part) []Part {
-	parts := make([]Part, len(limits))
-	sums := make([]hash.Hash, len(limits))
-	for i := range parts {
-		parts[i] = Part{Layer: Layer{Newest: math.MinInt64}, Kept: -1, builder: b, oldest: math.MaxInt64}
-		sums[i] = sha256.New()
-		sums[i].Write(binary.BigEndian.AppendUint32(nil, b.opts.Table))
-	}
-	for n, r := range b.rows {
-		i, _ := slices.BinarySearch(limits, r.newest)
-		if i == len(limits) || covered(except, r.newest) {
-			continue
-		}
-		entry := b.entry(n)
-		sums[i].Write(entry)
-		b.did(entry)
-		p := &parts[i]
-		p.oldest = min(p.oldest, r.newest)
-		p.Newest = max(p.Newest, r.newest)
-		p.Count++
-		p.Bytes += len(entry)
-	}
-	for i := range parts {
-		parts[i].Sum = sums[i].Sum(nil)[:sumSize]
-	}
-	return parts
-}
-
-func covered(parts []Part, timestamp int64) bool {
-	for i := range parts {
-		if parts[i].oldest <= timestamp && timestamp <= parts[i].Newest {
-			return true
-		}
-	}
-	return false
 }

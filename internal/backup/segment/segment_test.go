@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -156,4 +157,51 @@ func TestWhatAChangeCosts(t *testing.T) {
 	step("a deletion", 49, "[map[c:1 e:1]]")
 	opts.Table++
 	step("another table", 59, "[map[b:2 c:1 d:2 e:1 f:3]]")
+}
+
+// TestLayersOfWindowsAreExact is TestLayersAreExact for layers that are cut between windows. Rows share
+// timestamps, and some backups cut as release 0.6 does.
+func TestLayersOfWindowsAreExact(t *testing.T) {
+	shape := kit.Days.Shape()
+	timestamp := rapid.Map(rapid.Int64Range(1, 12), func(n int64) int64 { return 1000 * n })
+	rapid.Check(t, func(t *rapid.T) {
+		rows := map[string]version{}
+		opts := Options{Size: DefaultSize, Shape: &shape}
+		var chunks []map[string]string
+		for round := range 6 {
+			for range rapid.IntRange(0, 30).Draw(t, "changes") {
+				partition := []byte{byte(rapid.IntRange(0, 3).Draw(t, "partition"))}
+				key := string(AppendRowKey(nil, token.Of(partition), partition, kit.Days.Suffix(rapid.IntRange(1, 20).Draw(t, "day"))))
+				newest := timestamp.Draw(t, "timestamp")
+				row := record.Row{Cells: []record.Cell{{Column: kit.Column, Timestamp: newest, Value: []byte{byte(round)}}}}
+				rows[key] = version{value: string(row.Append(nil)), newest: newest}
+				if rapid.IntRange(0, 5).Draw(t, "delete") == 0 {
+					delete(rows, key)
+				}
+			}
+			opts.Started = timestamp.Draw(t, "started")
+			opts.Cut = rapid.IntRange(0, 4).Draw(t, "cut") > 0
+			parts, contents := build(opts, rows)
+			stored := map[string]version{}
+			count := 0
+			for i, p := range parts {
+				if p.Kept >= 0 {
+					contents[i] = chunks[p.Kept]
+				}
+				for key, value := range contents[i] {
+					count++
+					stored[key] = version{value, rows[key].newest}
+				}
+			}
+			chunks = contents
+			opts.Previous = layersOf(parts)
+			if err := CheckLayers(opts.Previous); err != nil || count != len(rows) || !maps.Equal(stored, rows) {
+				t.Fatalf("%d rows are stored for %d; %v", count, len(rows), err)
+			}
+			again, _ := build(opts, rows)
+			if slices.ContainsFunc(again, func(p Part) bool { return p.Kept < 0 }) {
+				t.Fatal("a layer is stored again though nothing has changed")
+			}
+		}
+	})
 }

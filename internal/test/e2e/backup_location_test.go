@@ -259,6 +259,25 @@ func (u locationUser) searchS3(location string) {
 	if got := resultOf(u.t, append(search, "--archive", location)...); got != want || got == "" {
 		u.t.Errorf("the archive has %d matches, which differ from the cluster's %d", strings.Count(got, "\n"), strings.Count(want, "\n"))
 	}
+
+	// The extract has several packs, and the erased event is in one of them.
+	var first struct{ Data string }
+	if err := json.Unmarshal([]byte(want[:strings.Index(want, "\n")]), &first); err != nil {
+		u.t.Fatal(err)
+	}
+	erase := []string{"event", "erase", "--archive", location, fmt.Sprintf(`{stream=~"s/.+"} |= %q`, first.Data[:40]), "--yes"}
+	if code, out := cli(u.t, erase...); code != 1 || !strings.Contains(out, "access denied") {
+		u.t.Errorf("an erasure without the right to write exits with %d: %s", code, out)
+	}
+	u.t.Setenv("AWS_ACCESS_KEY_ID", "WRITER")
+	if out := resultOf(u.t, erase...); !strings.Contains(out, "Erased 1 event") || !strings.Contains(out, "Deleted 1 file") {
+		u.t.Errorf("the erasure says: %s", out)
+	}
+	u.expect(0, "Removed 0 backups", "backup", "prune", location, "--keep", "0")
+	u.expect(0, "ok: 80099 rows", "backup", "verify", location, "--read")
+	if got := resultOf(u.t, append(search, "--archive", location)...); got != want[strings.Index(want, "\n")+1:] {
+		u.t.Errorf("after the erasure of one of %d matches, the archive has %d", strings.Count(want, "\n"), strings.Count(got, "\n"))
+	}
 }
 
 func countS3Files(t *testing.T, endpoint, part string) (count int) {

@@ -139,6 +139,16 @@ var deleters = []deleter{
 		`dunlin backup prune backups --keep 6m`:                     "180d",
 		`cd backups && dunlin backup prune "$UNSET" --keep 0 --yes`: "",
 	}},
+	{name: "event erase", prepare: fillEvents + "\n" + fillBackups, meant: `dunlin event erase --archive backups '{stream="orders/1"} | json | user="ada"'`, mistakes: map[string]string{
+		`dunlin event erase --archive "$UNSET" '{stream="orders/1"} |= "paid"' --yes`:                 "is empty",
+		`dunlin event erase '{stream="orders/1"} |= "paid"' --yes --archive $UNSET --dry-run`:         "has no value",
+		`dunlin event erase --archive backups '{namespace!="prod"}' --yes`:                            "more than you mean",
+		`dunlin event erase --archive backups "{stream=\"orders/1\"} | json | user=\"$UNSET\"" --yes`: "more than you mean",
+		`dunlin event erase --archive backups '{stream=~".+"} | json | n > 5' --yes`:                  "__error__",
+		`dunlin event erase --archive backups '{stream="orders/1"} |= "paid"' --yes --until 6m`:       "180d",
+		`dunlin event erase --archive backups '{stream="orders/1"} |= "paid"' --yes --max-matches 1`:  "matches more than",
+		`echo y | dunlin event erase --archive backups '{stream="orders/1"} |= "paid"'`:               "needs --yes",
+	}},
 	{name: "bench soak", prepare: "dunlin bench soak --duration 1s --rate 40 --clients 1", meant: "dunlin bench soak --cleanup"},
 	{name: "dev", prepare: "mkdir -p dev/n1; date > dev/n1/rows", once: true, meant: "dunlin dev --nodes 1 --base $SPARE --dir dev --wipe", mistakes: map[string]string{
 		`cd dev && dunlin dev --base $SPARE --wipe --yes --dir "$UNSET"`: "is empty",

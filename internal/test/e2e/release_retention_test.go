@@ -140,4 +140,18 @@ func (r *releaseCluster) checkExtract(n *node) {
 	succeed(r.t, "backup", "verify", "--read", r.archive.location)
 	search("after this version's prune", binary)
 	search("after this version's prune", r.release)
+
+	// The release must also read and prune the replacements that an erasure writes.
+	succeed(r.t, "event", "erase", "--archive", r.archive.location, `{stream=~"archived/.+"} | json | n="3"`, "--yes")
+	succeed(r.t, "event", "erase", "--archive", r.archive.location, `{stream="kept/1"} | json | n="1"`, "--yes")
+	left := slices.DeleteFunc(slices.Collect(strings.Lines(r.archive.found)), func(line string) bool { return strings.Contains(line, `{"n":3}`) })
+	if len(left) != archivedEvents-1 {
+		r.t.Fatalf("%d events are to be left", len(left))
+	}
+	r.archive.found = strings.Join(left, "")
+	r.runRelease("backup", "prune", r.archive.location, "--keep", "0")
+	r.runRelease("backup", "create", r.archive.location, "--data-dir", n.dir)
+	r.runRelease("backup", "verify", "--read", r.archive.location)
+	search("after an erasure and the release's prune", binary)
+	search("after an erasure and the release's prune", r.release)
 }

@@ -125,7 +125,7 @@ func (s *archiveStory) liveMonth(first time.Time) {
 func (s *archiveStory) askArchive(q *logql.Query, from time.Time) (answer []string) {
 	ctx, options := s.t.Context(), archive.Options{Now: time.Now()}
 	span := coverage.Span{From: from.UnixNano(), To: from.Add(archiveDay).UnixNano()}
-	a, err := archive.Open(ctx, s.backups.repo)
+	a, err := archive.Open(ctx, s.backups.repo.Reopen())
 	s.check(err)
 	if !q.IsMetric() {
 		s.check(a.Logs(ctx, archive.LogsRequest{Program: q.Programs()[0], Span: span, Backward: true}, options, func(e round.Event) error {

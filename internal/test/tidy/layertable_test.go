@@ -109,6 +109,7 @@ var layers = [][]string{
 		"httpapi/tail/cursor",
 		"internal/consumers/group: the state of a consumer group",
 		"internal/backup/rowchunk: rows in backups",
+		"internal/backup/expiry: streams that an archive has for less than its period",
 		"internal/measure/tablemetrics",
 		"internal/console/loginstatus",
 		"internal/diagnose/schemadiff: old and new settings of tables",

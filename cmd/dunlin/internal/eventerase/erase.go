@@ -1,4 +1,5 @@
 // Package eventerase has the steps of "dunlin event erase": search, confirm, delete and wait (ADR 91).
+// With --archive, it has those of an erasure from backups (ADR 96).
 //
 // A script's output goes to logs. So nothing here prints the query, a stream's name or a line, unless
 // Options.ShowText allows it.

@@ -10,12 +10,14 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/query/round"
 )
 
 const examplesMax = 5
 
-const notCovered = "Backups keep their copies. So do dead letters and dunlin/refused, unless the selector matches their streams. " +
+const notCovered = "Backups keep their copies until you repeat the command with --archive LOCATION. " +
+	"Dead letters and dunlin/refused keep theirs, unless the selector matches their streams. " +
 	"The names of streams, with their labels, are not erased."
 
 // Result is what the command prints.
@@ -41,6 +43,8 @@ type Result struct {
 	Later         int     `json:"later_matches"`
 	WaitedSeconds float64 `json:"waited_seconds,omitempty"`
 	NotCovered    string  `json:"not_covered"`
+	// Archive is nil after an erasure in a cluster.
+	Archive *backup.Erased `json:"archive,omitempty"`
 }
 
 // Example is a match. It has a stream and a line only with Options.ShowText.
@@ -164,6 +168,8 @@ func (r *Result) outcome() string {
 	switch {
 	case r.DryRun:
 		return r.preview() + "Nothing was deleted."
+	case r.Archive != nil:
+		return r.archiveOutcome()
 	case !r.Erased && len(r.Unsearched) > 0:
 		return fmt.Sprintf("Deleted %s, but some places could not be searched. Repeat the command with --wait, which covers those and wipes the files.", events(r.Deleted))
 	case r.LikelyMistake && r.Erased:

@@ -3,12 +3,15 @@ package life
 import (
 	"context"
 	"maps"
+	"os"
 	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/archive"
 	times "github.com/dunlindb/dunlin/internal/backup/coverage"
+	"github.com/dunlindb/dunlin/internal/backup/objstore"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 	"github.com/dunlindb/dunlin/internal/query/round"
 )
@@ -28,7 +31,9 @@ func (w *world) archivePeriod() *time.Duration {
 }
 
 // searchArchive returns the model's key of each event in the backups. No TTL runs out between two searches.
-func (w *world) searchArchive() map[archivedEvent]string {
+func (w *world) searchArchive() map[archivedEvent]string { return w.searchLocation(w.repo) }
+
+func (w *world) searchLocation(repo *backup.Repository) map[archivedEvent]string {
 	if len(w.backups) == 0 {
 		return nil
 	}
@@ -45,7 +50,7 @@ func (w *world) searchArchive() map[archivedEvent]string {
 	}
 	ctx := context.Background()
 	all, _ := logql.ParseSelector(`{stream=~"(?s).+"}`)
-	backups, err := archive.Open(ctx, w.repo)
+	backups, err := archive.Open(ctx, repo)
 	if err == nil {
 		err = backups.Logs(ctx, archive.LogsRequest{Program: all, Span: times.Since(0)}, archive.Options{AllowGaps: true}, add)
 	}
@@ -97,6 +102,44 @@ func (w *world) checkPrunedArchive(before map[archivedEvent]string) {
 	if after := w.searchArchive(); !maps.Equal(after, before) {
 		w.violate(WrongData, "the archive had %d events before a prune, and has %d after it", len(before), len(after))
 	}
+}
+
+// checkErasureFromArchive erases an event from a copy of the location, whose backups the model goes on using.
+// All other events must stay, and all backups must be intact.
+func (w *world) checkErasureFromArchive(before map[archivedEvent]string) {
+	if len(before) == 0 {
+		return
+	}
+	dir, err := os.MkdirTemp("", "dunlin-erasure")
+	if err == nil {
+		defer os.RemoveAll(dir)
+		err = os.CopyFS(dir, os.DirFS(w.repo.String()))
+	}
+	if err != nil {
+		w.violate(BrokenPromise, "copy the backups: %v", err)
+		return
+	}
+	ctx, repo := context.Background(), backup.Open(objstore.Dir(dir))
+	doomed := slices.Max(slices.Collect(maps.Values(before)))
+	q, _ := logql.Parse(`{stream=~"(?s).+"} |= "~` + doomed + `~"`)
+	erasure := archive.NewErasure(ctx, repo, q.Programs()[0], times.Since(0), 1_000_000, backup.EraseOptions{AbandonUnfinished: true, Now: w.now()})
+	done, err := erasure.Search(ctx)
+	if err == nil {
+		done, err = erasure.Run(ctx)
+	}
+	if err != nil || len(done.Unreached) > 0 {
+		w.violate(BrokenPromise, "erase %s from the archive: %v, %q", doomed, err, done.Unreached)
+	}
+	want := maps.Clone(before)
+	maps.DeleteFunc(want, func(_ archivedEvent, key string) bool { return key == doomed })
+	if after := w.searchLocation(repo); !maps.Equal(after, want) {
+		w.violate(WrongData, "after the erasure of %s, the archive has %d events, and should have %d", doomed, len(after), len(want))
+	}
+	verified, err := repo.Verify(ctx, backup.VerifyOptions{})
+	if err != nil || slices.ContainsFunc(verified, func(v backup.Verified) bool { return !v.Intact() }) {
+		w.violate(WrongData, "verify after an erasure: %v, %+v", err, verified)
+	}
+	w.happened("erasure from the archive")
 }
 
 // mayBeDeleted reports whether something other than a table's cutoff can explain the absence of a row.

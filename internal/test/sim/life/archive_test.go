@@ -67,5 +67,5 @@ func TestArchiveBesideErasureAndSizeLimit(t *testing.T) {
 			w.checkPrunedArchive(archived)
 		})
 	})
-	expectHappened(t, report, "match deleted", "event left the archive", "retention by size", "event only in the archive")
+	expectHappened(t, report, "match deleted", "event left the archive", "retention by size", "event only in the archive", "erasure from the archive")
 }

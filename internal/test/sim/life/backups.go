@@ -81,7 +81,11 @@ func (w *world) backUpOnce() {
 	for _, name := range allTables() {
 		w.checkExport(saved, name)
 	}
-	w.pruneAndVerify(w.checkArchive(saved, archived))
+	archived = w.checkArchive(saved, archived)
+	if made.Sequence%4 == 2 {
+		w.checkErasureFromArchive(archived)
+	}
+	w.pruneAndVerify(archived)
 }
 
 func (w *world) pruneAndVerify(archived map[archivedEvent]string) {
@@ -93,7 +97,7 @@ func (w *world) pruneAndVerify(archived map[archivedEvent]string) {
 		w.checkPrunedArchive(archived)
 	}
 	verified, err := w.repo.Verify(ctx, backup.VerifyOptions{Read: w.chance(3)})
-	if err != nil || slices.ContainsFunc(verified, func(v backup.Verified) bool { return len(v.Damage) > 0 }) {
+	if err != nil || slices.ContainsFunc(verified, func(v backup.Verified) bool { return !v.Intact() }) {
 		w.violate(WrongData, "verify: %v, %+v", err, verified)
 	}
 	newest := w.backups[len(w.backups)-1]

@@ -1,0 +1,361 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/dunlindb/dunlin/internal/backup/coverage"
+	"github.com/dunlindb/dunlin/internal/backup/objstore"
+	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
+)
+
+// Matcher reports whether a record of EventsTable is to be erased. An error ends the erasure.
+type Matcher func(*rowchunk.Record) (bool, error)
+
+// EraseOptions say what an Erasure erases.
+type EraseOptions struct {
+	// NewMatcher returns a matcher for one goroutine.
+	NewMatcher func() Matcher
+	// Times has the ids of all matches. Extracts of other times are not read.
+	Times coverage.Span
+	// AbandonUnfinished is the operator's word that no unfinished backup or extract is still being written.
+	AbandonUnfinished bool
+	// DropDamaged gives up the damaged chunks, in which nobody can rule out a match.
+	DropDamaged bool
+
+	Now    time.Time
+	Report func(Progress) // may be nil, and is called concurrently
+}
+
+// Erased is what an Erasure has done, or would do.
+type Erased struct {
+	SearchedBytes int64 `json:"searched_bytes"`
+	// Packs is the number of files with a match, and Backups that of the backups and extracts that name one.
+	Packs   int `json:"files"`
+	Backups int `json:"backups"`
+	// Replaced are the ids of those backups, with the ids of their replacements.
+	Replaced map[string]string `json:"replaced,omitempty"`
+	// Unfinished are the backups and extracts that a running command may be writing.
+	Unfinished []string `json:"unfinished,omitempty"`
+	// Unreached says which files may keep a match, and why.
+	Unreached []string `json:"unreached,omitempty"`
+	// Versioned says that the bucket keeps deleted files as old versions.
+	Versioned bool `json:"versioned,omitempty"`
+	// Borrowing says that the location now has an extract which release 0.6 refuses.
+	Borrowing bool `json:"needs_format_3,omitempty"`
+	// Cluster is that of the newest backup that names one.
+	Cluster uuid.UUID `json:"-"`
+}
+
+// Erasure removes events from all files of a location (ADR 96). It is not safe for concurrent use, and its
+// goroutines end before each method returns.
+//
+// An extract is the only copy of its events, so nothing is overwritten. Each pass looks at the location,
+// and takes the first of these steps that has work:
+//
+//  1. For each backup that names a pack with a match, write a replacement, and read it back. Then delete
+//     the manifests of those backups.
+//  2. Delete the packs with a match, which no backup names any more.
+//
+// The last pass finds neither. So the state lies in the files alone, and an erasure may stop anywhere.
+//
+// It needs no lock. No step is taken while some backup is unfinished, since its writer may name a doomed
+// pack or hold a match in memory. A writer that starts after that look builds on a backup that the look has
+// seen, or on a later one. In step 2, none of those names a doomed pack. After step 1, the next pass sees
+// the writer.
+type Erasure struct {
+	repo    *Repository
+	options EraseOptions
+	search  *packSearch
+	state   erasureState // of the last look
+	result  Erased
+}
+
+// erasureState is what one look at the location has found.
+type erasureState struct {
+	all []Summary
+	// doomed are the packs to delete, and named the backups that name one, the oldest first.
+	doomed     map[string]bool
+	named      []Summary
+	unfinished []Summary
+	unreached  []string
+	// settled says that no backup has appeared, and no pack has vanished, during the look.
+	settled bool
+}
+
+// erasurePassesMax allows for the three passes of a quiet location, and for backups that finish meanwhile.
+const erasurePassesMax = 9
+
+// UnfinishedError says that a running command may have copied a match.
+type UnfinishedError struct{ IDs []string }
+
+func (e *UnfinishedError) Error() string {
+	return fmt.Sprintf(`%s has not finished, and a running "dunlin backup create" or "prune" may have copied a match. `+
+		"Pause those commands, wait until they have ended, and repeat this one. If none is running, add --abandon-unfinished", strings.Join(e.IDs, ", "))
+}
+
+// NewErasure returns an erasure that has read nothing yet.
+func (r *Repository) NewErasure(o EraseOptions) *Erasure {
+	return &Erasure{repo: r, options: o, search: newPackSearch(r, o)}
+}
+
+// CheckIdle returns an *UnfinishedError if Run would. It reads no pack.
+func (e *Erasure) CheckIdle(ctx context.Context) error {
+	all, err := e.repo.scan(ctx)
+	if err != nil || e.options.AbandonUnfinished {
+		return err
+	}
+	return unfinishedError(e.findUnfinished(all))
+}
+
+// Search reads all packs, and says what Run would do. It changes nothing.
+func (e *Erasure) Search(ctx context.Context) (Erased, error) {
+	if err := e.look(ctx); err != nil {
+		return Erased{}, err
+	}
+	planned := e.describe()
+	planned.Packs, planned.Backups = len(e.state.doomed), len(e.state.named)
+	return planned, nil
+}
+
+// Run erases the matches. It must follow Search. Without an error, only Erased.Unreached can have any left.
+func (e *Erasure) Run(ctx context.Context) (Erased, error) {
+	if e.options.AbandonUnfinished { // only those that the operator has been shown
+		if err := e.abandon(ctx, e.state.unfinished); err != nil {
+			return Erased{}, err
+		}
+	}
+	for range erasurePassesMax {
+		err := e.look(ctx)
+		switch {
+		case err != nil:
+		case len(e.state.unfinished) > 0:
+			err = unfinishedError(e.state.unfinished)
+		case !e.state.settled:
+		case len(e.state.named) > 0:
+			err = e.replaceAll(ctx)
+		case len(e.state.doomed) > 0:
+			err = e.deleteDoomed(ctx)
+		default:
+			result := e.describe()
+			bucket, isBucket := e.repo.store.(objstore.Bucket)
+			result.Versioned = isBucket && bucket.Versioned(ctx)
+			return result, nil
+		}
+		if err != nil {
+			return Erased{}, err
+		}
+	}
+	return Erased{}, fmt.Errorf(`the backups in %s keep changing: pause "dunlin backup create" and "prune"`, e.repo)
+}
+
+func (e *Erasure) describe() Erased {
+	result := e.result
+	result.SearchedBytes = e.search.progress.Bytes
+	result.Unreached = e.state.unreached
+	for _, b := range e.state.unfinished {
+		result.Unfinished = append(result.Unfinished, b.ID)
+	}
+	for _, b := range e.state.all {
+		if b.Cluster != uuid.Nil {
+			result.Cluster = b.Cluster
+		}
+	}
+	return result
+}
+
+func unfinishedError(unfinished []Summary) error {
+	if len(unfinished) == 0 {
+		return nil
+	}
+	err := &UnfinishedError{}
+	for _, b := range unfinished {
+		err.IDs = append(err.IDs, b.ID)
+	}
+	return err
+}
+
+// look searches the packs that are new to the erasure, and sets its state.
+func (e *Erasure) look(ctx context.Context) error {
+	all, err := e.repo.scan(ctx)
+	if err != nil {
+		return err
+	}
+	if len(all) == 0 {
+		return e.repo.NoBackupsError()
+	}
+	found, complete, err := e.search.run(ctx, all)
+	if err != nil {
+		return err
+	}
+	e.state = erasureState{all: all, doomed: map[string]bool{}}
+	if err := e.judge(ctx, found); err != nil {
+		return err
+	}
+	e.state.unfinished = e.findUnfinished(all)
+	appeared, err := e.repo.hasNewFolder(ctx, all)
+	e.state.settled = complete && !appeared
+	return err
+}
+
+// findUnfinished returns the backups that a running command may be writing.
+//
+// The replacements of an interrupted erasure count only if they have a match, as after another query.
+// Otherwise each interruption would need the operator's word.
+func (e *Erasure) findUnfinished(all []Summary) (unfinished []Summary) {
+	kept := retain(all, 0, e.options.Now)
+	for _, b := range all {
+		harmless := b.Replacement != nil && !e.hasDoomedPack(b.ID)
+		if b.State == Unfinished && kept[b.ID] == KeptRunning && !b.isOrphan(all) && !harmless {
+			unfinished = append(unfinished, b)
+		}
+	}
+	return unfinished
+}
+
+func (e *Erasure) hasDoomedPack(id string) bool {
+	for pack := range e.state.doomed {
+		if folderOf(pack) == id && e.search.hasMatch(pack) {
+			return true
+		}
+	}
+	return false
+}
+
+// abandon leaves only the packs and the index of some backups, which Prune deletes. If a writer runs after
+// all, its Commit misses the started file.
+func (e *Erasure) abandon(ctx context.Context, unfinished []Summary) error {
+	for _, b := range unfinished {
+		now, err := e.repo.summarize(ctx, b.ID)
+		if err == nil && now.State == Unfinished {
+			err = e.repo.store.Delete(ctx, b.ID+"/"+startedFile)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Repository) hasNewFolder(ctx context.Context, scanned []Summary) (bool, error) {
+	known := map[string]bool{}
+	for i := range scanned {
+		known[scanned[i].ID] = true
+	}
+	entries, err := listTwice(ctx, r.store, "")
+	return slices.ContainsFunc(entries, func(e objstore.Entry) bool { return isBackupFolder(e) && !known[e.Name] }), err
+}
+
+func (e *Erasure) deleteDoomed(ctx context.Context) error {
+	var files []objstore.Entry
+	for _, pack := range slices.Sorted(maps.Keys(e.state.doomed)) {
+		files = append(files, objstore.Entry{Name: pack})
+	}
+	e.result.Packs += len(files)
+	return e.repo.deleteFiles(ctx, files, e.options.Report)
+}
+
+// judge decides which of the packs with a finding are doomed, and which backups name those.
+func (e *Erasure) judge(ctx context.Context, found map[string]*packFinding) error {
+	uses, err := e.findUses(ctx, found)
+	if err != nil {
+		return err
+	}
+	for _, pack := range slices.Sorted(maps.Keys(found)) {
+		if why := e.obstacle(pack, found[pack], uses); why != nil {
+			e.state.unreached = append(e.state.unreached, why.Error())
+			continue
+		}
+		e.state.doomed[pack] = true
+	}
+	for i, b := range e.state.all {
+		if slices.ContainsFunc(uses[i].packs, func(pack string) bool { return e.state.doomed[pack] }) {
+			e.state.named = append(e.state.named, b)
+		}
+	}
+	return nil
+}
+
+// packUses says which of the packs with a finding a backup names.
+type packUses struct {
+	packs   []string
+	damaged []string // of those, the ones in which it names unreadable bytes
+	// unknown says why the backup cannot be read, and so not be replaced. It may name any pack that mayName accepts.
+	unknown error
+}
+
+// findUses returns the uses of each backup of the last look.
+func (e *Erasure) findUses(ctx context.Context, found map[string]*packFinding) ([]packUses, error) {
+	all := e.state.all
+	folders := map[string]bool{}
+	for pack := range found {
+		folders[folderOf(pack)] = true
+	}
+	uses := make([]packUses, len(all))
+	err := e.repo.Each(ctx, len(all), func(ctx context.Context, i int) (err error) {
+		b := &all[i]
+		switch {
+		case b.State == Damaged:
+			uses[i].unknown = errors.New(b.Damage)
+		case b.isOrphan(all):
+			uses[i].unknown = &DamageError{b.ID + "/" + manifestFile, "it is missing"}
+		case len(found) == 0, !b.State.Readable():
+		case b.Extract == nil, slices.ContainsFunc(b.packFolders(), func(id string) bool { return folders[id] }):
+			uses[i], err = e.repo.readUses(ctx, b.ID, found)
+		}
+		return err
+	})
+	return uses, err
+}
+
+func (r *Repository) readUses(ctx context.Context, id string, found map[string]*packFinding) (packUses, error) {
+	packs, damaged := map[string]bool{}, map[string]bool{}
+	err := r.eachSegment(ctx, id, func(s *Segment) error {
+		for _, c := range s.Chunks {
+			if f := found[c.Pack]; f != nil {
+				packs[c.Pack] = true
+				if f.unreadable.overlaps(c.Offset, c.Offset+c.Length) {
+					damaged[c.Pack] = true
+				}
+			}
+		}
+		return nil
+	})
+	if isUnreadable(err) {
+		return packUses{unknown: err}, nil
+	}
+	return packUses{packs: slices.Collect(maps.Keys(packs)), damaged: slices.Collect(maps.Keys(damaged))}, err
+}
+
+// obstacle says why a pack with a finding must stay, or returns nil.
+func (e *Erasure) obstacle(pack string, f *packFinding, uses []packUses) error {
+	if f.cold {
+		return &ColdError{Files: []string{pack}}
+	}
+	for i := range uses {
+		u, b := &uses[i], &e.state.all[i]
+		switch {
+		case u.unknown != nil && e.mayName(b, pack):
+			return fmt.Errorf("%s may have a match, and the backup %s may need it, but %w. Put an intact copy of that file back, or give the backup up: delete its %s and %s",
+				pack, b.ID, u.unknown, manifestFile, startedFile)
+		case !e.options.DropDamaged && slices.Contains(u.damaged, pack):
+			return fmt.Errorf("%s has a damaged chunk, which may have a match. Put an intact copy of that file back, or add --drop-damaged to give up the events of such chunks", pack)
+		}
+	}
+	return nil
+}
+
+// mayName reports whether a backup can name a pack, as far as the headers tell.
+func (e *Erasure) mayName(b *Summary, pack string) bool {
+	if b.Extract != nil {
+		return slices.Contains(b.packFolders(), folderOf(pack))
+	}
+	return !slices.ContainsFunc(e.state.all, func(other Summary) bool { return other.ID == folderOf(pack) && other.Extract != nil })
+}

@@ -1,0 +1,219 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"slices"
+	"sync"
+
+	"github.com/dunlindb/dunlin/internal/backup/objstore"
+	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
+)
+
+// packReadersMax limits the packs in memory, of about packBytes each.
+const packReadersMax = 8
+
+// packFinding says why an erasure cannot leave a pack alone.
+type packFinding struct {
+	matches    bool
+	unreadable spans // that are no chunks
+	cold       bool
+}
+
+// packSearch reads whole packs, without the help of an index. So it also finds the chunks that no index
+// names: the replaced ones in a pack that is still needed, and those of interrupted commands.
+type packSearch struct {
+	repo    *Repository
+	options EraseOptions
+	indexed map[string]bool // the backups that foreign includes
+
+	mu       sync.Mutex              // guards the fields below
+	foreign  map[string]spans        // by pack: the chunks of other tables, whose rows may look like events
+	searched map[string]*packFinding // by pack; nil: it is clean
+	progress Progress
+}
+
+func newPackSearch(r *Repository, o EraseOptions) *packSearch {
+	return &packSearch{
+		repo: r, options: o, indexed: map[string]bool{}, foreign: map[string]spans{}, searched: map[string]*packFinding{},
+		progress: Progress{Step: "searching"},
+	}
+}
+
+func (s *packSearch) hasMatch(pack string) bool {
+	f := s.searched[pack]
+	return f != nil && f.matches
+}
+
+// run returns the findings in the packs that exist now. complete is false if one has vanished before its read.
+func (s *packSearch) run(ctx context.Context, all []Summary) (found map[string]*packFinding, complete bool, err error) {
+	packs, err := s.list(ctx, all)
+	if err != nil {
+		return nil, false, err
+	}
+	var due []string
+	for _, pack := range packs {
+		if _, done := s.searched[pack.Name]; !done {
+			due = append(due, pack.Name)
+			s.progress.Total += pack.Size
+		}
+	}
+	if err := s.findForeign(ctx, all); err != nil {
+		return nil, false, err
+	}
+	readers := min(runtime.GOMAXPROCS(0)+2, packReadersMax, s.repo.store.Concurrency())
+	err = inParallel(ctx, len(due), readers, func(ctx context.Context, i int) error { return s.read(ctx, due[i]) })
+	if err != nil {
+		return nil, false, err
+	}
+	found = map[string]*packFinding{}
+	complete = true
+	for _, pack := range packs {
+		f, done := s.searched[pack.Name]
+		complete = complete && done
+		if f != nil {
+			found[pack.Name] = f
+		}
+	}
+	return found, complete, nil
+}
+
+// list returns the packs, also temporary ones, with their full names.
+func (s *packSearch) list(ctx context.Context, all []Summary) ([]objstore.Entry, error) {
+	packs := make([][]objstore.Entry, len(all))
+	err := s.repo.Each(ctx, len(all), func(ctx context.Context, i int) error {
+		b := &all[i]
+		if b.State == Archived && !b.Extract.Times.Overlaps(s.options.Times) {
+			return nil
+		}
+		folder := b.ID + "/" + packsFolder
+		entries, err := listTwice(ctx, s.repo.store, folder)
+		packs[i] = appendOurs(nil, folder, entries, b.State)
+		return err
+	})
+	return slices.Concat(packs...), err
+}
+
+// findForeign reads the indexes of the backups that it has not seen. A table that any backup has as
+// EventsTable is not foreign, under whichever name.
+func (s *packSearch) findForeign(ctx context.Context, all []Summary) error {
+	events := eventLineages(all)
+	var due []string
+	for _, b := range all {
+		if b.State == Finished && !s.indexed[b.ID] {
+			s.indexed[b.ID] = true
+			due = append(due, b.ID)
+		}
+	}
+	return s.repo.Each(ctx, len(due), func(ctx context.Context, i int) error {
+		err := s.repo.eachSegment(ctx, due[i], func(segment *Segment) error {
+			if !events[segment.Lineage] {
+				s.addForeign(segment.Chunks)
+			}
+			return nil
+		})
+		if isUnreadable(err) { // the erasure reports that if it matters
+			return nil
+		}
+		return err
+	})
+}
+
+func eventLineages(all []Summary) map[string]bool {
+	lineages := map[string]bool{}
+	for i := range all {
+		if events := all[i].events; events != nil {
+			lineages[events.Lineage] = true
+		}
+	}
+	return lineages
+}
+
+func (s *packSearch) addForeign(chunks []Chunk) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range chunks {
+		if !s.foreign[c.Pack].contains(c.Offset, c.Offset+c.Length) {
+			s.foreign[c.Pack] = s.foreign[c.Pack].add(c.Offset, c.Offset+c.Length)
+		}
+	}
+}
+
+// read searches one pack. Damage counts only if a second read shows it too.
+func (s *packSearch) read(ctx context.Context, pack string) error {
+	f, size, err := s.readOnce(ctx, pack)
+	if err == nil && len(f.unreadable) > 0 {
+		f, size, err = s.readOnce(ctx, pack)
+	}
+	switch {
+	case errors.Is(err, objstore.ErrNotExist):
+		return nil
+	case errors.Is(err, objstore.ErrCold):
+		f = &packFinding{cold: true}
+	case err != nil:
+		return err
+	case !f.matches && len(f.unreadable) == 0:
+		f = nil
+	}
+	s.mu.Lock()
+	s.searched[pack] = f
+	s.progress.Done += size
+	s.progress.Bytes += size
+	progress := s.progress
+	s.mu.Unlock()
+	if s.options.Report != nil {
+		s.options.Report(progress)
+	}
+	return nil
+}
+
+func (s *packSearch) readOnce(ctx context.Context, pack string) (_ *packFinding, size int64, _ error) {
+	data, err := s.repo.store.Get(ctx, pack)
+	if err != nil {
+		return nil, 0, err
+	}
+	f, err := searchPack(data, s.foreign[pack], s.options.NewMatcher()) // foreign does not change during the reads
+	return f, int64(len(data)), errors.Join(err, ctx.Err())             // an interrupted matcher has no valid result
+}
+
+// searchPack walks over the chunks of a pack. After bytes that are no chunk, it looks for the next one.
+func searchPack(data []byte, foreign spans, match Matcher) (*packFinding, error) {
+	f := &packFinding{}
+	var decoder rowchunk.Decoder
+	for at := int64(0); at < int64(len(data)); {
+		if i := slices.IndexFunc(foreign, func(span [2]int64) bool { return span[0] <= at && at < span[1] }); i >= 0 {
+			at = foreign[i][1]
+			continue
+		}
+		length, isFrame := rowchunk.Length(data[at:])
+		if isFrame && decoder.Reset(data[at:at+int64(length)]) == nil {
+			matches, err := countMatches(&decoder, match)
+			if err != nil {
+				return nil, err
+			}
+			f.matches = f.matches || matches > 0
+			if decoder.Err() == nil {
+				at += int64(length)
+				continue
+			}
+		}
+		next := at + 1 + int64(rowchunk.NextStart(data[at+1:]))
+		f.unreadable = f.unreadable.add(at, next)
+		at = next
+	}
+	return f, nil
+}
+
+func countMatches(decoder *rowchunk.Decoder, match Matcher) (count int, _ error) {
+	for decoder.Next() {
+		matches, err := match(decoder.Record())
+		if err != nil {
+			return 0, err
+		}
+		if matches {
+			count++
+		}
+	}
+	return count, nil
+}
