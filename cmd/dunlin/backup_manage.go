@@ -187,6 +187,9 @@ func printVerified(out io.Writer, results []backup.Verified, read bool) {
 		for _, file := range result.Cold {
 			fmt.Fprintf(out, "  %s is in a cold storage class, such as Glacier\n", text.Plain(file))
 		}
+		if len(result.GivenUp) > 0 {
+			fmt.Fprintf(out, "  An erasure has given up damaged events %s\n", result.GivenUp.Bounds())
+		}
 		if len(result.Affected) > 0 {
 			fmt.Fprintf(out, "  This extract cannot supply all its events %s\n", result.Affected.Bounds())
 		}

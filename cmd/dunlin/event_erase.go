@@ -49,7 +49,7 @@ Backups keep their copies until you repeat the command with --archive LOCATION. 
 uses no cluster. It reads every file of the location, writes a replacement for each backup
 and extract with a match, reads that back, and deletes the old files last. Erase in the
 cluster first, and pause "backup create" and "backup prune": the command fails while a
-backup is unfinished.`
+backup is unfinished. Run one erasure at a time in a location.`
 
 // eventEraseFlags are the flags of dunlin event erase.
 type eventEraseFlags struct {

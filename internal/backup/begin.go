@@ -39,6 +39,9 @@ func (r *Repository) Begin(ctx context.Context, o Options) (*Writer, error) {
 	if err := r.checkCluster(all, o.Cluster); err != nil {
 		return nil, err
 	}
+	if err := checkSequence(all); err != nil {
+		return nil, err
+	}
 	const attempts = 5
 	for range attempts {
 		header := newHeader(all, o)
@@ -92,6 +95,23 @@ func (r *Repository) checkCluster(all []Summary, cluster uuid.UUID) error {
 	for _, b := range all {
 		if b.Cluster != cluster && b.Cluster != uuid.Nil {
 			return fmt.Errorf("%s has backups of another cluster (%s, and this one is %s): give each cluster a location of its own", r, b.Cluster, cluster)
+		}
+	}
+	return nil
+}
+
+// checkSequence refuses a location whose newest backup may be cold. The new backup could get a lower sequence
+// number, and would be taken for the older one once that is restored.
+func checkSequence(all []Summary) error {
+	var newest time.Time
+	for _, b := range all {
+		if b.Sequence > 0 && b.Started.After(newest) {
+			newest = b.Started
+		}
+	}
+	for _, b := range all {
+		if b.cold && !b.Started.Before(newest.Truncate(time.Second)) {
+			return &ColdError{Files: []string{b.ID + "/" + startedFile}}
 		}
 	}
 	return nil

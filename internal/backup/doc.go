@@ -39,8 +39,11 @@
 //
 // A location with a period (period.go) is an archive. Package coverage says which backups supply the
 // events of which times, and Prune copies those events into an Extract before it deletes a backup.
+// Package expiry records the streams that it has for less than its period.
 //
-// Nothing is locked. Prune explains why it can run beside any number of writers.
+// An Erasure removes events from all files, by writing a Replacement of each backup that has one.
 //
-// The package reads no clock and starts no goroutine, except where a function says so.
+// Nothing is locked. Prune and Erasure explain why they can run beside writers.
+//
+// The package reads no clock. Its goroutines end before the call that has started them returns.
 package backup

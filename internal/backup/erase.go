@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -48,7 +47,7 @@ type Erased struct {
 	Unreached []string `json:"unreached,omitempty"`
 	// Versioned says that the bucket keeps deleted files as old versions.
 	Versioned bool `json:"versioned,omitempty"`
-	// Borrowing says that the location now has an extract which release 0.6 refuses.
+	// Borrowing says that a replacement is an extract which release 0.6 refuses.
 	Borrowing bool `json:"needs_format_3,omitempty"`
 	// Cluster is that of the newest backup that names one.
 	Cluster uuid.UUID `json:"-"`
@@ -86,6 +85,9 @@ type erasureState struct {
 	named      []Summary
 	unfinished []Summary
 	unreached  []string
+	borrowing  map[string]bool // the extracts in named that also name other packs
+	// entangled are the folders with a match, and the unfinished replacements that name a doomed pack.
+	entangled map[string]bool
 	// settled says that no backup has appeared, and no pack has vanished, during the look.
 	settled bool
 }
@@ -122,6 +124,7 @@ func (e *Erasure) Search(ctx context.Context) (Erased, error) {
 	}
 	planned := e.describe()
 	planned.Packs, planned.Backups = len(e.state.doomed), len(e.state.named)
+	planned.Borrowing = len(e.state.borrowing) > 0
 	return planned, nil
 }
 
@@ -195,7 +198,7 @@ func (e *Erasure) look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	e.state = erasureState{all: all, doomed: map[string]bool{}}
+	e.state = erasureState{all: all, doomed: map[string]bool{}, entangled: map[string]bool{}, borrowing: map[string]bool{}}
 	if err := e.judge(ctx, found); err != nil {
 		return err
 	}
@@ -207,12 +210,13 @@ func (e *Erasure) look(ctx context.Context) error {
 
 // findUnfinished returns the backups that a running command may be writing.
 //
-// The replacements of an interrupted erasure count only if they have a match, as after another query.
-// Otherwise each interruption would need the operator's word.
+// Another erasure's replacement counts only if it has a match or names a doomed pack, as after another query.
+// Otherwise each interruption would need the operator's word. A running erasure stores its index before it
+// checks that the original still exists. So either this look sees that index, or that erasure gives up.
 func (e *Erasure) findUnfinished(all []Summary) (unfinished []Summary) {
 	kept := retain(all, 0, e.options.Now)
 	for _, b := range all {
-		harmless := b.Replacement != nil && !e.hasDoomedPack(b.ID)
+		harmless := b.Replacement != nil && !e.state.entangled[b.ID]
 		if b.State == Unfinished && kept[b.ID] == KeptRunning && !b.isOrphan(all) && !harmless {
 			unfinished = append(unfinished, b)
 		}
@@ -220,13 +224,26 @@ func (e *Erasure) findUnfinished(all []Summary) (unfinished []Summary) {
 	return unfinished
 }
 
-func (e *Erasure) hasDoomedPack(id string) bool {
+// findEntangled sets erasureState.entangled.
+func (e *Erasure) findEntangled(ctx context.Context, found map[string]*packFinding) error {
 	for pack := range e.state.doomed {
-		if folderOf(pack) == id && e.search.hasMatch(pack) {
-			return true
+		if found[pack].matches {
+			e.state.entangled[folderOf(pack)] = true
 		}
 	}
-	return false
+	for _, b := range e.state.all {
+		if b.State != Unfinished || b.Replacement == nil {
+			continue
+		}
+		packs, err := e.repo.indexedPacks(ctx, &b, false)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(packs, func(pack string) bool { return e.state.doomed[pack] }) {
+			e.state.entangled[b.ID] = true
+		}
+	}
+	return nil
 }
 
 // abandon leaves only the packs and the index of some backups, which Prune deletes. If a writer runs after
@@ -260,102 +277,4 @@ func (e *Erasure) deleteDoomed(ctx context.Context) error {
 	}
 	e.result.Packs += len(files)
 	return e.repo.deleteFiles(ctx, files, e.options.Report)
-}
-
-// judge decides which of the packs with a finding are doomed, and which backups name those.
-func (e *Erasure) judge(ctx context.Context, found map[string]*packFinding) error {
-	uses, err := e.findUses(ctx, found)
-	if err != nil {
-		return err
-	}
-	for _, pack := range slices.Sorted(maps.Keys(found)) {
-		if why := e.obstacle(pack, found[pack], uses); why != nil {
-			e.state.unreached = append(e.state.unreached, why.Error())
-			continue
-		}
-		e.state.doomed[pack] = true
-	}
-	for i, b := range e.state.all {
-		if slices.ContainsFunc(uses[i].packs, func(pack string) bool { return e.state.doomed[pack] }) {
-			e.state.named = append(e.state.named, b)
-		}
-	}
-	return nil
-}
-
-// packUses says which of the packs with a finding a backup names.
-type packUses struct {
-	packs   []string
-	damaged []string // of those, the ones in which it names unreadable bytes
-	// unknown says why the backup cannot be read, and so not be replaced. It may name any pack that mayName accepts.
-	unknown error
-}
-
-// findUses returns the uses of each backup of the last look.
-func (e *Erasure) findUses(ctx context.Context, found map[string]*packFinding) ([]packUses, error) {
-	all := e.state.all
-	folders := map[string]bool{}
-	for pack := range found {
-		folders[folderOf(pack)] = true
-	}
-	uses := make([]packUses, len(all))
-	err := e.repo.Each(ctx, len(all), func(ctx context.Context, i int) (err error) {
-		b := &all[i]
-		switch {
-		case b.State == Damaged:
-			uses[i].unknown = errors.New(b.Damage)
-		case b.isOrphan(all):
-			uses[i].unknown = &DamageError{b.ID + "/" + manifestFile, "it is missing"}
-		case len(found) == 0, !b.State.Readable():
-		case b.Extract == nil, slices.ContainsFunc(b.packFolders(), func(id string) bool { return folders[id] }):
-			uses[i], err = e.repo.readUses(ctx, b.ID, found)
-		}
-		return err
-	})
-	return uses, err
-}
-
-func (r *Repository) readUses(ctx context.Context, id string, found map[string]*packFinding) (packUses, error) {
-	packs, damaged := map[string]bool{}, map[string]bool{}
-	err := r.eachSegment(ctx, id, func(s *Segment) error {
-		for _, c := range s.Chunks {
-			if f := found[c.Pack]; f != nil {
-				packs[c.Pack] = true
-				if f.unreadable.overlaps(c.Offset, c.Offset+c.Length) {
-					damaged[c.Pack] = true
-				}
-			}
-		}
-		return nil
-	})
-	if isUnreadable(err) {
-		return packUses{unknown: err}, nil
-	}
-	return packUses{packs: slices.Collect(maps.Keys(packs)), damaged: slices.Collect(maps.Keys(damaged))}, err
-}
-
-// obstacle says why a pack with a finding must stay, or returns nil.
-func (e *Erasure) obstacle(pack string, f *packFinding, uses []packUses) error {
-	if f.cold {
-		return &ColdError{Files: []string{pack}}
-	}
-	for i := range uses {
-		u, b := &uses[i], &e.state.all[i]
-		switch {
-		case u.unknown != nil && e.mayName(b, pack):
-			return fmt.Errorf("%s may have a match, and the backup %s may need it, but %w. Put an intact copy of that file back, or give the backup up: delete its %s and %s",
-				pack, b.ID, u.unknown, manifestFile, startedFile)
-		case !e.options.DropDamaged && slices.Contains(u.damaged, pack):
-			return fmt.Errorf("%s has a damaged chunk, which may have a match. Put an intact copy of that file back, or add --drop-damaged to give up the events of such chunks", pack)
-		}
-	}
-	return nil
-}
-
-// mayName reports whether a backup can name a pack, as far as the headers tell.
-func (e *Erasure) mayName(b *Summary, pack string) bool {
-	if b.Extract != nil {
-		return slices.Contains(b.packFolders(), folderOf(pack))
-	}
-	return !slices.ContainsFunc(e.state.all, func(other Summary) bool { return other.ID == folderOf(pack) && other.Extract != nil })
 }

@@ -127,6 +127,9 @@ func idAfter(id string, all []Summary) string {
 func (e *Erasure) startedHeader(h Header, from *Manifest) Header {
 	if h.Extract != nil {
 		h.Format = archiveFormat
+		if e.state.borrowing[from.ID] { // in case that its manifest is lost
+			h.Format = borrowingFormat
+		}
 		h.Extract = new(*h.Extract)
 		h.Extract.Borrows = append(slices.Clip(from.Extract.Borrows), from.ID)
 		return h

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"path"
 	"runtime"
 	"slices"
 	"sync"
@@ -41,21 +42,16 @@ func newPackSearch(r *Repository, o EraseOptions) *packSearch {
 	}
 }
 
-func (s *packSearch) hasMatch(pack string) bool {
-	f := s.searched[pack]
-	return f != nil && f.matches
-}
-
 // run returns the findings in the packs that exist now. complete is false if one has vanished before its read.
 func (s *packSearch) run(ctx context.Context, all []Summary) (found map[string]*packFinding, complete bool, err error) {
 	packs, err := s.list(ctx, all)
 	if err != nil {
 		return nil, false, err
 	}
-	var due []string
+	var due []objstore.Entry
 	for _, pack := range packs {
 		if _, done := s.searched[pack.Name]; !done {
-			due = append(due, pack.Name)
+			due = append(due, pack)
 			s.progress.Total += pack.Size
 		}
 	}
@@ -79,17 +75,25 @@ func (s *packSearch) run(ctx context.Context, all []Summary) (found map[string]*
 	return found, complete, nil
 }
 
-// list returns the packs, also temporary ones, with their full names.
+// isOurPack is false for a file that somebody has put beside the packs, such as a copy of one.
+func isOurPack(name string) bool { return ours(path.Base(name), Finished) }
+
+// list returns all files in the folders of packs, with their full names.
 func (s *packSearch) list(ctx context.Context, all []Summary) ([]objstore.Entry, error) {
 	packs := make([][]objstore.Entry, len(all))
 	err := s.repo.Each(ctx, len(all), func(ctx context.Context, i int) error {
 		b := &all[i]
-		if b.State == Archived && !b.Extract.Times.Overlaps(s.options.Times) {
+		// A replacement may have moved a chunk that was once damaged, and that has other times too.
+		if b.State == Archived && b.Replacement == nil && !b.Extract.Times.Overlaps(s.options.Times) {
 			return nil
 		}
 		folder := b.ID + "/" + packsFolder
 		entries, err := listTwice(ctx, s.repo.store, folder)
-		packs[i] = appendOurs(nil, folder, entries, b.State)
+		for _, e := range entries {
+			if !e.Folder {
+				packs[i] = append(packs[i], objstore.Entry{Name: folder + "/" + e.Name, Size: e.Size})
+			}
+		}
 		return err
 	})
 	return slices.Concat(packs...), err
@@ -140,20 +144,24 @@ func (s *packSearch) addForeign(chunks []Chunk) {
 	}
 }
 
-// read searches one pack. Damage counts only if a second read shows it too.
-func (s *packSearch) read(ctx context.Context, pack string) error {
+// read searches one pack. Damage counts only if a second read shows it too. A read with another size than
+// the listing's does not count at all, so the next pass repeats both.
+func (s *packSearch) read(ctx context.Context, listed objstore.Entry) error {
+	pack := listed.Name
 	f, size, err := s.readOnce(ctx, pack)
-	if err == nil && len(f.unreadable) > 0 {
+	if err == nil && (len(f.unreadable) > 0 || size != listed.Size) {
 		f, size, err = s.readOnce(ctx, pack)
 	}
 	switch {
+	case err == nil && size != listed.Size:
+		return nil
 	case errors.Is(err, objstore.ErrNotExist):
 		return nil
 	case errors.Is(err, objstore.ErrCold):
 		f = &packFinding{cold: true}
 	case err != nil:
 		return err
-	case !f.matches && len(f.unreadable) == 0:
+	case !f.matches && (len(f.unreadable) == 0 || !isOurPack(pack)):
 		f = nil
 	}
 	s.mu.Lock()

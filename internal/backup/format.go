@@ -109,7 +109,8 @@ type Table struct {
 	Oldest     time.Time            `json:"oldest,omitzero"` // no event is earlier
 	Continuity Continuity           `json:"continuity,omitzero"`
 	// Expiries are the TTLs that backups of EventsTable have seen, and the rules that earlier ones have.
-	Expiries expiry.Records `json:"expiries,omitempty"`
+	Expiries    expiry.Records `json:"expiries,omitempty"`
+	RecordsTTLs bool           `json:"records_ttls,omitempty"` // false in the backups of release 0.6
 
 	// Commit fills in the rest.
 	Rows  int64 `json:"rows"`  // records, static rows included

@@ -292,6 +292,11 @@ func (r *Repository) namedPacks(ctx context.Context, b *Summary, check bool) ([]
 	if b.State == Archived || (b.Extract != nil && len(b.Extract.Damaged) > 0) {
 		return b.Extract.Damaged, nil
 	}
+	return r.indexedPacks(ctx, b, check)
+}
+
+// indexedPacks returns all packs in the index of a backup, which need not be finished.
+func (r *Repository) indexedPacks(ctx context.Context, b *Summary, check bool) ([]string, error) {
 	files, err := r.indexFiles(ctx, b)
 	if err != nil {
 		return nil, err

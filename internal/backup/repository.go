@@ -92,9 +92,11 @@ type Summary struct {
 	StoredBytes int64     `json:"stored_bytes"` // what it added to the repository
 	Warnings    []string  `json:"warnings,omitempty"`
 
-	events     *coverage.Backup // nil: it has none
-	continuity Continuity
-	expiries   expiry.Records
+	events      *coverage.Backup // nil: it has none
+	continuity  Continuity
+	expiries    expiry.Records
+	recordsTTLs bool
+	cold        bool // its started file is, so its sequence number is unknown
 }
 
 // Summary sums a manifest up.
@@ -105,6 +107,7 @@ func (m *Manifest) Summary() Summary {
 	if s.events != nil {
 		s.continuity = m.Table(EventsTable).Continuity
 		s.expiries = m.Table(EventsTable).allExpiries()
+		s.recordsTTLs = m.Table(EventsTable).RecordsTTLs
 	}
 	if m.Extract != nil {
 		s.State = Archived
@@ -184,10 +187,10 @@ func (r *Repository) readSummary(ctx context.Context, id string) (_ Summary, abs
 	switch {
 	case errors.Is(headerErr, objstore.ErrNotExist):
 		absent = append(absent, startedFile)
-	case headerErr != nil && !isDamage(headerErr): // also if it is cold: the next backup needs its sequence number
+	case headerErr != nil && !isUnreadable(headerErr):
 		return Summary{}, nil, headerErr
 	}
-	s := Summary{Header: header, State: Unfinished}
+	s := Summary{Header: header, State: Unfinished, cold: isCold(headerErr)}
 	if headerErr != nil {
 		started, _ := time.Parse(idTimeLayout, id[:len(idTimeLayout)]) // zero for an impossible date
 		s.Header = Header{ID: id, Started: started}
@@ -195,7 +198,7 @@ func (r *Repository) readSummary(ctx context.Context, id string) (_ Summary, abs
 	switch {
 	case isUnreadable(manifestErr):
 		s.State, s.Damage = Damaged, manifestErr.Error()
-	case isDamage(headerErr):
+	case isUnreadable(headerErr):
 		s.State, s.Damage = Damaged, headerErr.Error()
 	case headerErr != nil:
 		s.State = leftover

@@ -34,6 +34,8 @@ type Verified struct {
 	// times of its events that cannot be read.
 	Extract  bool         `json:"extract,omitempty"`
 	Affected coverage.Set `json:"affected,omitempty"`
+	// GivenUp are the times of an extract's damaged chunks that an erasure has dropped on request.
+	GivenUp coverage.Set `json:"given_up,omitempty"`
 }
 
 // Intact reports whether all files can be read.
@@ -157,6 +159,12 @@ func (v *verifier) note(err error, times coverage.Set) error {
 	return nil
 }
 
+func (v *verifier) noteGivenUp(times coverage.Set) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.current.GivenUp = coverage.Union(slices.Concat(v.current.GivenUp, times)...)
+}
+
 func (v *verifier) backup(ctx context.Context, b *Summary) error {
 	var times coverage.Set
 	if b.Extract != nil {
@@ -191,6 +199,10 @@ func (v *verifier) table(ctx context.Context, m *Manifest, t *Table, times cover
 			own = s.Bounds.Times
 		}
 		for _, c := range s.Chunks {
+			if m.Extract != nil && isDropped(c.Pack) {
+				v.noteGivenUp(own)
+				continue
+			}
 			switch err := v.sizes.check(readCtx, c.Pack, c.Offset+c.Length); {
 			case err != nil:
 				reads.Go(func() error { return v.note(err, own) })

@@ -31,6 +31,7 @@ type Writer struct {
 	follows *Summary   // see lastRecorded
 	// expiries are those of all earlier backups. A rule may be gone by now, and its deletes stay.
 	expiries  expiry.Records
+	ttlsKnown bool            // expiries has the TTLs of all sources
 	coldPacks map[string]bool // that Reuse has refused
 
 	pack      []byte // not stored yet
@@ -53,6 +54,7 @@ func (r *Repository) newWriter(ctx context.Context, h Header, all []Summary) (*W
 	w := &Writer{repo: r, header: h, used: packUse{}, sizes: r.newPackSizes(), lineages: map[string]*lineage{}, ends: map[string]int64{}}
 	w.follows = lastRecorded(all)
 	w.coldPacks = map[string]bool{}
+	w.ttlsKnown = true
 	for _, b := range slices.Backward(all) {
 		if b.State == Finished {
 			w.expiries.Add(b.expiries...)
@@ -60,6 +62,7 @@ func (r *Repository) newWriter(ctx context.Context, h Header, all []Summary) (*W
 		if !slices.Contains(h.BuildsOn, b.ID) {
 			continue
 		}
+		w.ttlsKnown = w.ttlsKnown && b.recordsTTLs
 		s, err := r.readSource(ctx, &b, w.used)
 		if err != nil {
 			return nil, err
@@ -72,8 +75,11 @@ func (r *Repository) newWriter(ctx context.Context, h Header, all []Summary) (*W
 // Header is what the backup's started file says.
 func (w *Writer) Header() Header { return w.header }
 
-// Expiries returns what earlier backups have recorded in Table.Expiries, and their rules.
-func (w *Writer) Expiries() expiry.Records { return slices.Clone(w.expiries) }
+// Expiries returns what earlier backups have recorded in Table.Expiries, and their rules. complete is false
+// if the backup may reuse chunks whose TTLs nobody has recorded.
+func (w *Writer) Expiries() (_ expiry.Records, complete bool) {
+	return slices.Clone(w.expiries), w.ttlsKnown
+}
 
 // ColdPacks is the number of earlier packs that Reuse has refused for their storage class.
 func (w *Writer) ColdPacks() int { return len(w.coldPacks) }
@@ -229,8 +235,12 @@ func (w *Writer) Commit(ctx context.Context, contents Contents) (*Manifest, erro
 // checkFiles makes sure that the backup's packs are there, and that no erasure has abandoned the backup.
 // A copy of another backup answers only for its own packs: it has the damage that the original has.
 func (w *Writer) checkFiles(ctx context.Context) error {
-	if _, err := w.repo.header(ctx, w.header.ID); err != nil {
-		return asDamage(w.header.ID+"/"+startedFile, err)
+	entries, err := listTwice(ctx, w.repo.store, w.header.ID)
+	if err != nil {
+		return err
+	}
+	if !hasEntry(entries, startedFile) {
+		return missingError(w.header.ID + "/" + startedFile)
 	}
 	ends := maps.Clone(w.ends)
 	if isCopy := w.header.origin() != w.header.ID; isCopy {

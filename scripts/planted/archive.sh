@@ -44,3 +44,35 @@ plant 'archive: older disks look like an erasure' \
 plant 'archive: a stale catalog is trusted' \
   --test ./internal/backup/archive TestUnconfirmedCatalogReplacesNothing \
   --edit internal/backup/events.go 's/ && !t.Continuity.Unconfirmed//'
+
+plant 'archive: layers are not cut between windows' \
+  --test ./internal/backup/archive TestADailyBackupStoresAboutADay \
+  --edit internal/backup/segment/layers.go 's/return int64(r.window) }/return r.newest }/'
+
+plant 'archive: a dropped rule is forgotten' \
+  --test ./internal/backup/archive TestARuleStaysVisibleAfterItIsDropped \
+  --edit internal/backup/writer.go 's/w.expiries.Add(b.expiries...)/w.expiries.Add()/'
+
+plant 'archive: prune deletes the pack of a damaged chunk' \
+  --test ./internal/backup/archive TestPruneGoesOnPastABadChunk \
+  --edit internal/backup/prune.go 's/return b.Extract.Damaged, nil/return nil, nil/'
+
+plant 'archive: a backup builds on a cold pack' \
+  --test ./internal/backup/archive TestColdFilesAreNamedAndNotBuiltOn \
+  --edit internal/backup/writer.go 's/if !warm {/if !warm \&\& false {/'
+
+plant 'archive: prune deletes borrowed packs' \
+  --test ./internal/backup/archive TestExtractBorrowsThePacksOfItsOriginal \
+  --edit internal/backup/prune.go 's/borrowed\[id\] = true/borrowed[id] = false/'
+
+plant 'archive: an erasure ignores a running writer' \
+  --test ./internal/backup/archive TestErasureBesideABackupAndAPrune \
+  --edit internal/backup/erase.go 's/case len(e.state.unfinished) > 0:/case false:/'
+
+plant 'archive: an erasure does not read back' \
+  --test ./internal/backup/archive TestOneBadWriteCostsNoEvent \
+  --edit internal/backup/erase_replace.go 's/if err := c.readBack(ctx); err != nil {/if err := ctx.Err(); err != nil {/'
+
+plant 'archive: a backup trusts a chunk that an erasure has changed' \
+  --test ./internal/backup/archive TestBackupAfterAnErasureIsComplete \
+  --edit internal/backup/erase_replace.go 's/l.Sum = nil/l.Newest += 0/'

@@ -62,7 +62,7 @@ func newCluster(t testing.TB) *cluster {
 	c := &cluster{t: t, store: &memStore{files: map[string][]byte{}, cold: map[string]bool{}}, now: firstDay.Add(3 * time.Hour), rows: map[string]round.Event{}}
 	c.written, c.expires, c.segmentSize = map[event.ID]time.Time{}, map[event.ID]time.Time{}, 256
 	c.table = *schema.Builtin(1, "dc").Tables[0]
-	c.table.Window = schema.Seconds(day)
+	c.table.Window, c.table.Retention = schema.Seconds(day), schema.Seconds(2*day)
 	return c
 }
 

@@ -141,21 +141,26 @@ func BenchmarkDailyBackups(b *testing.B) {
 	}{{1000, 0, false}, {1000, 0.002, false}, {4, 0.002, false}, {1000, 0.002, true}} {
 		b.Run(fmt.Sprintf("streams=%d/late=%v/uncut=%v", c.streams, c.late, c.uncut), func(b *testing.B) {
 			var shares []float64
+			var steadyBytes int64
 			for b.Loop() {
 				d := newDailyLoad(b, 7, c.streams, 3000, c.late)
 				d.segmentSize, d.uncut = segment.DefaultSize, c.uncut
 				d.fill()
-				shares = nil
+				shares, steadyBytes = nil, 0
 				for round := 1; round <= 60; round++ {
 					if round == 41 {
 						d.eventsPerDay *= 5
 					}
 					stored, copyBytes := d.round(create.Options{Full: round == 21})
 					shares = append(shares, float64(stored)/float64(copyBytes))
+					if 30 < round && round <= 40 {
+						steadyBytes += stored
+					}
 					fmt.Printf("backup %2d: stored %8d of %8d bytes: %.2f\n", round, stored, copyBytes, shares[round-1])
 				}
 			}
 			b.ReportMetric(slices.Max(slices.Concat(shares[1:20], shares[21:40], shares[47:])), "highest-share")
+			b.ReportMetric(float64(steadyBytes)/(10*3000), "stored-B/event")
 		})
 	}
 }

@@ -140,3 +140,24 @@ func TestColdFilesAreNamedAndNotBuiltOn(t *testing.T) {
 		t.Errorf("the next backup has refused %d packs: %+v, %v", made.ColdPacks, verified, err)
 	}
 }
+
+func TestColdManifestsStopOnlyWhatNeedsThem(t *testing.T) {
+	c := newCluster(t)
+	ids := c.live(2)
+	freeze := func(id string) {
+		for _, name := range c.store.names() {
+			c.store.cold[name] = c.store.cold[name] || strings.HasPrefix(name, id)
+		}
+	}
+	freeze(ids[0])
+	c.now = c.now.Add(time.Hour)
+	newest := c.backUp(create.Options{})
+	verified, err := c.repo().Verify(t.Context(), backup.VerifyOptions{})
+	if err != nil || len(verified) != 3 || len(verified[0].Cold) != 2 || !verified[2].Intact() {
+		t.Errorf("verify reports %+v, %v", verified, err)
+	}
+	freeze(newest)
+	if _, err := create.Create(t.Context(), c, c.repo(), create.Options{}); !errors.As(err, new(*backup.ColdError)) {
+		t.Errorf("a backup after a cold one ends with %v", err)
+	}
+}

@@ -301,7 +301,10 @@ func TestOneBadWriteCostsNoEvent(t *testing.T) {
 
 func TestErasureNamesWhatItCannotReach(t *testing.T) {
 	intact := withSecrets(t)
-	pack := intact.filesWith(secret)[0]
+	holders := intact.filesWith(secret)
+	pack := holders[slices.IndexFunc(holders, func(name string) bool { // of an extract
+		return intact.store.files[strings.Replace(name, "packs/000001", "manifest.json", 1)] != nil
+	})]
 	for name, harm := range map[string]func(*cluster){
 		"Glacier":        func(c *cluster) { c.store.cold[pack] = true },
 		"--drop-damaged": func(c *cluster) { c.store.flip(pack, len(c.store.files[pack])-1) },
@@ -326,4 +329,41 @@ func TestErasureNamesWhatItCannotReach(t *testing.T) {
 	c.expectGone(secret)
 	c.prune(nil)
 	c.expectLoss(2)
+	verified, err := c.repo().Verify(t.Context(), backup.VerifyOptions{Read: true})
+	if err != nil || !slices.ContainsFunc(verified, func(v backup.Verified) bool { return v.Intact() && len(v.GivenUp) > 0 }) {
+		t.Errorf("verify reports %+v, %v", verified, err)
+	}
+}
+
+// TestTwoErasuresBreakNoBackup runs one inside each operation of the other.
+func TestTwoErasuresBreakNoBackup(t *testing.T) {
+	c := withSecrets(t)
+	first, second := c.saved[len(c.saved)-1], c.saved[len(c.saved)-8]
+	both := strings.Trim(first, `"`) + "|" + strings.Trim(second, `"`)
+	want := c.contents(both)
+	atEachOperation(c, func(c *cluster) { c.eraseEverywhere(first) }, func(c *cluster, n int64) {
+		c.interject(n, func() { _, _ = c.tryErase(second, backup.EraseOptions{}) })
+		_, _ = c.tryErase(first, backup.EraseOptions{})
+		c.store.before = nil
+		if got := c.contents(both); !maps.Equal(got, want) {
+			t.Fatalf("at operation %d, the backups have %v, want %v", n, got, want)
+		}
+	})
+}
+
+func TestOneShortResponseHidesNoMatch(t *testing.T) {
+	c := withSecrets(t)
+	c.store.emptyOnce = c.filesWith(secret)[0]
+	c.eraseEverywhere(secret)
+}
+
+func TestErasureNamesACopyOfAPack(t *testing.T) {
+	c := withSecrets(t)
+	pack := c.filesWith(secret)[0]
+	c.store.files[pack+".bak"] = c.store.files[pack]
+	c.store.files[pack+".txt"] = []byte("a note")
+	done, err := c.tryErase(secret, backup.EraseOptions{})
+	if err != nil || len(done.Unreached) != 1 || !slices.Equal(c.filesWith(secret), []string{pack + ".bak"}) || c.store.files[pack+".txt"] == nil {
+		t.Errorf("%v, %q; the files are %v", err, done.Unreached, c.store.names())
+	}
 }

@@ -78,3 +78,22 @@ func TestATTLStaysVisibleAfterItHasRunOut(t *testing.T) {
 	})
 	c.expectWarnings(written, "s2")
 }
+
+// TestATTLInAResumedBackupIsSeen: only the interrupted backup has received those chunks.
+func TestATTLInAResumedBackupIsSeen(t *testing.T) {
+	c := newCluster(t)
+	written := c.liveWith(8, func(today int) {
+		for key, e := range c.rows {
+			if string(e.Stream) == "s2" && today == 0 {
+				c.expires[e.ID] = c.now.Add(time.Hour)
+			} else if !c.expires[e.ID].IsZero() {
+				delete(c.rows, key)
+			}
+		}
+		if today == 0 {
+			delete(c.store.files, c.backUp(create.Options{})+"/manifest.json")
+			c.lastReport = time.Time{}
+		}
+	})
+	c.expectWarnings(written, "s2")
+}

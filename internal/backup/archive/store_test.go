@@ -22,6 +22,7 @@ type memStore struct {
 	mu        sync.Mutex
 	files     map[string][]byte
 	cold      map[string]bool
+	emptyOnce string // the next read of this file has no bytes
 	lastPut   string
 	lastPutAt int64          // its operation
 	reads     map[string]int // by name; nil: they are not counted
@@ -61,6 +62,9 @@ func (m *memStore) Get(_ context.Context, name string) (data []byte, err error) 
 	var cold bool
 	err = m.do(func() {
 		data, cold = m.files[name], m.cold[name]
+		if name == m.emptyOnce {
+			data, m.emptyOnce = []byte{}, ""
+		}
 		if m.reads != nil && data != nil {
 			m.reads[name]++
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/coverage"
 	"github.com/dunlindb/dunlin/internal/backup/create"
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 	"github.com/dunlindb/dunlin/internal/query/round"
 	"github.com/dunlindb/dunlin/schema"
@@ -61,18 +62,18 @@ const latency = 30 * time.Millisecond
 func (distantStore) Concurrency() int { return objstore.S3Concurrency }
 
 func (d distantStore) Get(ctx context.Context, name string) ([]byte, error) {
-	time.Sleep(latency)
+	_ = conc.Sleep(ctx, latency)
 	return d.Dir.Get(ctx, name)
 }
 
 func (d distantStore) GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
-	time.Sleep(latency)
+	_ = conc.Sleep(ctx, latency)
 	return d.Dir.GetRange(ctx, name, offset, length)
 }
 
 func (d distantStore) List(ctx context.Context, folder string) ([]objstore.Entry, error) {
 	entries, err := d.Dir.List(ctx, folder)
-	time.Sleep(time.Duration(1+len(entries)/1000) * latency)
+	_ = conc.Sleep(ctx, time.Duration(1+len(entries)/1000) * latency)
 	return entries, err
 }
 

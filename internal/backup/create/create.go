@@ -114,7 +114,8 @@ func Create(ctx context.Context, source Source, repo *backup.Repository, opts Op
 		indexed:  map[uint32]segment.Key{}, oldest: oldestWindows{}, lossBefore: map[uint32]schema.Version{}, began: time.Now(),
 		continuity: backup.Continuity{LastReport: catalog.LastReport, Reported: opts.Reported && len(opts.Tables) == 0},
 	}
-	j.ttls = newTTLWatch(writer.Expiries())
+	j.ttls.repo = repo
+	j.ttls.found, j.ttls.complete = writer.Expiries()
 	j.nextCheckpoint = j.began.Add(minCheckpointInterval)
 	if err := j.copyTables(ctx, names); err != nil {
 		j.salvage(ctx, err)
@@ -230,15 +231,20 @@ func (j *job) isCopied(t *schema.Table) bool {
 
 func lineageOf(t *schema.Table) string { return fmt.Sprint("table-", t.ID) }
 
+// dropsWindows reports whether a table needs layers that are cut between windows. Those compress worse.
+func dropsWindows(t *schema.Table) bool {
+	return t.Windowed() && (t.Retention > 0 || t.SizeLimit.IsSet() || t.Floor > 0)
+}
+
 func (j *job) copyTable(ctx context.Context, t *schema.Table) error {
 	j.progress.begin(t.FullName(), j.catalog.Sizes[t.ID])
 	if _, begun := j.indexed[t.ID]; !begun {
 		j.lossBefore[t.ID] = j.catalog.LastLoss()
 	}
-	c := &tableCopy{job: j, table: t, lineage: lineageOf(t)}
+	c := &tableCopy{job: j, table: t, lineage: lineageOf(t), cut: j.catalog.Skips && dropsWindows(t)}
 	// A table that was dropped during its copy and then undropped continues where it was.
 	c.planner = lookahead{
-		planner: planner{previous: j.writer.Previous(c.lineage), after: j.indexed[t.ID], windowed: t.Windowed()},
+		planner: planner{previous: j.writer.Previous(c.lineage), after: j.indexed[t.ID], cut: c.cut},
 		skips:   j.catalog.Skips && !j.opts.Full,
 		totals:  map[token.RangeID]segment.Recorded{},
 	}

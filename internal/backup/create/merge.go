@@ -19,17 +19,17 @@ const (
 // As in size-tiered compaction, a layer joins the merge only if the newer ones are together at least half
 // as large, so a row is stored again a logarithmic number of times.
 //
-// Without windows, all layers count as small. With windows, a node cuts the merged rows into layers of
+// Without segment.Options.Cut, all layers count as small. With it, a node cuts the merged rows into layers of
 // 1/segment.Shares of the segment. So a layer of half that size is left alone, and a merge ends once it
 // fills two layers.
-func layersToMerge(layers []segment.Layer, chunks []backup.Chunk, windowed bool) []int {
+func layersToMerge(layers []segment.Layer, chunks []backup.Chunk, cut bool) []int {
 	sizes := layerSizes(layers, chunks)
 	var total int64
 	for _, size := range sizes {
 		total += size
 	}
 	large, enough := int64(math.MaxInt64), int64(math.MaxInt64)
-	if windowed {
+	if cut {
 		large = total / (2 * segment.Shares)
 		enough = 2 * total / segment.Shares
 	}

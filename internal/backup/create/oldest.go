@@ -32,6 +32,7 @@ func (j *job) describe(t *schema.Table) backup.Table {
 		table.Complete = j.catalog.Events
 		table.Oldest = j.oldestTime(t)
 		table.Expiries = j.ttls.found.Within(coverage.Since(coverage.At(t.FloorTime())))
+		table.RecordsTTLs = true
 		table.Continuity = j.continuity
 		table.Continuity.LostMeanwhile = j.lossBefore[t.ID] != j.catalog.LastLoss()
 	}

@@ -18,7 +18,7 @@ type planner struct {
 	previous *backup.Previous // nil: there is nothing more to build on
 	after    segment.Key      // where the next span begins
 	done     bool
-	windowed bool // the table has time windows
+	cut      bool // see segment.Options.Cut
 }
 
 // next returns the next span. It must not be called once the planner is done.
@@ -46,7 +46,7 @@ func (p *planner) lookUp(ctx context.Context) (*task, error) {
 	if stored == nil {
 		return nil, err
 	}
-	t := taskOf(stored, p.windowed)
+	t := taskOf(stored, p.cut)
 	if t == nil {
 		p.previous = nil // another program has written this index
 	}
@@ -54,7 +54,7 @@ func (p *planner) lookUp(ctx context.Context) (*task, error) {
 }
 
 // taskOf returns the task that checks a stored segment, or nil if its state is not this package's.
-func taskOf(stored *backup.Segment, windowed bool) *task {
+func taskOf(stored *backup.Segment, cut bool) *task {
 	after, err := hex.DecodeString(stored.Key)
 	var s segment.State
 	if err != nil || indexKey(after) != stored.Key || json.Unmarshal(stored.State, &s) != nil {
@@ -64,7 +64,7 @@ func taskOf(stored *backup.Segment, windowed bool) *task {
 	if t.span.Check() != nil || segment.CheckLayers(s.Layers) != nil || len(s.Layers) != len(stored.Chunks) {
 		return nil
 	}
-	merged := layersToMerge(s.Layers, stored.Chunks, windowed)
+	merged := layersToMerge(s.Layers, stored.Chunks, cut)
 	for i, l := range s.Layers {
 		if slices.Contains(merged, i) {
 			t.merged = append(t.merged, l)

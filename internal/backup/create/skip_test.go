@@ -81,7 +81,9 @@ func (d *days) Concurrency() int { return 1 }
 
 func (d *days) Catalog(context.Context) (*protocol.Catalog, error) {
 	d.keys = slices.Sorted(maps.Keys(d.rows))
-	return &protocol.Catalog{Cluster: d.view.Cluster, Time: d.now, Tables: []*schema.Table{d.table.Table}, Skips: !d.old}, nil
+	table := *d.table.Table
+	table.Retention = schema.Seconds(365 * 24 * time.Hour) // so that layers are cut
+	return &protocol.Catalog{Cluster: d.view.Cluster, Time: d.now, Tables: []*schema.Table{&table}, Skips: !d.old}, nil
 }
 
 func (d *days) Segment(ctx context.Context, q *protocol.Request) (response *protocol.Response, err error) {

@@ -51,6 +51,7 @@ type tableCopy struct {
 	*job
 	table   *schema.Table
 	lineage string
+	cut     bool // see segment.Options.Cut
 	planner lookahead
 
 	queue    []*task // adjacent spans, in key order
@@ -128,7 +129,7 @@ func (c *tableCopy) request(t *task) *protocol.Request {
 	q := &protocol.Request{
 		Cluster: c.catalog.Cluster, Catalog: c.catalog.Version, Table: c.table.ID, Level: c.opts.Level,
 		Span: t.span, Previous: t.layers, Recorded: t.recorded, Started: c.writer.Header().Started.UnixMicro(),
-		Cut: c.catalog.Skips,
+		Cut: c.cut,
 	}
 	if !c.catalog.Skips {
 		q.Previous = withoutContents(t.layers)
@@ -178,7 +179,9 @@ func (c *tableCopy) receive(ctx context.Context, o outcome) error {
 	t.finished = true
 	t.result = c.segmentOf(t.span, o.response.Layers, chunks)
 	c.oldest.add(c.table.ID, o.response.Layers)
-	c.ttls.add(c.table, o.response.Layers)
+	if err := c.ttls.add(ctx, c.table, o.response.Layers, t.chunks); err != nil {
+		return err
+	}
 	c.progress.add(t.span, o.response.Layers, chunks)
 	return c.index(ctx)
 }

@@ -1,6 +1,7 @@
 package create
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -14,30 +15,33 @@ import (
 
 // ttlWatch finds the streams that have events with a TTL, so that an archive can say what it lacks.
 type ttlWatch struct {
-	earlier expiry.Records
-	found   expiry.Records // the earlier ones too
-	decoder rowchunk.Decoder
+	repo  *backup.Repository
+	found expiry.Records // also by earlier backups
+	// complete says that found has the TTLs of all chunks that can be reused.
+	complete bool
+	decoder  rowchunk.Decoder
 }
 
-func newTTLWatch(earlier expiry.Records) ttlWatch {
-	return ttlWatch{earlier: earlier, found: slices.Clone(earlier)}
-}
-
-// add looks at the layers of a segment. It decodes only the new chunks that have a TTL.
-func (w *ttlWatch) add(t *schema.Table, layers []protocol.Stored) {
+// add decodes the chunks of a segment that may have a TTL, unless an earlier backup has done so. offered
+// are the chunks that the layers may have kept.
+func (w *ttlWatch) add(ctx context.Context, t *schema.Table, layers []protocol.Stored, offered []backup.Chunk) error {
 	if t.FullName() != backup.EventsTable {
-		return
+		return nil
 	}
 	for i := range layers {
-		l := &layers[i]
-		switch {
+		switch l := &layers[i]; {
 		case l.Content != nil && l.Content.Expires == 0:
 		case l.Kept < 0:
 			w.decode(l.Chunk)
-		case l.Content != nil:
-			w.addKept(t, l)
+		case !w.complete:
+			chunk, err := w.repo.ReadChunk(ctx, offered[l.Kept])
+			if _, unreadable := backup.UnreadableFile(err); err != nil && !unreadable {
+				return err
+			}
+			w.decode(chunk)
 		}
 	}
+	return nil
 }
 
 func (w *ttlWatch) decode(chunk []byte) {
@@ -51,18 +55,5 @@ func (w *ttlWatch) decode(chunk []byte) {
 		}
 		at := id.Time().UnixNano()
 		w.found.Add(expiry.OfTTL(stream, coverage.Span{From: at, To: at + int64(time.Second)}, time.Unix(r.Cells[i].Expiry, 0)))
-	}
-}
-
-// addKept records all streams for a layer that no finished backup has recorded, as one of release 0.6.
-func (w *ttlWatch) addKept(t *schema.Table, l *protocol.Stored) {
-	shape := t.Shape()
-	times := coverage.Span{From: coverage.Forever}
-	for _, g := range l.Groups() {
-		times.From = min(times.From, coverage.At(shape.WindowStart(g.Window)))
-		times.To = max(times.To, coverage.At(shape.WindowEnd(g.Window)))
-	}
-	if !slices.ContainsFunc(w.earlier.Within(times), func(r expiry.Record) bool { return r.IsTTL() }) {
-		w.found.Add(expiry.OfTTL(nil, times, time.Unix(l.Content.Expires, 0)))
 	}
 }

@@ -145,6 +145,9 @@ func PrintPruned(out io.Writer, e *backup.PrunedEvents, dryRun bool) {
 	for _, damage := range e.Damage {
 		fmt.Fprintf(out, "Warning: %s. The archive has all other events, and keeps that file: an intact copy in its place heals the damage.\n", text.Plain(damage))
 	}
+	if len(e.Damage) > 0 {
+		fmt.Fprintln(out, "Release 0.6 refuses this location from now on, because its prune would delete that file.")
+	}
 	if len(e.Expired) > 0 {
 		fmt.Fprintf(out, "%s the events %s.\n", deleted, e.Expired)
 	}

@@ -122,6 +122,9 @@ func (e *ArchiveErasure) remarksOn(planned *backup.Erased) []string {
 	default:
 		remarks = append(remarks, "The erasure would refuse to start: "+(&backup.UnfinishedError{IDs: planned.Unfinished}).Error()+".")
 	}
+	if planned.Borrowing {
+		remarks = append(remarks, "Release 0.6 will refuse the location afterwards, also for backups: upgrade every machine that uses it first.")
+	}
 	if e.Files.DropDamaged {
 		remarks = append(remarks, `It gives up all damaged chunks, whatever events they had: "dunlin backup verify --read" shows them.`)
 	}
