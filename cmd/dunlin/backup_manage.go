@@ -212,7 +212,8 @@ func checkVerified(results []backup.Verified) error {
 	}
 	var problems []error
 	if backups > 0 {
-		problems = append(problems, fmt.Errorf(`%s damaged: run "dunlin backup create --full", so that later backups do not build on damaged files`,
+		problems = append(problems, fmt.Errorf(`%s damaged: run "dunlin backup create --full", so that later backups do not build on damaged files. `+
+			"That does not repair events which the cluster no longer has: for those, put intact copies of the files back, or read the rest with --allow-gaps",
 			text.Count(backups, "backup is", "backups are")))
 	}
 	if extracts > 0 {

@@ -43,6 +43,8 @@ type Erased struct {
 	Replaced map[string]string `json:"replaced,omitempty"`
 	// Unfinished are the backups and extracts that a running command may be writing.
 	Unfinished []string `json:"unfinished,omitempty"`
+	// Losing are the backups and extracts that lose damaged chunks, with EraseOptions.DropDamaged.
+	Losing []string `json:"losing_chunks,omitempty"`
 	// Unreached says which files may keep a match, and why.
 	Unreached []string `json:"unreached,omitempty"`
 	// Versioned says that the bucket keeps deleted files as old versions.
@@ -85,6 +87,7 @@ type erasureState struct {
 	named      []Summary
 	unfinished []Summary
 	unreached  []string
+	losing     []string        // see Erased.Losing
 	borrowing  map[string]bool // the extracts in named that also name other packs
 	// entangled are the folders with a match, and the unfinished replacements that name a doomed pack.
 	entangled map[string]bool
@@ -124,6 +127,7 @@ func (e *Erasure) Search(ctx context.Context) (Erased, error) {
 	}
 	planned := e.describe()
 	planned.Packs, planned.Backups = len(e.state.doomed), len(e.state.named)
+	planned.Losing = e.state.losing
 	planned.Borrowing = len(e.state.borrowing) > 0
 	return planned, nil
 }

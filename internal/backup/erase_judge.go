@@ -14,12 +14,20 @@ func (e *Erasure) judge(ctx context.Context, found map[string]*packFinding) erro
 	if err != nil {
 		return err
 	}
+	var cold []string
 	for _, pack := range slices.Sorted(maps.Keys(found)) {
-		if why := e.obstacle(pack, found[pack], uses); why != nil {
+		if found[pack].cold {
+			cold = append(cold, pack)
+			continue
+		}
+		if why := e.obstacle(pack, uses); why != nil {
 			e.state.unreached = append(e.state.unreached, why.Error())
 			continue
 		}
 		e.state.doomed[pack] = true
+	}
+	if len(cold) > 0 {
+		e.state.unreached = append(e.state.unreached, (&ColdError{Files: cold}).Error())
 	}
 	for i, b := range e.state.all {
 		spared := slices.DeleteFunc(slices.Clone(uses[i].packs), func(pack string) bool { return e.state.doomed[pack] })
@@ -27,6 +35,9 @@ func (e *Erasure) judge(ctx context.Context, found map[string]*packFinding) erro
 			continue
 		}
 		e.state.named = append(e.state.named, b)
+		if slices.ContainsFunc(uses[i].damaged, func(pack string) bool { return e.state.doomed[pack] }) {
+			e.state.losing = append(e.state.losing, b.ID)
+		}
 		if b.Extract != nil && (uses[i].others || len(spared)+len(uses[i].damaged) > 0) {
 			e.state.borrowing[b.ID] = true
 		}
@@ -91,10 +102,7 @@ func (r *Repository) readUses(ctx context.Context, id string, found map[string]*
 }
 
 // obstacle says why a pack with a finding must stay, or returns nil.
-func (e *Erasure) obstacle(pack string, f *packFinding, uses []packUses) error {
-	if f.cold {
-		return &ColdError{Files: []string{pack}}
-	}
+func (e *Erasure) obstacle(pack string, uses []packUses) error {
 	if !isOurPack(pack) {
 		return fmt.Errorf("%s has a match, and Dunlin has not written that file: delete it", pack)
 	}
@@ -102,10 +110,11 @@ func (e *Erasure) obstacle(pack string, f *packFinding, uses []packUses) error {
 		u, b := &uses[i], &e.state.all[i]
 		switch {
 		case u.unknown != nil && e.mayName(b, pack):
-			return fmt.Errorf("%s may have a match, and the backup %s may need it, but %w. Put an intact copy of that file back, or give the backup up: delete its %s and %s",
+			return fmt.Errorf("%s may have a match, and the backup %s may need it, but %w. Put an intact copy of that file back. "+
+				`Or give up the backup with all events that only it has: save what "dunlin backup export --allow-gaps" can read, and delete its %s and %s`,
 				pack, b.ID, u.unknown, manifestFile, startedFile)
 		case !e.options.DropDamaged && slices.Contains(u.damaged, pack):
-			return fmt.Errorf("%s has a damaged chunk, which may have a match. Put an intact copy of that file back, or add --drop-damaged to give up the events of such chunks", pack)
+			return fmt.Errorf("%s is missing or has a damaged chunk, which may have a match. Put an intact copy of that file back, or add --drop-damaged to give up the events of such chunks", pack)
 		}
 	}
 	return nil

@@ -270,6 +270,9 @@ func (c *copier) move(ctx context.Context, old Chunk, hasEvents bool) (Chunk, er
 	data, err := c.repo.ReadChunk(ctx, old)
 	switch {
 	case isDamage(err) && c.options.DropDamaged:
+		if id := c.writer.header.ID; !slices.Contains(c.result.Losing, id) {
+			c.result.Losing = append(c.result.Losing, id)
+		}
 		dropped := old
 		dropped.Pack = c.writer.header.ID + "/" + packsFolder + "/" + droppedPack
 		if x := c.writer.header.Extract; x != nil && !slices.Contains(x.Damaged, dropped.Pack) {

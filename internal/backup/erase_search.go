@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path"
@@ -18,7 +19,7 @@ const packReadersMax = 8
 // packFinding says why an erasure cannot leave a pack alone.
 type packFinding struct {
 	matches    bool
-	unreadable spans // that are no chunks
+	unreadable spans // that are no chunks, or missing
 	cold       bool
 }
 
@@ -27,7 +28,8 @@ type packFinding struct {
 type packSearch struct {
 	repo    *Repository
 	options EraseOptions
-	indexed map[string]bool // the backups that foreign includes
+	// lacking has, for each backup whose index was read, the packs that did not reach to its chunks' ends.
+	lacking map[string]map[string]int64
 
 	mu       sync.Mutex              // guards the fields below
 	foreign  map[string]spans        // by pack: the chunks of other tables, whose rows may look like events
@@ -37,7 +39,7 @@ type packSearch struct {
 
 func newPackSearch(r *Repository, o EraseOptions) *packSearch {
 	return &packSearch{
-		repo: r, options: o, indexed: map[string]bool{}, foreign: map[string]spans{}, searched: map[string]*packFinding{},
+		repo: r, options: o, lacking: map[string]map[string]int64{}, foreign: map[string]spans{}, searched: map[string]*packFinding{},
 		progress: Progress{Step: "searching"},
 	}
 }
@@ -55,7 +57,11 @@ func (s *packSearch) run(ctx context.Context, all []Summary) (found map[string]*
 			s.progress.Total += pack.Size
 		}
 	}
-	if err := s.findForeign(ctx, all); err != nil {
+	sizes := map[string]int64{}
+	for _, pack := range packs {
+		sizes[pack.Name] = pack.Size
+	}
+	if err := s.readIndexes(ctx, all, sizes); err != nil {
 		return nil, false, err
 	}
 	readers := min(runtime.GOMAXPROCS(0)+2, packReadersMax, s.repo.store.Concurrency())
@@ -72,7 +78,32 @@ func (s *packSearch) run(ctx context.Context, all []Summary) (found map[string]*
 			found[pack.Name] = f
 		}
 	}
+	s.addLacking(found, all, sizes)
 	return found, complete, nil
+}
+
+// addLacking adds the bytes that a backup names and that are not there. They may have a match, and somebody
+// may put them back.
+func (s *packSearch) addLacking(found map[string]*packFinding, all []Summary, sizes map[string]int64) {
+	for i := range all {
+		if !all[i].State.Readable() {
+			continue
+		}
+		for pack, end := range s.lacking[all[i].ID] {
+			if sizes[pack] >= end {
+				continue
+			}
+			f := new(*cmp.Or(found[pack], &packFinding{}))
+			f.unreadable = f.unreadable.add(sizes[pack], end)
+			found[pack] = f
+		}
+	}
+}
+
+// isOfOtherTimes reports whether the folder of a backup can have no match. A replacement may have moved a
+// chunk that was once damaged, and that has other times too.
+func (s *packSearch) isOfOtherTimes(b *Summary) bool {
+	return b.State == Archived && b.Replacement == nil && !b.Extract.Times.Overlaps(s.options.Times)
 }
 
 // isOurPack is false for a file that somebody has put beside the packs, such as a copy of one.
@@ -83,8 +114,7 @@ func (s *packSearch) list(ctx context.Context, all []Summary) ([]objstore.Entry,
 	packs := make([][]objstore.Entry, len(all))
 	err := s.repo.Each(ctx, len(all), func(ctx context.Context, i int) error {
 		b := &all[i]
-		// A replacement may have moved a chunk that was once damaged, and that has other times too.
-		if b.State == Archived && b.Replacement == nil && !b.Extract.Times.Overlaps(s.options.Times) {
+		if s.isOfOtherTimes(b) {
 			return nil
 		}
 		folder := b.ID + "/" + packsFolder
@@ -99,21 +129,33 @@ func (s *packSearch) list(ctx context.Context, all []Summary) ([]objstore.Entry,
 	return slices.Concat(packs...), err
 }
 
-// findForeign reads the indexes of the backups that it has not seen. A table that any backup has as
-// EventsTable is not foreign, under whichever name.
-func (s *packSearch) findForeign(ctx context.Context, all []Summary) error {
+// readIndexes extends foreign and lacking by the backups that it has not seen. A table that any backup has
+// as EventsTable is not foreign, under whichever name. sizes are those of the listed packs.
+func (s *packSearch) readIndexes(ctx context.Context, all []Summary, sizes map[string]int64) error {
 	events := eventLineages(all)
+	unlisted := map[string]bool{}
 	var due []string
 	for _, b := range all {
-		if b.State == Finished && !s.indexed[b.ID] {
-			s.indexed[b.ID] = true
+		_, seen := s.lacking[b.ID]
+		switch {
+		case s.isOfOtherTimes(&b):
+			unlisted[b.ID] = true
+		case b.State.Readable() && !seen:
+			s.lacking[b.ID] = map[string]int64{}
 			due = append(due, b.ID)
 		}
 	}
 	return s.repo.Each(ctx, len(due), func(ctx context.Context, i int) error {
+		lacking := s.lacking[due[i]]
 		err := s.repo.eachSegment(ctx, due[i], func(segment *Segment) error {
 			if !events[segment.Lineage] {
 				s.addForeign(segment.Chunks)
+				return nil
+			}
+			for _, c := range segment.Chunks {
+				if end := c.Offset + c.Length; end > sizes[c.Pack] && !unlisted[folderOf(c.Pack)] && !isDropped(c.Pack) {
+					lacking[c.Pack] = max(lacking[c.Pack], end)
+				}
 			}
 			return nil
 		})

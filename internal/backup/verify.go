@@ -159,9 +159,10 @@ func (v *verifier) note(err error, times coverage.Set) error {
 	return nil
 }
 
-func (v *verifier) noteGivenUp(times coverage.Set) {
+func (v *verifier) noteGivenUp(c Chunk, times coverage.Set) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	v.current.Rows -= c.Rows
 	v.current.GivenUp = coverage.Union(slices.Concat(v.current.GivenUp, times)...)
 }
 
@@ -200,7 +201,7 @@ func (v *verifier) table(ctx context.Context, m *Manifest, t *Table, times cover
 		}
 		for _, c := range s.Chunks {
 			if m.Extract != nil && isDropped(c.Pack) {
-				v.noteGivenUp(own)
+				v.noteGivenUp(c, own)
 				continue
 			}
 			switch err := v.sizes.check(readCtx, c.Pack, c.Offset+c.Length); {

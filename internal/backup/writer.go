@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -240,7 +241,7 @@ func (w *Writer) checkFiles(ctx context.Context) error {
 		return err
 	}
 	if !hasEntry(entries, startedFile) {
-		return missingError(w.header.ID + "/" + startedFile)
+		return errors.New(`another command has given the backup up. If that was "dunlin event erase --abandon-unfinished", repeat it too, because this backup may have stored its matches`)
 	}
 	ends := maps.Clone(w.ends)
 	if isCopy := w.header.origin() != w.header.ID; isCopy {

@@ -308,12 +308,14 @@ func TestErasureNamesWhatItCannotReach(t *testing.T) {
 	for name, harm := range map[string]func(*cluster){
 		"Glacier":        func(c *cluster) { c.store.cold[pack] = true },
 		"--drop-damaged": func(c *cluster) { c.store.flip(pack, len(c.store.files[pack])-1) },
+		"is missing":     func(c *cluster) { delete(c.store.files, pack) },
 		"index/000001":   func(c *cluster) { c.store.garble(strings.Replace(pack, "packs", "index", 1)) },
 		"manifest.json":  func(c *cluster) { c.store.garble(strings.Replace(pack, "packs/000001", "manifest.json", 1)) },
 	} {
 		c := intact.fork()
 		harm(c)
 		done, err := c.tryErase(secret, backup.EraseOptions{})
+		c.store.files[pack] = intact.store.files[pack]
 		if left := c.filesWith(secret); err != nil || !strings.Contains(fmt.Sprint(done.Unreached), name) || !slices.Equal(left, []string{pack}) {
 			t.Errorf("%s: %v, %q; matches are left in %v", name, err, done.Unreached, left)
 		}
@@ -365,5 +367,21 @@ func TestErasureNamesACopyOfAPack(t *testing.T) {
 	done, err := c.tryErase(secret, backup.EraseOptions{})
 	if err != nil || len(done.Unreached) != 1 || !slices.Equal(c.filesWith(secret), []string{pack + ".bak"}) || c.store.files[pack+".txt"] == nil {
 		t.Errorf("%v, %q; the files are %v", err, done.Unreached, c.store.names())
+	}
+}
+
+// TestAPackThatWasGivenUpBringsNoMatchBack: somebody puts a missing pack back after the erasure.
+func TestAPackThatWasGivenUpBringsNoMatchBack(t *testing.T) {
+	c := newCluster(t)
+	pack := c.live(1)[0] + "/packs/000001"
+	intact := c.store.files[pack]
+	delete(c.store.files, pack)
+	done, err := c.tryErase(secret, backup.EraseOptions{DropDamaged: true})
+	if err != nil || len(done.Unreached) > 0 || len(done.Losing) != 1 {
+		t.Fatalf("%+v, %v", done, err)
+	}
+	c.store.files[pack] = intact
+	if found, _, err := c.searchWith(everything, LogsRequest{Span: days(0, 100)}, Options{AllowGaps: true}); err != nil || len(found) > 0 {
+		t.Errorf("found %v (%v)", found, err)
 	}
 }

@@ -73,7 +73,7 @@ func (d distantStore) GetRange(ctx context.Context, name string, offset, length 
 
 func (d distantStore) List(ctx context.Context, folder string) ([]objstore.Entry, error) {
 	entries, err := d.Dir.List(ctx, folder)
-	_ = conc.Sleep(ctx, time.Duration(1+len(entries)/1000) * latency)
+	_ = conc.Sleep(ctx, time.Duration(1+len(entries)/1000)*latency)
 	return entries, err
 }
 

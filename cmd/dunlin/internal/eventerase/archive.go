@@ -1,6 +1,7 @@
 package eventerase
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ import (
 )
 
 const notCoveredInArchive = `The cluster keeps its copies, and the next backup stores them again: run "dunlin event erase" without --archive too. ` +
-	"Also not erased: old versions in a bucket, copies of the location, other tables, and the names of streams with their labels. " +
+	"Also not erased: old versions in a bucket, copies of the location, exports, other tables, and the names of streams with their labels. " +
 	"Dead letters and dunlin/refused stay, unless the selector matches their streams."
 
 // sampleTime limits all reads that explain the result of a search.
@@ -46,6 +47,7 @@ func (e *ArchiveErasure) Run(ctx context.Context) (*Result, error) {
 	if err != nil {
 		return nil, errors.New("the query is invalid") // CheckQuery has the reason, which may quote it
 	}
+	e.inArchive = true
 	files := e.Files
 	files.Now = time.Now()
 	files.Report = func(p backup.Progress) { e.report(p) }
@@ -86,7 +88,7 @@ func (e *ArchiveErasure) span() coverage.Span {
 }
 
 func (e *ArchiveErasure) search(ctx context.Context, erasure *archive.Erasure, program *logql.Program) (*Result, error) {
-	fmt.Fprintf(e.Messages, "Searching all files of %s.\n", text.Plain(e.Repository.String()))
+	fmt.Fprintf(e.Messages, "Searching the files of all backups in %q.\n", e.Repository.String())
 	var stop func()
 	e.report, stop = e.ShowProgress()
 	defer stop()
@@ -107,6 +109,9 @@ func (e *ArchiveErasure) search(ctx context.Context, erasure *archive.Erasure, p
 	result := newResult(plan, &e.Options)
 	result.Archive = &planned
 	result.NotCovered = notCoveredInArchive
+	if program.OnLabels() {
+		result.Remarks = append(result.Remarks, `With a selector on labels, a line filter does not see structured metadata. The selector {stream=~".+"} reaches that, and all tenants.`)
+	}
 	result.Remarks = append(result.Remarks, e.remarksOn(&planned)...)
 	return result, ctx.Err()
 }
@@ -125,8 +130,9 @@ func (e *ArchiveErasure) remarksOn(planned *backup.Erased) []string {
 	if planned.Borrowing {
 		remarks = append(remarks, "Release 0.6 will refuse the location afterwards, also for backups: upgrade every machine that uses it first.")
 	}
-	if e.Files.DropDamaged {
-		remarks = append(remarks, `It gives up all damaged chunks, whatever events they had: "dunlin backup verify --read" shows them.`)
+	if len(planned.Losing) > 0 {
+		remarks = append(remarks, "It gives up the damaged chunks of "+strings.Join(planned.Losing, ", ")+
+			`, whatever events they had. These then no longer restore. "dunlin backup verify --read" names the files, and the times in extracts.`)
 	}
 	for _, why := range planned.Unreached {
 		remarks = append(remarks, "Cannot be erased: "+text.Plain(why)+".")
@@ -166,11 +172,13 @@ func (e *ArchiveErasure) newest(ctx context.Context, selector string, limit int)
 		return nil, err
 	}
 	request := archive.LogsRequest{Program: query.Programs()[0], Span: e.span(), Backward: true, Limit: limit}
-	err = backups.Logs(ctx, request, archive.Options{AllowGaps: true}, func(found round.Event) error {
+	var unread error
+	options := archive.Options{AllowGaps: true, Skipped: func(files []archive.Skipped) { unread = files[0].Cause }}
+	err = backups.Logs(ctx, request, options, func(found round.Event) error {
 		sample = append(sample, causes.Event{Stream: found.Stream, Type: found.Type, Data: found.Data})
 		return nil
 	})
-	return sample, err
+	return sample, cmp.Or(err, unread)
 }
 
 func (e *ArchiveErasure) explain(err error) error {
@@ -192,11 +200,14 @@ func (r *Result) archiveOutcome() string {
 	var b strings.Builder
 	switch {
 	case !r.Erased:
-		fmt.Fprintf(&b, "Found %s, and erased them only from the files that could be reached.", events(r.Deleted))
-	case r.Deleted == 0:
-		b.WriteString("Erased 0 events: no file of the location has a match.")
+		fmt.Fprintf(&b, "Found %s, but could not erase from all files.", events(r.Deleted))
+	case r.From == "" && r.To == "":
+		fmt.Fprintf(&b, "Erased %s: the query matches nothing in any backup or extract.", events(r.Deleted))
 	default:
-		fmt.Fprintf(&b, "Erased %s: no file of the location has a match.", events(r.Deleted))
+		fmt.Fprintf(&b, "Erased %s, of the times %s. Matches of other times stay.", events(r.Deleted), r.times())
+	}
+	if len(done.Losing) > 0 {
+		fmt.Fprintf(&b, "\nWARNING: without their damaged chunks, these no longer restore: %s. Run \"dunlin backup create\" now.", strings.Join(done.Losing, ", "))
 	}
 	if done.Packs > 0 {
 		fmt.Fprintf(&b, "\nDeleted %s. %s a new id, with the same date.", text.Count(done.Packs, "file", "files"), text.Count(done.Backups, "backup has", "backups have"))

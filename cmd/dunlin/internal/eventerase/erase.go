@@ -32,6 +32,8 @@ type Options struct {
 	client.EventSelection
 	MaxMatches             int
 	DryRun, Wait, ShowText bool
+
+	inArchive bool
 }
 
 // Cluster is *client.Client.

@@ -113,7 +113,7 @@ func (o *Options) remarks(matches int) (remarks []string) {
 	if err == nil && query.OnLabels() && o.Tenant == "" {
 		remarks = append(remarks, "Only the lines of the tenant default were searched: --tenant selects another.")
 	}
-	if matches == 0 && o.Tenant != "" {
+	if matches == 0 && o.Tenant != "" && !o.inArchive {
 		remarks = append(remarks, fmt.Sprintf(`Check the tenant's name: "dunlin stream list %s" shows whether it has any streams.`, labelset.Prefix(o.Tenant)))
 	}
 	if _, err := logql.ParseSelector(o.Query); err == nil {

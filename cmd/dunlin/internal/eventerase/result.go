@@ -16,9 +16,8 @@ import (
 
 const examplesMax = 5
 
-const notCovered = "Backups keep their copies until you repeat the command with --archive LOCATION. " +
-	"Dead letters and dunlin/refused keep theirs, unless the selector matches their streams. " +
-	"The names of streams, with their labels, are not erased."
+const notCovered = "Backups keep their copies. So do dead letters and dunlin/refused, unless the selector matches their streams. " +
+	"The names of streams, with their labels, are not erased. To erase from backups, repeat the command with --archive LOCATION."
 
 // Result is what the command prints.
 type Result struct {
