@@ -144,7 +144,7 @@ var deleters = []deleter{
 		`dunlin event erase '{stream="orders/1"} |= "paid"' --yes --archive $UNSET --dry-run`:         "has no value",
 		`dunlin event erase --archive backups '{namespace!="prod"}' --yes`:                            "more than you mean",
 		`dunlin event erase --archive backups "{stream=\"orders/1\"} | json | user=\"$UNSET\"" --yes`: "more than you mean",
-		`dunlin event erase --archive backups '{stream=~".+"} | json | n > 5' --yes`:                  "__error__",
+		`dunlin event erase --archive backups '{stream=~".+"} | json | user > 5' --yes`:               "__error__",
 		`dunlin event erase --archive backups '{stream="orders/1"} |= "paid"' --yes --until 6m`:       "180d",
 		`dunlin event erase --archive backups '{stream="orders/1"} |= "paid"' --yes --max-matches 1`:  "matches more than",
 		`echo y | dunlin event erase --archive backups '{stream="orders/1"} |= "paid"'`:               "needs --yes",
