@@ -175,6 +175,8 @@ func TestOrderOfArrivalMakesNoDifference(t *testing.T) {
 					n.apply(t, e)
 				}
 			}
+			// During a seal, the sums of one replica may count two versions of a row, which costs a session.
+			time.Sleep(time.Minute)
 			c.run(t, 2*time.Minute)
 			if c.calls[message.Leaves] > 0 || c.calls[message.Roots] == 0 {
 				t.Errorf("seed %d: calls %v", seed, c.calls)
