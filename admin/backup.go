@@ -42,7 +42,7 @@ func (s *Server) backupSegment(w http.ResponseWriter, r *http.Request) {
 	if !readBody(w, r, &q) || !s.hasBackupSource(w) {
 		return
 	}
-	q.Cut = r.URL.Query().Get(protocol.CutParameter) == "true"
+	q.CutLayers = r.URL.Query().Get(protocol.CutParameter) == "true"
 	var table string
 	err := s.env.BackupSource.Read(r.Context(), &q, func(response *protocol.Response) {
 		table = response.Table

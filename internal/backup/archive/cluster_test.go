@@ -94,7 +94,7 @@ func (c *cluster) Segment(_ context.Context, q *protocol.Request) (*protocol.Res
 	if q.Table != c.table.ID {
 		return &protocol.Response{}, nil
 	}
-	o := segment.Options{Table: q.Table, Size: q.Size, Previous: q.Previous, Started: q.Started, Span: q.Span, Cut: q.Cut && !c.uncut}
+	o := segment.Options{Table: q.Table, Size: q.Size, Previous: q.Previous, Started: q.Started, Span: q.Span, Cut: q.CutLayers && !c.uncut}
 	if !c.legacy {
 		o.Shape = new(c.table.Shape())
 	}

@@ -95,7 +95,7 @@ func (d *days) Segment(ctx context.Context, q *protocol.Request) (response *prot
 	if err := json.Unmarshal(encoded, &received); err != nil {
 		return nil, err
 	}
-	received.Cut = q.Cut
+	received.CutLayers = q.CutLayers
 	env := source.Env{
 		View: func() *schema.View { return d.view }, Scan: d.scan, Sums: d.sums, Now: func() time.Time { return d.now },
 		Pace: func() float64 { return 1 }, ClockFault: func() error { return nil },

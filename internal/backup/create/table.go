@@ -129,7 +129,7 @@ func (c *tableCopy) request(t *task) *protocol.Request {
 	q := &protocol.Request{
 		Cluster: c.catalog.Cluster, Catalog: c.catalog.Version, Table: c.table.ID, Level: c.opts.Level,
 		Span: t.span, Previous: t.layers, Recorded: t.recorded, Started: c.writer.Header().Started.UnixMicro(),
-		Cut: c.cut,
+		CutLayers: c.cut,
 	}
 	if !c.catalog.Skips {
 		q.Previous = withoutContents(t.layers)

@@ -28,12 +28,12 @@ type Request struct {
 	Recorded segment.Recorded `json:"recorded,omitempty"`
 	// Size asks for a new segment that is smaller than usual.
 	Size int `json:"size,omitempty"`
-	// Cut is segment.Options.Cut. It travels as CutParameter, which older nodes ignore: they would refuse a
+	// CutLayers is segment.Options.Cut. It travels as CutParameter, which older nodes ignore: they would refuse a
 	// field. Older commands must not get such layers, because they merge all but 16 in each backup.
-	Cut bool `json:"-"`
+	CutLayers bool `json:"-"`
 }
 
-// CutParameter is "true" in the URL of a request with Cut.
+// CutParameter is "true" in the URL of a request with CutLayers.
 const CutParameter = "cut"
 
 // MaxRequestBytes limits an encoded request. Each of its two keys may have a partition key and

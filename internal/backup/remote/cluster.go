@@ -160,7 +160,7 @@ func (c *Cluster) Catalog(ctx context.Context) (catalog *protocol.Catalog, err e
 // Segment implements create.Source.
 func (c *Cluster) Segment(ctx context.Context, q *protocol.Request) (response *protocol.Response, err error) {
 	request := jsonMessage(protocol.SegmentsPath, q)
-	if q.Cut {
+	if q.CutLayers {
 		request.path += "?" + protocol.CutParameter + "=true"
 	}
 	err = c.call(ctx, request, func(base string, body []byte) (err error) {

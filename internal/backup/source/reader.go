@@ -183,7 +183,7 @@ func (r *Reader) scan(ctx context.Context, q *protocol.Request, table *schema.Ta
 	size := wire.AtMost(q.Size, r.size)
 	builder := segment.NewBuilder(segment.Options{
 		Table: table.ID, Size: size, Previous: q.Previous, Started: q.Started,
-		Shape: &table.Shape, Span: q.Span, Dropped: len(table.Dropped), Skipped: skipped, Cut: q.Cut,
+		Shape: &table.Shape, Span: q.Span, Dropped: len(table.Dropped), Skipped: skipped, Cut: q.CutLayers,
 		Worker: r.newWorker(),
 	})
 	defer builder.Release()
