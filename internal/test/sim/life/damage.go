@@ -25,7 +25,9 @@ func isRowFile(f disk.File) bool { return path.Dir(f.Path) == rowsDir && path.Ex
 var ownRecords = regexp.MustCompile(`storage/|leaf/|name/|baseline/|stop mark`)
 
 // isVital reports whether docs/troubleshooting.md lets a node exit for damage to a file.
-func isVital(f disk.File) bool { return !isRowFile(f) || ownRecords.Match(f.Content) }
+func isVital(f disk.File) bool {
+	return !isRowFile(f) || ownRecords.Match(f.Content) || listsCommits(f)
+}
 
 // rowFiles returns the table files of a machine's row store.
 func (w *world) rowFiles(m *machine) []disk.File {
@@ -163,7 +165,7 @@ func (w *world) excuseDamage(m *machine, f disk.File) map[string]bool {
 	m.damaged = true
 	m.troubles.flipped = append(m.troubles.flipped, f.Path)
 	m.troubles.scrub = scrubWatch{since: time.Now()}
-	flip := vitalFlip{path: f.Path}
+	flip := vitalFlip{path: f.Path, listsCommits: listsCommits(f)}
 	harm := func() { w.harm(m, held, strings.HasSuffix(f.Path, ".log") && !kept) }
 	if kept { // it may also have had rows of a buffer, for which a start after a crash refuses it
 		flip.accepted = func() { w.harm(m, held, true) }

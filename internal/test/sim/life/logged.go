@@ -21,6 +21,20 @@ func isPointerKey(key []byte) bool {
 	return len(key) > 6 && string(key[:2]) == "\xff\x03" && key[6] != 0xff
 }
 
+// listsCommits reports whether a table file says which commits a buffer has: ff 03, the generation's id,
+// ff 05 or ff 06, an offset. After a crash, a node refuses to start without those keys.
+func listsCommits(f disk.File) (lists bool) {
+	if !isRowFile(f) {
+		return false
+	}
+	eachEntry(f, func(key, _ []byte, isSet bool) {
+		if isSet && len(key) == 12 && string(key[:2]) == "\xff\x03" && key[6] == 0xff && (key[7] == 5 || key[7] == 6) {
+			lists = true
+		}
+	})
+	return lists
+}
+
 // logsBehind returns the logs that a table file of a machine points to. If the file cannot be read, that may be any.
 func (w *world) logsBehind(m *machine, f disk.File) []disk.File {
 	if !isRowFile(f) {

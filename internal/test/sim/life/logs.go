@@ -94,6 +94,9 @@ func (w *world) acceptLogsOrReplace(m *machine, exit error) {
 // canJudgeAcceptance reports whether each row of a machine has a healthy replica elsewhere, and the node
 // has room to start. Without such a replica deleted rows may return, and the model cannot tell which.
 func (w *world) canJudgeAcceptance(m *machine) bool {
+	if slices.ContainsFunc(m.vital, func(flip vitalFlip) bool { return flip.listsCommits }) {
+		return false // the model does not know the rows of those commits either
+	}
 	onlyDamaged := w.damagedMachines() == 1<<m.index
 	return w.settings.Replicas > 1 && onlyDamaged && w.moving == 0 && !w.filling
 }

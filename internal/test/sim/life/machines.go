@@ -64,8 +64,10 @@ type machine struct {
 
 // vitalFlip is a flipped bit in a file without which a node may refuse to run.
 type vitalFlip struct {
-	path     string
-	accepted func() // excuses what accepting the file as a damaged log adds to the cost; nil: nothing
+	path string
+	// listsCommits lets a start refuse an intact log, since it cannot tell which rows of that log it had.
+	listsCommits bool
+	accepted     func() // excuses what accepting the file as a damaged log adds to the cost; nil: nothing
 }
 
 // fragile reports whether the node may refuse to run.
