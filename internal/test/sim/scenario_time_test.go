@@ -102,6 +102,27 @@ func TestDeletionWaitsForAConfirmation(t *testing.T) {
 	})
 }
 
+func TestAConfirmationOutlivesAPowerCut(t *testing.T) {
+	skipIfShort(t)
+	synctest.Test(t, func(t *testing.T) {
+		o := newOutage(t, 3, everyday)
+		defer o.end()
+		o.switchOff(wrongBy)
+		startAll := func() {
+			for i := range 3 {
+				go o.c.Start(i)
+			}
+			time.Sleep(15 * time.Second)
+		}
+		startAll()
+		o.expectFindings(0, "clock-lag")
+		o.confirmClock(0)
+		o.c.each(func(i int) { o.c.Kill(i, true, 0) })
+		startAll()
+		o.expectFindings(0)
+	})
+}
+
 // TestANodeThatStartsAloneWithALeapIsHeld until an operator or a peer confirms its time. A restart does not.
 func TestANodeThatStartsAloneWithALeapIsHeld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

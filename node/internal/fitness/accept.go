@@ -92,12 +92,15 @@ func (m *Monitor) acceptHere(ctx context.Context, seen hlc.Timestamp, within tim
 		m.env.Logger.Warn("an operator has confirmed this machine's time for writes; deletion needs most members", "time", now.Time())
 		return false, nil
 	}
-	m.env.Logger.Warn("an operator has confirmed the machines' time: deletion follows it", "time", now.Time())
-
 	m.mu.Lock()
-	defer m.mu.Unlock()
 	m.trust(now)
 	m.kept.Watched = hlc.Day
+	m.mu.Unlock()
+	// The operator hears of a success, so a power cut in the next second must not bring the lag back.
+	if err := m.store(ctx, true); err != nil {
+		return false, err
+	}
+	m.env.Logger.Warn("an operator has confirmed the machines' time: deletion follows it", "time", now.Time())
 	return true, nil
 }
 

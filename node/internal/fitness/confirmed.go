@@ -92,23 +92,34 @@ func (m *Monitor) takePeersLimit(p *poll, now, floor hlc.Timestamp) {
 }
 
 // Confirm advances the confirmed time, and stores the record; it is a job.
-func (m *Monitor) Confirm(context.Context) (idle bool, err error) {
+func (m *Monitor) Confirm(ctx context.Context) (idle bool, err error) {
+	return true, m.store(ctx, false)
+}
+
+// store advances the record, and stores it at once or if that is due.
+func (m *Monitor) store(ctx context.Context, atOnce bool) error {
+	select {
+	case m.storing <- struct{}{}:
+	case <-ctx.Done():
+		return fmt.Errorf("node: wait to store the confirmed time: %w", ctx.Err())
+	}
+	defer func() { <-m.storing }()
 	r := m.advance()
 	// A step of the timestamps must be durable soon, or a power cut would make it one node's.
 	moved := func(a, b hlc.Timestamp) bool { return between(a, b).Abs() > 2*storeEvery }
 	changed := moved(r.Shared, m.stored.Shared) || moved(r.Limit.At, m.stored.Limit.At) || r.Void != m.stored.Void
-	if !changed && time.Since(m.storedAt) < storeEvery {
-		return true, nil
+	if !atOnce && !changed && time.Since(m.storedAt) < storeEvery {
+		return nil
 	}
 	text, err := json.Marshal(r)
 	if err == nil {
 		err = m.env.Meta.Set(keyConfirmed, text)
 	}
 	if err != nil {
-		return true, fmt.Errorf("node: store the confirmed time: %w", err)
+		return fmt.Errorf("node: store the confirmed time: %w", err)
 	}
 	m.stored, m.storedAt = r, time.Now()
-	return true, nil
+	return nil
 }
 
 // advance adds the uptime since the last call, and returns the record.

@@ -65,7 +65,7 @@ type Monitor struct {
 	held     bool
 	metPeers bool
 
-	// These belong to Confirm.
+	storing  chan struct{} // one slot: its holder stores the record, and owns the two fields below
 	stored   record
 	storedAt time.Time
 }
@@ -73,6 +73,7 @@ type Monitor struct {
 // New makes a Monitor. It calls none of the functions in env but Slept.
 func New(env Env) (*Monitor, error) {
 	m := &Monitor{env: env, jumps: newJumps(env.Wall, env.Slept, env.MaxSkew), turn: make(chan struct{}, 1)}
+	m.storing = make(chan struct{}, 1)
 	if err := m.load(); err != nil {
 		return nil, err
 	}
