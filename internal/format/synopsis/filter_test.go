@@ -64,6 +64,28 @@ func TestFilterHasEveryTrigram(t *testing.T) {
 	}
 }
 
+func TestRandomTextKeepsOnlyTheFilterOfIDs(t *testing.T) {
+	const base64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
+	r := rand.New(rand.NewPCG(1, 1))
+	data := make([]byte, 16<<10)
+	for i := range data {
+		data[i] = base64[r.IntN(len(base64))]
+	}
+	encoded := build(new(synopsis.Builder), nil, rowsOf(string(data)), bindingOf(1))
+	if len(encoded) > 300 {
+		t.Errorf("the synopsis has %d bytes", len(encoded))
+	}
+	reader := open(t, encoded)
+	if !reader.Lacks(queryOf("4bf92f3577b34da6")) {
+		t.Error("an absent id is not excluded")
+	}
+	for _, word := range wordPattern.FindAllString(string(data), -1) {
+		if reader.Lacks(queryOf(word)) {
+			t.Fatalf("the filter lacks %s", word)
+		}
+	}
+}
+
 // spell returns a JSON string in which about one of some characters is an escape.
 func spell(r *rand.Rand, text string, rarity int) string {
 	var spelled strings.Builder

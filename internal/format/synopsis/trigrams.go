@@ -13,9 +13,10 @@ type trigramSet struct {
 	size int // of the data
 
 	// These are the results of collect.
-	hex      [exactHexSize]byte // a bit for each trigram
-	hexCount int
-	other    []trigram
+	hex        [exactHexSize]byte // a bit for each trigram
+	hexCount   int
+	otherCount int
+	other      [noCharacter][noCharacter]uint64 // a bit for each third character
 }
 
 func (s *trigramSet) reset() {
@@ -67,7 +68,7 @@ func (s *trigramSet) thirds(a, b uint8) uint64 {
 
 // collect finds the trigrams in s.seen.
 func (s *trigramSet) collect() {
-	s.hexCount, s.other = 0, s.other[:0]
+	s.hexCount, s.otherCount = 0, 0
 	for a := range uint8(noCharacter) {
 		for b := range uint8(noCharacter) {
 			set := s.thirds(a, b)
@@ -76,9 +77,8 @@ func (s *trigramSet) collect() {
 				s.hexCount += bits.OnesCount16(uint16(set))
 				set &^= 1<<hexDigits - 1
 			}
-			for ; set != 0; set &= set - 1 {
-				s.other = append(s.other, trigramOf(a, b, uint8(bits.TrailingZeros64(set))))
-			}
+			s.other[a][b] = set
+			s.otherCount += bits.OnesCount64(set)
 		}
 	}
 }
@@ -104,14 +104,27 @@ func (s *trigramSet) appendFilter(dst []byte, salt uint64) []byte {
 			*f.hexByte(i) |= b
 		}
 	}
-	dst, f.other = appendBitmap(dst, otherSize(len(s.other), s.size))
-	for _, t := range s.other {
-		first, second := f.otherBits(t)
-		setBit(f.other, first)
-		setBit(f.other, second)
+	size := otherSize(s.otherCount, s.size)
+	if isSaturated(s.otherCount, size) {
+		return append(dst, 1, 0xff) // one byte, which excludes nothing
+	}
+	dst, f.other = appendBitmap(dst, size)
+	for a := range uint8(noCharacter) {
+		for b := range uint8(noCharacter) {
+			for set := s.other[a][b]; set != 0; set &= set - 1 {
+				first, second := f.otherBits(trigramOf(a, b, uint8(bits.TrailingZeros64(set))))
+				setBit(f.other, first)
+				setBit(f.other, second)
+			}
+		}
 	}
 	return dst
 }
+
+// isSaturated reports whether n other trigrams would set 95 % of a bitmap of so many bytes. Nine of ten
+// absent trigrams would then be false hits, and filling the bitmap is most of the cost of a synopsis.
+// The bitmap of hexadecimal digits stays useful in such text.
+func isSaturated(n, size int) bool { return size > 0 && 2*n >= 3*8*size }
 
 func appendBitmap(dst []byte, size int) (_, bitmap []byte) {
 	dst = binary.AppendUvarint(dst, uint64(size))
