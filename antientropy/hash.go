@@ -345,7 +345,7 @@ func (a *AntiEntropy) findDirty(ctx context.Context, v *schema.View) (looked boo
 			if rested {
 				delete(h.rests, l.Leaf)
 			}
-			if a.due(v, l, hot) {
+			if a.due(v, l, hot) && (rested || !a.leftToSeal(v, l)) {
 				h.todo = append(h.todo, l.Leaf)
 			}
 		}

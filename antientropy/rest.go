@@ -117,9 +117,7 @@ func (a *AntiEntropy) worthReading(v *schema.View, l *record.LeafState) bool {
 	if !a.usesSums(v) {
 		return true
 	}
-	last := a.hashing.rests[l.Leaf]
-	expired := max(a.purge.Expired(), a.purge.Horizon(l.Range))
-	garbage := l.Clean || a.env.Tallies.MayHaveGarbage(l.Leaf, expired) || int(last.dropped) != len(droppedColumns(v, l.Leaf))
+	garbage := a.mayHaveGarbage(v, l)
 	if l.Recent && !garbage {
 		return false // its hash would not be kept
 	}
@@ -128,5 +126,18 @@ func (a *AntiEntropy) worthReading(v *schema.View, l *record.LeafState) bool {
 	if garbage && a.hashing.full {
 		return true
 	}
-	return last.over(time.Now(), garbage)
+	return a.hashing.rests[l.Leaf].over(time.Now(), garbage)
+}
+
+// mayHaveGarbage reports whether a reading may drop something of a leaf that is dirty, or has something to purge.
+func (a *AntiEntropy) mayHaveGarbage(v *schema.View, l *record.LeafState) bool {
+	expired := max(a.purge.Expired(), a.purge.Horizon(l.Range))
+	droppedSince := int(a.hashing.rests[l.Leaf].dropped) != len(droppedColumns(v, l.Leaf))
+	return l.Clean || droppedSince || a.env.Tallies.MayHaveGarbage(l.Leaf, expired)
+}
+
+// leftToSeal reports whether a due leaf waits for the seal of its rows. That seal stores their sum, so a
+// reading would hash them twice. Meanwhile the sums of writes verify the range.
+func (a *AntiEntropy) leftToSeal(v *schema.View, l *record.LeafState) bool {
+	return a.usesSums(v) && sumsRuns(v) && !a.mayHaveGarbage(v, l) && a.env.Engine.AwaitsSeal(l.Leaf)
 }

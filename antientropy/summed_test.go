@@ -54,6 +54,29 @@ func TestSealedRowsAreReadOnlyOnRequest(t *testing.T) {
 	})
 }
 
+// Each write lets the leaf settle, and keeps the store from becoming idle.
+func TestUnsealedRowsAreLeftToTheirSeal(t *testing.T) {
+	bubble(t, func(cfg *Config) { cfg.Settle = 2 * time.Second }, func(t *testing.T, c *cluster, a, b *node) {
+		for _, n := range c.nodes {
+			if err := n.engine.ExtendRuns(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for number := range 10 {
+			for _, n := range c.nodes {
+				n.apply(t, sealedRow(t, number))
+			}
+			c.run(t, 8*time.Second)
+		}
+		c.run(t, time.Minute)
+		a.expectRead(t, 0, 0)
+		b.expectRead(t, 0, 0)
+		if a.checkClean(t) != 1 {
+			t.Error("the leaf was not hashed after its seal")
+		}
+	})
+}
+
 func TestRowCountedTwiceCostsOneRead(t *testing.T) {
 	sealed(t, func(t *testing.T, c *cluster, a, b *node) {
 		a.apply(t, sealedRow(t, 0))

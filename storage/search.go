@@ -62,6 +62,11 @@ type SearchVisitor interface {
 	Full(work int) bool
 }
 
+// gauged is a visitor that can tell how near it is to being full, from 0 to 1. Its search reads ahead.
+type gauged interface {
+	Fullness(work int) float64
+}
+
 // SearchResult says how far a search has come.
 type SearchResult struct {
 	End      []byte  // the From of the next search, which is after this one's; nil: nothing is left
@@ -137,6 +142,10 @@ func (s *search) open(e *Engine) (err error) {
 	}
 	s.rows.worker = e.readingWorker()
 	s.rows.iter.OnlySuffixes(s.q.Span)
+	if gauge, ok := s.visitor.(gauged); ok {
+		progress := func() float64 { return gauge.Fullness(s.work + s.deferred) }
+		s.rows.iter.ReadAhead(&runs.Reach{Ranges: s.q.Ranges, Until: s.q.Until, Progress: progress})
+	}
 	s.scan = s.newColumnScan()
 	return nil
 }

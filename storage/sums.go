@@ -37,6 +37,11 @@ func (e *Engine) IsSealing(l record.Leaf) bool {
 	return l.Space == record.SpaceWindows && e.runs.IsSealing(l)
 }
 
+// AwaitsSeal reports whether a leaf may have recent rows that a seal will hash anyway.
+func (e *Engine) AwaitsSeal(l record.Leaf) bool {
+	return l.Space == record.SpaceWindows && e.runs.AwaitsSeal(l)
+}
+
 // SumLeaf returns the content of a leaf of a window at one moment after the call, without reading the
 // rows of runs that have its sum. known is false if a partition or range tombstone may hide a row, if
 // damage is in the way, or if more than budget bytes of other rows than recent ones have no sum.

@@ -97,6 +97,17 @@ func (c *Collector) Wants(stream []byte) bool {
 
 // Full reports whether the scan must end, after so much work.
 func (c *Collector) Full(work int) bool {
+	return work >= c.limits.Work || c.size() >= c.limits.Bytes || c.matches >= c.limits.Matches
+}
+
+// Fullness returns how much of its nearest limit the scan has used, after so much work.
+func (c *Collector) Fullness(work int) float64 {
+	share := func(used, limit int) float64 { return float64(used) / float64(max(limit, 1)) }
+	return max(share(work, c.limits.Work), share(c.size(), c.limits.Bytes), share(c.matches, c.limits.Matches))
+}
+
+// size returns the bytes that count towards Limits.Bytes.
+func (c *Collector) size() int {
 	size := len(c.reply.Result) + len(c.reply.Recent)
 	memory := 0
 	if c.cells != nil {
@@ -106,7 +117,7 @@ func (c *Collector) Full(work int) bool {
 	if c.tally != nil {
 		memory += c.tally.Bytes()
 	}
-	return work >= c.limits.Work || max(size, memory/memoryPerByte) >= c.limits.Bytes || c.matches >= c.limits.Matches
+	return max(size, memory/memoryPerByte)
 }
 
 // Row takes the next row of the scan. The errors are record.ErrCorrupt and record.ErrPoison.

@@ -28,6 +28,7 @@ func (s *ColumnScan) openUnsealed(bounds Span) error {
 		generations := slices.DeleteFunc(slices.Clone(s.iter.sources), func(src *source) bool { return src.kind == run })
 		u.iter = s.iter.derive(root, generations, true, IterOptions{Upper: []byte{0}})
 		u.iter.OnlySuffixes(s.Span)
+		u.iter.ReadAhead(s.iter.search.reach)
 	}
 	s.cost += openCost
 	s.at = append(s.at[:0], bounds.Lower...)

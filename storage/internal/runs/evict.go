@@ -12,6 +12,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/conc/elastic"
+	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
 )
 
@@ -59,6 +60,7 @@ func (s *Store) tend(ctx context.Context) (recheck time.Duration, err error) {
 		s.replaceSpare(nil)
 		recheck = conc.Forever
 	}
+	recheck = min(recheck, s.spareSpace.freeAfter(s.cfg.IdleAfter))
 	if !s.hasRoomForSpares(room) {
 		spares = 0
 	}
@@ -204,7 +206,7 @@ func (e *eviction) attempt(ctx context.Context, exclusively func(func() error) e
 func (e *eviction) write(ctx context.Context, table, trailer *tableWriter, view *rowlog.View) (state *evicted, size int64, err error) {
 	s, g := e.store, e.source
 	var physical []byte
-	times, err := rowlog.Evict(view, &e.places, func(key, block []byte) error {
+	times, tokens, err := rowlog.Evict(view, &e.places, func(key, block []byte) error {
 		e.worker.DidBlock()
 		size += int64(len(block))
 		physical = append(append(physical[:0], g.prefix...), key...)
@@ -214,7 +216,7 @@ func (e *eviction) write(ctx context.Context, table, trailer *tableWriter, view 
 	if err != nil {
 		return nil, 0, err
 	}
-	state = &evicted{logs: e.places.Logs(), times: times}
+	state = &evicted{logs: e.places.Logs(), times: times, filter: pack.AppendFilter(nil, tokens)}
 	s.mu.Lock()
 	sum := g.summarize()
 	s.mu.Unlock()
@@ -230,6 +232,7 @@ func (e *eviction) install(state *evicted, size int64, tables ...*tableWriter) e
 	if err := s.ingestInPlaceOf(PhysicalSpan{Lower: g.prefix, Upper: nextPrefix(g.prefix)}, tables...); err != nil {
 		return err
 	}
+	state.release = s.env.Charge(len(state.filter))
 	g.logged.evicted.Store(state)
 
 	s.mu.Lock()

@@ -87,7 +87,8 @@ type Iter struct {
 	children []*child     // one for ordinary keys, and for each source that may have rows in the bounds
 	plain    bool         // only root is used
 
-	ahead map[*source]*rowlog.ReadAhead // of a seal
+	ahead  map[*source]*rowlog.ReadAhead // of a seal
+	search searchAhead
 
 	root    *pebble.Iterator   // the others are its clones
 	clones  []*pebble.Iterator // to be closed
@@ -180,6 +181,7 @@ func (it *Iter) SetBounds(lower, upper []byte) {
 	if len(it.sources) > 0 && span.maySeal() {
 		it.findChildren(span)
 	}
+	it.search.noteBounds(it)
 	it.plain = len(it.children) == 0 && it.ordinary
 	if it.plain {
 		it.root.SetBounds(span.Lower, span.Upper)
@@ -455,6 +457,7 @@ func (it *Iter) Close() error {
 	}
 	clear(it.decoded)
 	it.clones, it.unused, it.decoded = it.clones[:0], it.unused[:0], it.decoded[:0]
+	it.search.close(it.store)
 	it.store.leave(it.moment)
 	it.moment, it.ahead = nil, nil
 	it.store, it.root, it.packs, it.sources, it.filters, it.err, it.culprit = nil, nil, nil, nil, nil, nil, nil

@@ -66,6 +66,28 @@ func (s *Store) IsSealing(l record.Leaf) bool {
 	return idle && slices.ContainsFunc(s.list(), func(src *source) bool { return src.kind != run && src.job != nil && src.mayHave(&rows) })
 }
 
+// sealPatience is for how long after its creation a generation is left to its seal. Rows that trickle in may
+// stay unsealed for days, and are few.
+const sealPatience = 10 * time.Minute
+
+// AwaitsSeal reports whether a young generation may have rows of a leaf of a window, and a seal will take
+// that generation at the latest when the writes pause. It does no I/O.
+func (s *Store) AwaitsSeal(l record.Leaf) bool {
+	lower, upper := l.Bounds()
+	rows := newQuery(Span{Lower: lower, Upper: upper})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var unsealed int64
+	young := false
+	for _, src := range s.list() {
+		if src.kind != run {
+			unsealed += src.size
+			young = young || time.Since(src.created) < sealPatience && src.mayHave(&rows)
+		}
+	}
+	return young && unsealed >= s.cfg.IdleBytes
+}
+
 // leafReader is one call of SumLeaf.
 type leafReader struct {
 	store *Store

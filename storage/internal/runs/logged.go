@@ -13,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/storage/internal/logfile"
+	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
 )
 
@@ -47,6 +48,23 @@ type evicted struct {
 	logs  []*logfile.Held
 	times *rowlog.Times            // nil: unknown
 	lost  map[rowlog.Location]bool // see SkipDamagedRows
+	// filter has the tokens of the generation's partitions; nil: unknown. It is not stored. A sparse stream
+	// has rows in few generations, and a seek among the pointer blocks of each other one would be most of a read.
+	filter  []byte
+	release func() // of the filter's charge
+}
+
+// lacks reports whether the generation surely has no row of a partition, given the prefix of its keys.
+func (e *evicted) lacks(partition []byte) bool {
+	return e.filter != nil && !pack.MayContain(e.filter, tokenOf(partition))
+}
+
+// close frees what the generation holds.
+func (e *evicted) close() {
+	closeLogs(e.logs)
+	if e.release != nil {
+		e.release()
+	}
 }
 
 const (
@@ -54,8 +72,8 @@ const (
 	buffersMax = 2
 	// commitMax is the room in a buffer beyond Config.Buffer, for the commit that fills it.
 	commitMax = 2 << 20
-	// indexShare limits the index of a buffer, as a divisor of its size. Only rows that are tiny, or are
-	// spread over hundreds of windows, reach that.
+	// indexShare limits the index of a buffer, as a divisor of its size. Only tiny rows reach that.
+	// The tables of its windows may take as much again.
 	indexShare, indexMin = 4, 1 << 20
 	// commitWindowsMax keeps a single commit from taking a large part of that limit.
 	commitWindowsMax = 32
@@ -160,6 +178,12 @@ func (s *Store) reserve(c *rowlog.Commit, rows *tally) (g buffered, firstLog uin
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	// A backfill may write to more windows than a buffer takes. If that closed the buffer, every few hundred
+	// rows would cost a flush, and a generation that each read must open.
+	if s.openLogged != nil && !s.cfg.takesWindows(s.moment.Load().find(s.openLogged).view, rows.windows) {
+		s.stats.UnloggedRows += rows.rows
+		return g, 0, false
+	}
 	for s.openLogged == nil || !s.moment.Load().find(s.openLogged).buffer.Reserve(c) {
 		s.closeLogged()
 		if !s.createLogged() {
@@ -170,10 +194,27 @@ func (s *Store) reserve(c *rowlog.Commit, rows *tally) (g buffered, firstLog uin
 	g = *s.moment.Load().find(s.openLogged)
 	g.source.writers++
 	s.account(g.source, rows)
-	if size, index := g.buffer.Size(); size >= s.cfg.Buffer || index >= max(s.cfg.Buffer/indexShare, indexMin) {
+	if size, index := g.buffer.Size(); size >= s.cfg.Buffer || index >= s.cfg.indexMax() {
 		s.closeLogged()
 	}
 	return g, g.source.logged.firstLog, true
+}
+
+func (c Config) indexMax() int64 { return max(c.Buffer/indexShare, indexMin) }
+
+// takesWindows reports whether a buffer has room for the windows of a commit.
+func (c Config) takesWindows(buffer *rowlog.View, windows []bounds) bool {
+	room := int(c.indexMax()/rowlog.WindowCost) - buffer.Windows()
+	if len(windows) <= room {
+		return true
+	}
+	added := 0
+	for i := range windows {
+		if !buffer.HasWindow(windows[i].window[:]) {
+			added++
+		}
+	}
+	return added <= max(room, 0) // concurrent commits may have taken a little more than the room
 }
 
 // createLogged opens a logged generation, and reports whether there was memory for it. mu is held.
@@ -274,7 +315,7 @@ func (s *Store) FreeLogs(last uint64) (damaged bool) {
 func (s *Store) retireLogs(g *source) {
 	hasRemovedRows := !g.logged.sealAt.IsZero()
 	s.retire(g, func() {
-		closeLogs(g.logged.evicted.Load().logs)
+		g.logged.evicted.Load().close()
 		if hasRemovedRows {
 			s.FreeLogs(g.logged.lastLog) // the next generation may have begun in that log
 		}

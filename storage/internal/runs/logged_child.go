@@ -2,6 +2,7 @@ package runs
 
 import (
 	"bytes"
+	"math"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -89,6 +90,9 @@ func (it *Iter) seekPointers(c *child, key []byte) (found bool, err error) {
 	if l.state = c.source.logged.evicted.Load(); l.state == nil {
 		return false, nil // the generation was listed for its first commit, which has come after the moment
 	}
+	if it.query.partition != nil && l.state.lacks(it.query.partition) {
+		return false, nil
+	}
 	loaded := l.block.Len() > 0 && bytes.Compare(l.from, key) <= 0 && bytes.Compare(key, l.block.Key()) <= 0
 	if !loaded {
 		found, err = it.loadPointers(c, key, false)
@@ -145,10 +149,15 @@ func (it *Iter) standAtPointer(c *child, row int) (found bool, err error) {
 	}
 	if l.block.NeedsCall(row) {
 		it.walked += rowsPerCall
+		it.search.calls++
+	} else if it.search.space != nil {
+		it.walked += rowsPerFetch
 	}
-	if c.key, _, err = l.block.Row(row); err != nil {
+	var value []byte
+	if c.key, value, err = l.block.Row(row); err != nil {
 		return false, it.store.noteDamagedRow(c.source, &l.block, err)
 	}
+	it.search.met += len(c.key) + len(value)
 	if it.reverse {
 		return row >= l.lower[1] || bytes.Compare(c.key, it.query.Lower) >= 0, nil
 	}
@@ -174,6 +183,10 @@ func (it *Iter) loadPointers(c *child, key []byte, back bool) (found bool, err e
 	if !ok {
 		return false, nil
 	}
+	if kept, ok := it.search.block(c.source, key); ok && !it.reverse {
+		err := it.turnToBlock(c, key, kept.key, kept.encoded)
+		return err == nil, err
+	}
 	iter, err := it.iterForLoad()
 	if err != nil {
 		return false, err
@@ -191,21 +204,32 @@ func (it *Iter) loadPointers(c *child, key []byte, back bool) (found bool, err e
 	if err != nil {
 		return false, err
 	}
-	l := c.logged
 	if back {
 		key = Logical(iter.Key())
 	}
-	l.from = append(l.from[:0], key...)
-	if err := l.block.Load(Logical(iter.Key()), value, l.state.logs); err != nil {
+	if err := it.turnToBlock(c, key, Logical(iter.Key()), value); err != nil {
 		return false, err
+	}
+	l := c.logged
+	if ahead := it.ahead[c.source]; ahead != nil && !ahead.Serve(&l.block) {
+		ahead.Fill(l.state.logs, math.MaxInt, blocksFrom(iter))
+		ahead.Serve(&l.block)
+		err = iter.Error()
+	}
+	return err == nil, err
+}
+
+// turnToBlock gives a child the first pointer block that ends at or after from.
+func (it *Iter) turnToBlock(c *child, from, key, encoded []byte) error {
+	l := c.logged
+	l.from = append(l.from[:0], from...)
+	if err := l.block.Load(key, encoded, l.state.logs); err != nil {
+		return err
 	}
 	l.lower[0], l.lower[1] = l.block.Near(it.query.Lower)
 	l.upper[0], l.upper[1] = l.block.Near(it.query.Upper)
-	if ahead := it.ahead[c.source]; ahead != nil && !ahead.Serve(&l.block) {
-		ahead.Fill(l.state.logs, blocksFrom(iter))
-		ahead.Serve(&l.block)
-	}
-	return iter.Error() == nil, iter.Error()
+	it.search.serve(it, c)
+	return nil
 }
 
 // blocksFrom yields the pointer blocks from an iterator's on, with their logical keys.

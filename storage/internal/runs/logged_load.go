@@ -175,12 +175,13 @@ func (s *Store) Close() {
 	s.env.Logs.HoldFrom(0)
 	s.freeRetired()
 	s.replaceSpare(nil)
+	s.spareSpace.freeAfter(0)
 	for _, g := range s.moment.Load().buffers {
 		g.buffer.Free()
 	}
 	for _, src := range s.list() {
 		if src.kind == logged && !src.isBuffered() {
-			closeLogs(src.logged.evicted.Load().logs)
+			src.logged.evicted.Load().close()
 		}
 	}
 	s.moment.Store(&moment{epoch: new(epoch)})

@@ -31,6 +31,9 @@ type Config struct {
 	RemovedAfter time.Duration
 	// From EarlyBytes on, searches can have generations sealed early; 0: never. See searched.go.
 	EarlyBytes int64
+	// AheadAfter is how many logged rows a search reads one by one before it reads ahead. These are its
+	// measurement, and a search that finds its few matches at once reads nothing in vain.
+	AheadAfter int
 	// After SettleAfter without writes, interim runs are packed again; 0: never.
 	SettleAfter time.Duration
 	// Backlog is how many jobs of either kind may wait before the store is Behind; 0: any number.
@@ -62,7 +65,7 @@ func NewConfig(memtable int64, cores int) Config {
 		// With the worker for large merges, that is three quarters of the cores. Only a backlog has so many jobs.
 		Workers:   int(max(3, min(int64(cores*3/4-1), memtable/workerMemory))),
 		IdleAfter: 10 * time.Second, IdleBytes: 1 << 20, SettleAfter: time.Minute,
-		RemovedAfter: 5 * time.Minute, EarlyBytes: early, Backlog: 6,
+		RemovedAfter: 5 * time.Minute, EarlyBytes: early, AheadAfter: 256, Backlog: 6,
 	}
 }
 
@@ -103,7 +106,7 @@ func SimulatedConfig() Config {
 		Generation: 16 << 10, Buffer: 8 << 10, ReadAhead: 8 << 10, SealFanIn: 2, MergeFanIn: 3, Merges: 1, Final: 1 << 30,
 		Piece: 64 << 10, Trim: 64 << 10, Level: pack.Fast, Workers: 2,
 		IdleAfter: 10 * time.Second, IdleBytes: 1 << 10, SettleAfter: 15 * time.Second,
-		RemovedAfter: 20 * time.Second, EarlyBytes: 8 << 10,
+		RemovedAfter: 20 * time.Second, EarlyBytes: 8 << 10, AheadAfter: 2,
 	}
 }
 

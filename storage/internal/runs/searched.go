@@ -11,9 +11,12 @@ import "github.com/dunlindb/dunlin/internal/conc"
 // searchesPerSeal is how many times searches walk the unsealed rows before these are sealed early.
 const searchesPerSeal = 4
 
-// rowsPerCall is how many rows a search walks in the time of one system call. Scattered rows in the logs
-// need a call each, so the first search of such rows has them sealed.
-const rowsPerCall = 4
+// A scattered row in the logs costs a search as much as so many more rows: with a system call of its own,
+// and with its share of a read-ahead. So the first or the second search of such rows has them sealed.
+const (
+	rowsPerCall  = 4
+	rowsPerFetch = 1
+)
 
 // NoteSearch says that the iterator has served a search, and is about to be closed.
 func (it *Iter) NoteSearch() { it.store.noteSearched(it.walked) }

@@ -19,6 +19,7 @@ type source struct {
 	prefix []byte
 	// inherited says that an earlier process has written the source, perhaps with other sizes.
 	inherited bool
+	created   time.Time // zero if it is inherited
 	// described is the version of the synopses that the store wrote when the run was begun; 0: none.
 	described synopsis.Version
 	logged    *loggedState // of a logged generation

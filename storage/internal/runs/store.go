@@ -81,6 +81,7 @@ type Store struct {
 	wakeEvictor chan struct{}            // one slot
 	locator     rowlog.Locator           // belongs to the evictor
 	lostLogs    []uint64                 // see LostLogs
+	spareSpace  spareSpace               // of searches
 	stop        context.CancelFunc
 	workers     sync.WaitGroup
 
@@ -155,6 +156,7 @@ func (s *Store) list() []*source { return *s.sources.Load() }
 func (s *Store) create(k kind) *source {
 	s.lastID++
 	src := newSource(k, s.lastID)
+	src.created = time.Now()
 	src.described = s.synopsisVersion()
 	all := append(slices.Clone(s.list()), src)
 	s.sources.Store(&all)

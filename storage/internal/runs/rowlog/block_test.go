@@ -56,7 +56,7 @@ func TestPointersLeadToTheirRows(t *testing.T) {
 		}
 		places := (&Locator{Keeper: k}).Locate(b, first, nil)
 		keys := slices.Sorted(maps.Keys(want))
-		_, err = Evict(b.View(), &places, func(key, encoded []byte) error {
+		_, _, err = Evict(b.View(), &places, func(key, encoded []byte) error {
 			var block Block
 			must(t, block.Load(key, encoded, places.Logs()))
 			for row := range block.Len() {

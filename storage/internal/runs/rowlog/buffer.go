@@ -16,8 +16,9 @@ import (
 const (
 	rowCost    = 16
 	leafCost   = 96
-	windowCost = 12 << 10
 	commitCost = 48
+	// WindowCost is charged, but does not count in Buffer.Size: the caller limits the windows.
+	WindowCost = 12 << 10
 )
 
 // chargeSteps is in how many steps a buffer charges for its arena.
@@ -182,7 +183,7 @@ func (b *Buffer) index(v *View, c commitTime, removed []uint32) (crowded []*leaf
 			continue
 		}
 		if w == nil || w.prefix != [windowSize]byte(key) {
-			w = v.windowFor(key, &cost)
+			w = v.windowFor(key)
 		}
 		ordinal := ordinalOf(key)
 		id := rangeOf(ordinal)
@@ -204,7 +205,8 @@ func (b *Buffer) index(v *View, c commitTime, removed []uint32) (crowded []*leaf
 		c.through = max(c.through, v.commits[n-1].through)
 	}
 	v.commits = append(v.commits, c)
-	b.chargeFor(int64(c.end) + b.indexed.Add(cost))
+	indexed := b.indexed.Add(cost)
+	b.chargeFor(int64(c.end) + indexed + int64(len(v.windows))*WindowCost)
 	return crowded
 }
 
@@ -226,13 +228,21 @@ func (v *View) findWindow(key []byte) (index int, found bool) {
 }
 
 // windowFor finds or adds the window of a key, in a view that is not published yet.
-func (v *View) windowFor(key []byte, cost *int64) *window {
+func (v *View) windowFor(key []byte) *window {
 	i, found := v.findWindow(key)
 	if !found {
 		v.windows = slices.Insert(slices.Clone(v.windows), i, &window{prefix: [windowSize]byte(key)})
-		*cost += windowCost
 	}
 	return v.windows[i]
+}
+
+// Windows returns how many windows have had rows.
+func (v *View) Windows() int { return len(v.windows) }
+
+// HasWindow reports whether the window of a key has had rows.
+func (v *View) HasWindow(key []byte) bool {
+	_, found := v.findWindow(key)
+	return found
 }
 
 // Bytes returns the bytes that were written to the windows whose keys begin with a prefix.

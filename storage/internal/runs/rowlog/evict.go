@@ -7,6 +7,7 @@ import (
 	"sort"
 
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/token"
 )
 
 // timeSlices is into how many equal parts an eviction divides a buffer. A pointer names its row's part.
@@ -37,7 +38,8 @@ func DecodeTimes(encoded []byte) (_ *Times, rest []byte) {
 
 // Evict writes the pointer blocks of a view, in the order of their keys. A row is held in its block
 // if the places lack its commit, or if it has several fragments. write gets each block with its key.
-func Evict(v *View, places *Places, write func(key, block []byte) error) (*Times, error) {
+// tokens has the token of each partition, once for each of its windows.
+func Evict(v *View, places *Places, write func(key, block []byte) error) (_ *Times, tokens []token.Token, _ error) {
 	e := eviction{view: v, places: places}
 	e.prepare()
 	c := Cursor{readsAll: true}
@@ -53,13 +55,17 @@ func Evict(v *View, places *Places, write func(key, block []byte) error) (*Times
 	for ok, window, leaf := c.Seek(nil, false), -1, -1; ok; ok = c.Step() {
 		if c.window != window || c.leaf != leaf || e.writer.full() {
 			if err := flush(); err != nil {
-				return nil, err
+				return nil, nil, err
 			}
 		}
 		window, leaf, last = c.window, c.leaf, c.Key()
+		if t := token.FromOrdinal(ordinalOf(last)); len(tokens) == 0 || t != tokens[len(tokens)-1] {
+			tokens = append(tokens, t)
+		}
 		e.add(&c)
 	}
-	return &e.times, flush()
+	times := e.times // a pointer into e would keep the buffer's index in memory
+	return &times, tokens, flush()
 }
 
 // eviction is one call of Evict.
