@@ -10,7 +10,8 @@ import (
 
 const (
 	// appendPermits is how many append requests of one level are in flight before further appends
-	// wait, and share the next one. A caller waits for about 1/appendPermits of a round trip.
+	// wait, and share the next one. A caller waits for about 1/appendPermits of a round trip. Reads
+	// have as many permits of their own.
 	appendPermits = 4
 	// permitTimeout is how long a request keeps its permit. Without it, a few requests to a node
 	// that hangs would hold up all appends until they time out.
@@ -21,12 +22,14 @@ const (
 	batchBytes  = 64 << 10
 )
 
-// batcher decides which appends share a request. It never waits for a batch to fill: appends wait
+// batcher decides which appends, or which reads, share a request. It never waits for a batch to fill: calls wait
 // only while all permits are taken.
 type batcher struct {
 	// send writes a batch and completes it. It is called on a goroutine of its own, which ends
 	// with the request, or when the last caller has left.
 	send func(*batch)
+	// members is the most calls of a batch.
+	members int
 
 	mu    sync.Mutex       // guards lanes, what they hold, and batch.callers
 	lanes map[string]*lane // by consistency level; only those with a permit in use
@@ -61,11 +64,12 @@ type eventName struct {
 	id     event.ID
 }
 
-// member is one call of Append that may join a batch.
+// member is one call that may join a batch.
 type member struct {
 	ctx    context.Context
 	name   eventName
-	line   []byte // of NDJSON
+	line   []byte     // of NDJSON, or the item of a read
+	read   *pointRead // nil in an append
 	result result
 }
 
@@ -83,7 +87,7 @@ func (q *batcher) join(level string, m *member) (release func(), joined *batch) 
 		l.permits++
 		return q.lease(l), nil
 	}
-	if l.open != nil && !l.open.fits(m) {
+	if l.open != nil && !l.open.fits(m, q.members) {
 		go q.send(l.open)
 		l.open = nil
 	}
@@ -146,14 +150,16 @@ func newBatch(l *lane) *batch {
 
 // fits reports whether m may join. Two versions of one event may not share a request: they would
 // have one timestamp, and the stored event could get the type of one and the data of the other.
-func (b *batch) fits(m *member) bool {
+func (b *batch) fits(m *member, members int) bool {
 	_, repeated := b.events[m.name]
-	return !repeated && len(b.members) < batchEvents && b.bytes+len(m.line) <= batchBytes
+	return !repeated && len(b.members) < members && b.bytes+len(m.line) <= batchBytes
 }
 
 func (b *batch) add(m *member) {
 	b.members = append(b.members, m)
-	b.events[m.name] = struct{}{}
+	if m.read == nil {
+		b.events[m.name] = struct{}{}
+	}
 	b.bytes += len(m.line)
 	b.callers++
 }

@@ -44,16 +44,16 @@ type Config struct {
 	Rand *rand.Rand
 	// Now is the clock for events that name no time; nil is time.Now.
 	Now func() time.Time
-	// Batching says whether concurrent calls of Append share requests. By default they do,
-	// unless HTTP is set.
+	// Batching says whether concurrent calls of Append, Event and Get share requests. By default
+	// they do, unless HTTP is set.
 	Batching Batching
 	// OnRateLimit, if set, is called whenever a call waits for the user's write rate limit, or a
 	// node slows a Load down for it. Calls may be concurrent, and must not block.
 	OnRateLimit func()
 }
 
-// Batching says whether appends that find four requests of their level in flight share the next
-// one, which costs the nodes far less. A shared request has none of the values of its callers'
+// Batching says whether appends or point reads that find four requests of their kind and level in flight
+// share the next one, which costs the nodes far less. A shared request has none of the values of its callers'
 // contexts.
 type Batching uint8
 
@@ -135,6 +135,8 @@ type Client struct {
 
 	batcher        batcher
 	unbatchedUntil atomic.Int64 // Unix nanoseconds until which appends are sent alone
+	readBatcher    batcher
+	unmergedUntil  atomic.Int64 // the same for reads
 
 	mu     sync.Mutex // guards spread
 	spread *rand.Rand
@@ -174,7 +176,8 @@ func New(cfg Config) (*Client, error) {
 		}
 		c.nodes = append(c.nodes, &node{url: strings.TrimSuffix(n, "/")})
 	}
-	c.batcher.send, c.batcher.lanes = c.sendBatch, map[string]*lane{}
+	c.batcher = batcher{send: c.sendBatch, members: batchEvents, lanes: map[string]*lane{}}
+	c.readBatcher = batcher{send: c.sendReads, members: mergedReadsMax, lanes: map[string]*lane{}}
 	c.next.Store(cfg.Rand.Uint32())
 	return c, nil
 }

@@ -239,14 +239,16 @@ func (c *Client) Page(ctx context.Context, stream string, o ReadOptions, limit i
 	return parsed[Page](c.get(ctx, path, query))
 }
 
-// Event reads one event.
+// Event reads one event. Concurrent reads may share requests: see Config.Batching.
 func (c *Client) Event(ctx context.Context, stream, id, level string) (Event, error) {
-	path, query, err := eventPath(stream, id)
+	r, err := eventRead(stream, id)
 	if err != nil {
 		return Event{}, err
 	}
-	setLevel(query, "r", level)
-	return parsed[Event](c.get(ctx, path, query))
+	if err := c.readPoint(ctx, r, level); err != nil {
+		return Event{}, err
+	}
+	return *r.event, nil
 }
 
 // DeleteStream deletes a stream.

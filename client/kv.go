@@ -50,17 +50,14 @@ func putRequest(bucket, key string, v Value, ttl time.Duration) *request {
 }
 
 // Get reads a value; a missing one is a *Problem with status 404. Level may also be serial or
-// local_serial, which makes the read linearizable with conditional writes.
+// local_serial, which makes the read linearizable with conditional writes. Concurrent reads may share
+// requests: see Config.Batching.
 func (c *Client) Get(ctx context.Context, bucket, key, level string) (Value, error) {
-	path, query := valuePath(bucket, key)
-	setLevel(query, "r", level)
-	a, err := c.get(ctx, path, query)
-	if err != nil {
+	r := valueRead(bucket, key)
+	if err := c.readPoint(ctx, r, level); err != nil {
 		return Value{}, err
 	}
-	v := Value{Data: a.body, ContentType: a.header.Get("Content-Type")}
-	v.readHeader(a.header)
-	return v, nil
+	return *r.value, nil
 }
 
 // Delete deletes a key.

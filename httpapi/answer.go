@@ -294,7 +294,7 @@ func (a *API) fail(out *answer, r *http.Request, err error) {
 	p := problem.Of(err)
 	if isLoki(r) && !isPush(r) {
 		p = lokiProblem(err)
-	} else if r.Method != http.MethodGet && r.Method != http.MethodHead {
+	} else if r.Method != http.MethodGet && r.Method != http.MethodHead && out.pattern != readManyRoute {
 		p = problem.OfWrite(err)
 	}
 	if p.Type == problem.TypePrefix+"internal" && !out.gone {

@@ -18,6 +18,7 @@ import (
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/httpapi/tail"
+	"github.com/dunlindb/dunlin/internal/conc/workers"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore"
 	"github.com/dunlindb/dunlin/internal/diagnose/rejects"
 	"github.com/dunlindb/dunlin/internal/panics"
@@ -103,6 +104,7 @@ type API struct {
 	limits  rows.Limits
 
 	searches *searchLimiter
+	workers  workers.Pool // for the reads of POST /v1/read; open during Run
 
 	draining atomic.Bool // responses close their connections
 

@@ -270,7 +270,7 @@ func (a *API) getEvent(w *answer, r *http.Request) error {
 	}
 	if len(result.Rows) == 0 {
 		w.warnOfStreamCutoff(t, id.Time(), q.stream)
-		return &problem.NotFoundError{Detail: "the stream has no event " + id.String()}
+		return noSuchEvent(id)
 	}
 	room := a.room()
 	defer a.keepRoom(room)
@@ -280,6 +280,10 @@ func (a *API) getEvent(w *answer, r *http.Request) error {
 	}
 	w.jsonHeader()
 	return w.end(append(buf, '\n'))
+}
+
+func noSuchEvent(id event.ID) error {
+	return &problem.NotFoundError{Detail: "the stream has no event " + id.String()}
 }
 
 // pathID reads the id in a path.

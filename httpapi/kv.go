@@ -28,7 +28,10 @@ const typeBytes = "application/octet-stream"
 
 // valueKey is the partition key of a bucket and key.
 func (a *API) valueKey(q *request, r *http.Request) ([]byte, error) {
-	bucket, key := []byte(q.name(r, "bucket")), []byte(q.name(r, "key"))
+	return a.keyOf([]byte(q.name(r, "bucket")), []byte(q.name(r, "key")))
+}
+
+func (a *API) keyOf(bucket, key []byte) ([]byte, error) {
 	if err := a.limits.CheckName("bucket", bucket); err != nil {
 		return nil, err
 	}
@@ -168,10 +171,17 @@ func (a *API) getValue(w *answer, r *http.Request) error {
 	if err := setReceipt(w.Header(), result.Receipt); err != nil {
 		return err
 	}
-	if len(result.Rows) == 0 || result.Rows[0].Row.Cell(schema.KVValue) == nil { // CQL can leave a row without a value
-		return &problem.NotFoundError{Detail: "the key does not exist"}
+	if !hasValue(result.Rows) {
+		return errNoSuchKey
 	}
 	return w.value(r, &result.Rows[0].Row)
+}
+
+var errNoSuchKey = &problem.NotFoundError{Detail: "the key does not exist"}
+
+// hasValue reports whether the read of a key has found a value. CQL can leave a row without one.
+func hasValue(found []coordinator.Row) bool {
+	return len(found) > 0 && found[0].Row.Cell(schema.KVValue) != nil
 }
 
 // value writes a stored value. Whoever stored it does not speak for this node: a

@@ -1438,6 +1438,51 @@ paths:
       summary: *asGet
       requestBody: {$ref: "#/components/requestBodies/Form"}
       responses: *fieldValues
+  /v1/read:
+    post:
+      operationId: readMany
+      tags: [events, values]
+      summary: Read many events and values.
+      description: |
+        Each item is read as by a `GET` of its own, with the same rights, and has its own status. The items are not read at one moment.
+        The response waits for the slowest item. With `Accept: application/x-ndjson` it has a result on each line.
+
+        Once the results have 4 MiB, the other items get the status 413. An item whose turn has not come after 2 s, or after `timeout`,
+        gets 504. Ask for those again. Nodes before release 0.7 respond with 404.
+      parameters:
+        - {$ref: "#/components/parameters/r"}
+        - {$ref: "#/components/parameters/timeout"}
+        - {$ref: "#/components/parameters/clock"}
+        - {$ref: "#/components/parameters/tenant"}
+      requestBody:
+        required: true
+        description: At most 1 MiB.
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [reads]
+              properties:
+                reads:
+                  type: array
+                  maxItems: 256
+                  items:
+                    type: object
+                    description: "`stream` and `id` of an event, or `bucket` and `key` of a value"
+                    properties: {stream: {type: string}, id: {type: string}, bucket: {type: string}, key: {type: string}}
+      responses:
+        "200":
+          description: A result for each item, in the order of the request.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [results]
+                properties:
+                  results: {type: array, items: {$ref: "#/components/schemas/ReadResult"}}
+            application/x-ndjson:
+              schema: {$ref: "#/components/schemas/ReadResult"}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/keys:
     get:
       operationId: listKeys
@@ -1852,6 +1897,22 @@ components:
         time: {type: string, format: date-time}
         type: {type: string}
         data: {}
+    ReadResult:
+      type: object
+      required: [status]
+      properties:
+        status: {type: integer, description: "that of a `GET` of the item; with 200 there is `event` or `value`, and otherwise `error`"}
+        event: {$ref: "#/components/schemas/Event"}
+        value:
+          type: object
+          required: [data, content_type, timestamp, version]
+          properties:
+            data: {type: string, description: the bytes in base64}
+            content_type: {type: string}
+            timestamp: {type: integer, description: "of the write, in microseconds"}
+            version: {type: string, description: the ETag without its quotes}
+        error: {$ref: "#/components/schemas/Problem"}
+        warning: {type: string, description: present if a missing event lies before a cutoff of retention}
     EventPage:
       type: object
       required: [events, next]

@@ -24,6 +24,8 @@ func TestEveryDocumentedSuccessIsSeen(t *testing.T) {
 	f.tourEvents("/v1/stream%s?stream=two&")
 	f.tourValues("/v1/kv/b/k?")
 	f.tourValues("/v1/kv?bucket=b&key=k&")
+	f.want(f.do("POST /v1/read", readsOf(valueItem("k")), jsonType), 200)
+	f.want(f.do("POST /v1/read", readsOf(valueItem("k")), jsonType, acceptLines), 200)
 	for _, form := range f.checker.Unseen() {
 		t.Errorf("no response has shown %s: add a request to this test", form)
 	}

@@ -27,7 +27,10 @@ const (
 	followed                     // as selected if its query has the parameter "query", else as prefix
 	someGroup                    // the streams of a consumer group, which the handler checks
 	values                       // keys and values
+	eachItem                     // the events and values that its body names: each is checked by itself
 )
+
+var valuesScope = access.Scope{Keyspace: schema.BuiltinKeyspace, Table: "kv"}
 
 // anybody needs no login.
 var anybody = need{on: nothing}
@@ -46,10 +49,10 @@ func (n need) grant(r *http.Request) access.Grant {
 		}
 	case prefix:
 		g.On = access.Streams(parameter(r.URL.RawQuery, "prefix"))
-	case selected, someGroup:
+	case selected, someGroup, eachItem:
 		g.On = access.Streams("")
 	case values:
-		g.On = access.Scope{Keyspace: schema.BuiltinKeyspace, Table: "kv"}
+		g.On = valuesScope
 	}
 	return g
 }
@@ -102,6 +105,10 @@ func (w *answer) checkNeed(n need) error {
 		return nil // serveGroup checks, because a refusal names the prefix in the group's row
 	case eachLine, selected:
 		return w.caller.CheckSome(&w.grant)
+	case eachItem:
+		if w.caller.Welcome() { // its right may be on values alone
+			return nil
+		}
 	}
 	return w.caller.Check(&w.grant)
 }

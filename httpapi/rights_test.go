@@ -81,6 +81,9 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 			checkErasureRoute(f, rt.pattern, logins)
 			continue
 		}
+		if rt.pattern == readManyRoute {
+			continue // see TestEachReadHasItsOwnRightsAndStatus
+		}
 		want, ok := listed[rt.pattern]
 		if !ok {
 			t.Fatalf("which right does %s need?", rt.pattern)

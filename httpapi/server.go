@@ -51,6 +51,8 @@ func (a *API) Drain() { a.draining.Store(true) }
 // requests and readers of events end with what they have, waits for the rest up to Config.StopTimeout,
 // and returns. It may be called once.
 func (a *API) Run(ctx context.Context, l net.Listener) error {
+	a.workers.Open()
+	defer a.workers.Close()
 	server := a.Server()
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(a.connections.Listen(l)) }()

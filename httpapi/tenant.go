@@ -41,6 +41,8 @@ func (w *answer) confine(r *http.Request, n need) (err error) {
 	switch {
 	case n.on == eachLine:
 		return nil // allowedOn checks each line's tenant with its permission
+	case n.on == eachItem:
+		return nil // planEventRead each item's
 	case n.on == someGroup:
 		return nil // and groupCall.admit each group's
 	case n == need{access.Append, oneStream}:

@@ -230,7 +230,7 @@ queries,queries cancel,query,repair,repair now,repair status,serve,status,stream
 stream top,synopses,synopses build,table,table offline,user,user add,user drop,user grant,user limit,user list,user revoke,
 user secret,version,
 POST /v1/streams/{stream}/events,POST /v1/stream/events,POST /v1/events,POST /v1/ingest,POST /v1/logs,POST /otlp/v1/logs,
-POST /v1/erasure/search,POST /v1/erasure/check,PUT /v1/groups/{group},PATCH /v1/groups/{group},POST /v1/groups/{group}/seek,
+POST /v1/read,POST /v1/erasure/search,POST /v1/erasure/check,PUT /v1/groups/{group},PATCH /v1/groups/{group},POST /v1/groups/{group}/seek,
 POST /v1/groups/{group}/resume,POST /v1/groups/{group}/forget,POST /v1/groups/{group}/sync,
 POST /loki/api/v1/push,POST /loki/api/v1/query_range,POST /loki/api/v1/query,POST /loki/api/v1/labels,POST /loki/api/v1/label,
 POST /loki/api/v1/label/{name}/values,POST /loki/api/v1/series,POST /loki/api/v1/detected_labels,POST /loki/api/v1/index/stats,

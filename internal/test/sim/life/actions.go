@@ -20,6 +20,7 @@ func userActions() []action {
 		{"ship CloudEvents", 15, (*world).shipCloudEvents},
 		{"read a stream", 60, (*world).readStream},
 		{"read an event", 20, (*world).readEvent},
+		{"read many", 12, (*world).readMany},
 		{"delete an event", 15, (*world).deleteEvent},
 		{"delete a stream", 10, (*world).deleteStream},
 		{"list streams", 10, (*world).listStreams},

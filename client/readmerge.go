@@ -1,0 +1,59 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/http/httptrace"
+)
+
+// mergedReadsMax is how many concurrent reads share a request. A node runs about so many at once.
+const mergedReadsMax = 32
+
+// readPoint reads an event or a value. While all permits of its level are taken, it shares a request.
+//
+// That request is sent after all its calls have begun, with the session's clock of that moment. So each
+// call sees at least what a request of its own would have seen.
+func (c *Client) readPoint(ctx context.Context, r *pointRead, level string) error {
+	if c.cfg.Batching == BatchingOff || httptrace.ContextClientTrace(ctx) != nil || !c.mayShare(ctx, r) {
+		return c.readAlone(ctx, r, level, nil)
+	}
+	m := &member{ctx: ctx, line: r.item, read: r}
+	release, b := c.readBatcher.join(level, m)
+	if b == nil {
+		defer release()
+		return c.readAlone(ctx, r, level, nil)
+	}
+	select {
+	case <-b.done:
+	case <-ctx.Done():
+		c.readBatcher.leave(b, ctx.Err())
+		return fmt.Errorf("client: %w", ctx.Err())
+	}
+	switch {
+	case m.result.outcome == attemptFailed:
+		return c.readAlone(ctx, r, level, m.result.err)
+	case !r.isDecided():
+		return c.readAlone(ctx, r, level, nil)
+	case r.err != nil:
+		return r.err
+	}
+	return nil
+}
+
+// sendReads makes one attempt for the reads of a batch, and completes the batch.
+func (c *Client) sendReads(b *batch) {
+	defer close(b.done)
+	defer b.cancel(nil)
+	reads := make([]*pointRead, len(b.members))
+	for i, m := range b.members {
+		reads[i] = m.read
+	}
+	response, err := c.once(b.ctx, readsRequest(reads, b.lane.level))
+	if err != nil {
+		if !c.noteRefusedReads(err) {
+			failAll(b.members, err, attemptFailed)
+		}
+		return
+	}
+	takeResults(response, reads)
+}

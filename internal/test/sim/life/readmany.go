@@ -1,0 +1,90 @@
+package life
+
+import (
+	"bytes"
+	"net/http"
+
+	"github.com/dunlindb/dunlin/client"
+)
+
+// readResult is an item of the response to POST /v1/read.
+type readResult struct {
+	Status int
+	Event  *client.Event
+	Value  *struct{ Data []byte }
+}
+
+// plannedRead is an item of that request.
+type plannedRead struct {
+	names     map[string]string
+	partition partitionKey
+	judge     func(result readResult, by reader)
+}
+
+// readMany reads events and values in one request. Each item must do what a request of its own must.
+func (w *world) readMany() {
+	reads := []plannedRead{w.planRead(), w.planRead(), w.planRead()}
+	var items []map[string]string
+	for _, read := range reads {
+		items = append(items, read.names)
+	}
+	r := newRequest(http.MethodPost, "/v1/read")
+	r.setBody("application/json", mustJSON(map[string]any{"reads": items}))
+	r.partition = reads[0].partition
+	asked := w.withReadLevel(r, true)
+	w.withTimeout(r)
+	w.withClock(r)
+	lines := w.chance(3)
+	if lines {
+		r.header.Set("Accept", "application/x-ndjson")
+	}
+	got := w.send(r)
+	if !w.expect(got, http.StatusOK) {
+		return
+	}
+	text := got.body
+	if lines {
+		results := bytes.ReplaceAll(bytes.TrimSpace(text), []byte("\n"), []byte(","))
+		text = []byte(`{"results":[` + string(results) + `]}`)
+	}
+	var body struct{ Results []readResult }
+	if !w.decode(got, text, &body) {
+		return
+	}
+	if len(body.Results) != len(reads) {
+		w.violate(BrokenPromise, "%d reads have %d results: %s", len(reads), len(body.Results), got)
+		return
+	}
+	for i, result := range body.Results {
+		if result.Status == http.StatusOK || result.Status == http.StatusNotFound {
+			reads[i].judge(result, w.reader(asked, got.began))
+			continue
+		}
+		r.partition = reads[i].partition
+		w.explainResponse(got, result.Status)
+	}
+}
+
+// planRead draws an event or a value.
+func (w *world) planRead() plannedRead {
+	if d := w.drawEvent(); d != nil && w.chance(2) {
+		judge := func(result readResult, by reader) {
+			var events []client.Event
+			if result.Event != nil {
+				events = append(events, *result.Event)
+			}
+			t := w.table(eventsTable)
+			w.judge(t, d.stream, w.recognizeAll(t, d.stream, events), onlyRow(d.key), by)
+		}
+		return plannedRead{map[string]string{"stream": d.stream, "id": d.id}, keyOf(eventsTable, d.stream), judge}
+	}
+	bucket, key := w.drawKey()
+	judge := func(result readResult, by reader) {
+		t, found := w.tables[valuesTable], map[string]string{}
+		if result.Value != nil {
+			found[key] = w.recognizeValue(t, bucket, key, string(result.Value.Data))
+		}
+		w.judge(t, bucket, found, onlyRow(key), by)
+	}
+	return plannedRead{map[string]string{"bucket": bucket, "key": key}, keyOf(valuesTable, bucket, key), judge}
+}
