@@ -12,6 +12,7 @@ import { Cluster } from "./net/cluster.js";
 import { type Config, type ConnectOptions, readConfig } from "./net/config.js";
 import type { StoredEvent } from "./read/event.js";
 import { read, type ReadOptions } from "./read/pages.js";
+import { checkList, type EventRef, PointRead, PointReader } from "./read/points.js";
 import { type MetricOptions, query, queryMetric, type QueryOptions, type Series } from "./read/query.js";
 import { tail, type TailOptions, type Watermark } from "./read/tail.js";
 import { deleteStream, type DeleteStreamOptions } from "./streams.js";
@@ -39,6 +40,7 @@ export class Client {
   readonly #encoder = new Encoder();
   readonly #sender: Sender;
   readonly #appender: Appender;
+  readonly #points: PointReader;
   /** Ends as `close` begins, which stops the workers. */
   readonly #open = new Scope();
   /** Ends as `close` finishes, which aborts all that still runs. */
@@ -54,6 +56,7 @@ export class Client {
     this.#cluster = new Cluster(config);
     this.#sender = new Sender(this.#cluster);
     this.#appender = new Appender(this.#sender, this.#lifetime);
+    this.#points = new PointReader(this.#cluster, this.#lifetime);
   }
 
   /**
@@ -131,9 +134,32 @@ export class Client {
     return this.#iterate(options, (scope, now) => tail<T>(this.#cluster, scope, now, options));
   }
 
-  /** Returns a key's value, or undefined if it has none. */
+  /** Returns a key's value, or undefined if it has none. Concurrent calls share requests. */
   get(bucket: string, key: string, options: kv.GetOptions = {}): Promise<kv.Value | undefined> {
-    return this.#call(options, (scope) => kv.get(this.#cluster, scope, bucket, key, options));
+    return this.#call(options, async (scope) => {
+      const r = readLevel(options);
+      const read = PointRead.ofValue(bucket, key);
+      await this.#points.read(scope, read, r);
+      return read.value;
+    });
+  }
+
+  /** Returns the value of each key, or undefined, with few requests. The keys are not read at one moment. */
+  getMany(bucket: string, keys: Iterable<string>, options: kv.GetOptions = {}): Promise<(kv.Value | undefined)[]> {
+    return this.#call(options, async (scope) => {
+      const reads = checkList("keys", keys).map((key) => PointRead.ofValue(bucket, key));
+      await this.#points.readMany(scope, reads, readLevel(options));
+      return reads.map((read) => read.value);
+    });
+  }
+
+  /** Returns the event of each stream and id, or undefined, as `getMany` returns values. */
+  readEvents<T = unknown>(events: Iterable<EventRef>, options: kv.GetOptions = {}): Promise<(StoredEvent<T> | undefined)[]> {
+    return this.#call(options, async (scope) => {
+      const reads = checkList("events", events).map((ref) => PointRead.ofEvent(ref));
+      await this.#points.readMany(scope, reads, readLevel(options));
+      return reads.map((read) => read.event as StoredEvent<T> | undefined);
+    });
   }
 
   /**
@@ -285,4 +311,9 @@ export class Client {
       scope.end();
     }
   }
+}
+
+function readLevel(options: kv.GetOptions): string | undefined {
+  checkOptions(options, ["r", "signal"]);
+  return levelText("r", options.r);
 }

@@ -35,6 +35,7 @@ export type { DeleteOptions, GetOptions, PutOptions, Value, Written } from "./kv
 export type { ConnectOptions } from "./net/config.js";
 export type { StoredEvent } from "./read/event.js";
 export type { ReadOptions } from "./read/pages.js";
+export type { EventRef } from "./read/points.js";
 export type { Pushed } from "./read/pushed.js";
 export type { MetricOptions, QueryOptions, Series } from "./read/query.js";
 export type { TailOptions, Watermark } from "./read/tail.js";

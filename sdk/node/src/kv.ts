@@ -1,5 +1,5 @@
 import { types } from "node:util";
-import { hasStatus, InputError } from "./core/errors.js";
+import { InputError } from "./core/errors.js";
 import { type CallOptions, checkName, checkOptions, checkText, headerText, invalid, type Level, levelText, type WriteOptions } from "./core/input.js";
 import type { Scope } from "./core/scope.js";
 import { durationMs, isDurationText } from "./core/time.js";
@@ -43,31 +43,13 @@ function valueRequest(method: string, bucket: string, key: string, query: Reques
 }
 
 /** A proxy that compresses adds W/ to the ETag. */
-function versionOf(response: Response): string {
+export function versionOf(response: Response): string {
   return (response.headers.etag ?? "").replace(/^W\/|"/g, "");
 }
 
 function writtenVersion(response: Response): string {
   bodyWith<{ timestamp: number }>("timestamp", response);
   return versionOf(response);
-}
-
-export async function get(cluster: Cluster, scope: Scope, bucket: string, key: string, options: GetOptions): Promise<Value | undefined> {
-  checkOptions(options, ["r", "signal"]);
-  const request = valueRequest("GET", bucket, key, { r: levelText("r", options.r) });
-  try {
-    return await cluster.send(scope, request, (response) => ({
-      data: response.body,
-      contentType: response.headers["content-type"] ?? "",
-      version: versionOf(response),
-    }));
-  } catch (error) {
-    // A proxy's 404 says nothing about the key.
-    if (hasStatus(error, 404) && error.problem.type === "urn:dunlin:problem:not-found") {
-      return undefined;
-    }
-    throw error;
-  }
 }
 
 export async function put(cluster: Cluster, scope: Scope, bucket: string, key: string, value: string | Uint8Array, options: PutOptions): Promise<Written> {

@@ -10,7 +10,7 @@ from time import time_ns
 from typing import Any, ParamSpec, TypeVar
 from uuid import UUID
 
-from . import _codec, _conditional, _exits, _ids, _reads, _tail, _times
+from . import _codec, _conditional, _exits, _ids, _points, _reads, _tail, _times
 from ._batcher import Batcher
 from ._config import Config, configure
 from ._consume import handlers
@@ -18,7 +18,7 @@ from ._consume.options import BATCH_SIZE_MAX, Batch, Stop, options
 from ._consume.plan import Selection
 from ._consume.replay import Replay, Replayed
 from ._consume.worker import Worker
-from ._errors import InvalidRequest, NotFound, is_foreign
+from ._errors import InvalidRequest
 from ._groups import GroupCalls
 from ._model import Appended, Event, Level, Match, NewEvent, Series, Value, Watermark
 from ._names import Name, check_name
@@ -43,6 +43,7 @@ class AsyncClient(GroupCalls):
     def __init__(self, config: Config) -> None:
         self._session = Session(config)
         self._batchers: dict[Level | None, Batcher] = {}
+        self._points = _points.PointReader(self._session)
         self._outboxes: weakref.WeakSet[Outbox] = weakref.WeakSet()  # an outbox with events is held by its task
 
     async def append(
@@ -200,15 +201,29 @@ class AsyncClient(GroupCalls):
     async def get(
         self, bucket: Name, key: Name, *, r: Level | None = None, deadline: Duration | None = None
     ) -> Value | None:
-        """Returns a key's value, or None. With r="serial", the read is linearizable with conditional writes."""
-        request = Request("GET", "/v1/kv", _key(bucket, key) | {"r": r}, deadline=_times.deadline(deadline))
-        try:
-            response = await self._session.call(request)
-        except NotFound as error:
-            if is_foreign(error):  # a proxy's 404 says nothing about the key
-                raise
-            return None
-        return Value(response.body, response.headers.get("Content-Type", ""), _conditional.version_of(response))
+        """Returns a key's value, or None. Concurrent calls share requests.
+
+        With r="serial", the read is linearizable with conditional writes.
+        """
+        read = _points.of_value(bucket, key)
+        await self._points.read(read, r, _times.deadline(deadline))
+        return read.value
+
+    async def get_many(
+        self, bucket: Name, keys: Iterable[Name], *, r: Level | None = None, deadline: Duration | None = None
+    ) -> list[Value | None]:
+        """Returns the value of each key, or None, with few requests. The keys are not read at one moment."""
+        reads = _points.of_values(bucket, keys)
+        await self._points.read_many(reads, r, _times.deadline(deadline))
+        return [read.value for read in reads]
+
+    async def read_events(
+        self, events: Iterable[tuple[Name, str | UUID]], *, r: Level | None = None, deadline: Duration | None = None
+    ) -> list[Event | None]:
+        """Returns the event of each pair of a stream and an id, or None, as `get_many` returns values."""
+        reads = [_points.of_event(pair) for pair in events]
+        await self._points.read_many(reads, r, _times.deadline(deadline))
+        return [read.event for read in reads]
 
     async def put(
         self,
@@ -444,6 +459,7 @@ class AsyncClient(GroupCalls):
             results = await asyncio.gather(*closing, return_exceptions=True)
         finally:
             await self._session.close()
+        await self._points.close()
         # An append returns at its own line of a response, so its request may still be ending.
         if requests := [task for batcher in self._batchers.values() for task in batcher.tasks]:
             await asyncio.wait(requests)

@@ -102,6 +102,8 @@ class Client:
     append_many_if = _blocking(AsyncClient.append_many_if)
     read = _iterating(AsyncClient.read)
     get = _blocking(AsyncClient.get)
+    get_many = _blocking(AsyncClient.get_many)
+    read_events = _blocking(AsyncClient.read_events)
     put = _blocking(AsyncClient.put)
     delete = _blocking(AsyncClient.delete)
     query = _iterating(AsyncClient.query)

@@ -1,0 +1,238 @@
+// Reads of single events and values, many of which can share a request.
+//
+// A shared request decides only the items that it finds, or finds missing. Each other item then gets a request
+// of its own. So errors and retries are those of a single read, and nodes that lack the route still work.
+import { performance } from "node:perf_hooks";
+import { hasStatus, ResponseError, UnavailableError } from "../core/errors.js";
+import { checkId } from "../core/ids.js";
+import { checkName, invalid } from "../core/input.js";
+import { members } from "../core/json.js";
+import { Scope } from "../core/scope.js";
+import { type Value, versionOf } from "../kv.js";
+import type { Cluster, Request } from "../net/cluster.js";
+import type { Response } from "../net/exchange.js";
+import { appendLimits } from "../write/batcher.js";
+import { decodeEventLine, StoredEvent } from "./event.js";
+
+/** Names an event. */
+export interface EventRef {
+  stream: string;
+  id: string;
+}
+
+/** Concurrent reads in one request. A node runs about so many at once. */
+const mergedMax = 32;
+const perRequest = 256;
+const requestBytes = 512 << 10;
+const leftoversAtOnce = 8;
+/** How long reads are sent alone after the route was refused. */
+const unmergedMs = 60_000;
+const notFound = "urn:dunlin:problem:not-found";
+
+export class PointRead {
+  decided = false;
+  event: StoredEvent | undefined;
+  value: Value | undefined;
+
+  private constructor(readonly names: EventRef | { bucket: string; key: string }) {}
+
+  static ofValue(bucket: unknown, key: unknown): PointRead {
+    return new PointRead({ bucket: checkName("bucket", bucket), key: checkName("key", key) });
+  }
+
+  static ofEvent(ref: EventRef): PointRead {
+    return new PointRead({ stream: checkName("stream", ref?.stream), id: checkId("id", ref?.id) });
+  }
+}
+
+export function checkList<T>(what: string, list: Iterable<T>): T[] {
+  if (typeof list === "string" || typeof list?.[Symbol.iterator] !== "function") {
+    throw invalid(what, list, "give an array");
+  }
+  return [...list];
+}
+
+/** A result of POST /v1/read, apart from its event. */
+interface Result {
+  value?: { data: string; content_type: string; version: string };
+  error?: { type?: string };
+}
+
+/** The reads of one consistency level. */
+interface Lane {
+  r: string | undefined;
+  permits: number;
+  /** Waits for a permit. */
+  open?: Batch | undefined;
+}
+
+interface Batch {
+  reads: PointRead[];
+  done: Scope;
+}
+
+export class PointReader {
+  readonly #lanes = new Map<string | undefined, Lane>();
+  #unmergedUntil = 0;
+
+  /** @param lifetime of the client. A shared request must outlive the signal of any one caller. */
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly lifetime: Scope,
+  ) {}
+
+  /**
+   * Shares a request while all permits are taken. That request is sent after all its calls have begun, so each
+   * sees at least what its own would have seen.
+   */
+  async read(scope: Scope, read: PointRead, r: string | undefined): Promise<void> {
+    const lane = this.#lanes.get(r) ?? { r, permits: 0 };
+    this.#lanes.set(r, lane);
+    if (!this.#merges() || lane.permits < appendLimits.permits) {
+      await this.#readAlone(scope, read, r).finally(this.#takePermit(lane));
+      return;
+    }
+    scope.throwIfEnded();
+    const waiting = new Scope(scope, this.#join(lane, read).done);
+    await new Promise<void>((resolve) => waiting.onEnd(resolve));
+    scope.throwIfEnded();
+    if (!read.decided) {
+      await this.#readAlone(scope, read, r);
+    }
+  }
+
+  async readMany(scope: Scope, reads: PointRead[], r: string | undefined): Promise<void> {
+    for (const some of requestsOf(reads)) {
+      if (this.#merges()) {
+        await this.#readTogether(scope, some, r, {});
+      }
+      const left = some.filter((read) => !read.decided);
+      while (left.length > 0) {
+        await Promise.all(left.splice(0, leftoversAtOnce).map((read) => this.#readAlone(scope, read, r)));
+      }
+    }
+  }
+
+  #merges(): boolean {
+    return performance.now() >= this.#unmergedUntil;
+  }
+
+  #join(lane: Lane, read: PointRead): Batch {
+    const batch = lane.open ?? { reads: [], done: new Scope() };
+    lane.open = batch;
+    batch.reads.push(read);
+    if (batch.reads.length === mergedMax) {
+      void this.#send(lane, batch); // a full batch needs no permit, so only one batch ever waits
+    }
+    return batch;
+  }
+
+  #takePermit(lane: Lane): () => void {
+    lane.permits++;
+    const held = new Scope().endAfter(appendLimits.permitMs!, undefined);
+    held.onEnd(() => {
+      lane.permits--;
+      if (lane.open !== undefined) {
+        void this.#send(lane, lane.open).then(this.#takePermit(lane));
+      }
+    });
+    return () => held.end();
+  }
+
+  async #send(lane: Lane, batch: Batch): Promise<void> {
+    lane.open = undefined;
+    // After a failure each caller makes its own attempts, and throws its own error.
+    await this.#readTogether(this.lifetime, batch.reads, lane.r, { mayRetry: () => false }).catch(() => {});
+    batch.done.end();
+  }
+
+  async #readTogether(scope: Scope, reads: PointRead[], r: string | undefined, retries: Pick<Request, "mayRetry">): Promise<void> {
+    const request: Request = {
+      ...retries,
+      method: "POST",
+      path: "/v1/read",
+      query: { r },
+      headers: { "Content-Type": "application/json", Accept: "application/x-ndjson" },
+      body: JSON.stringify({ reads: reads.map((read) => read.names) }),
+    };
+    try {
+      await this.cluster.send(scope, request, (response) => this.#takeResults(reads, response));
+    } catch (error) {
+      if (!(error instanceof ResponseError) || error instanceof UnavailableError) {
+        throw error;
+      }
+      // A node before release 0.7 lacks the route, and a proxy may let only GET pass.
+      if (error.status === 404 || !error.problem.type?.startsWith("urn:dunlin:problem:")) {
+        this.#unmergedUntil = performance.now() + unmergedMs;
+      }
+    }
+  }
+
+  #takeResults(reads: PointRead[], response: Response): void {
+    const lines = response.body.toString().split("\n").filter(Boolean);
+    if (lines.length === reads.length) {
+      reads.forEach((read, i) => this.#takeResult(read, lines[i]!));
+    }
+  }
+
+  #takeResult(read: PointRead, line: string): void {
+    const event = "id" in read.names ? members(line).get("event") : undefined;
+    if (event !== undefined) {
+      this.#takeEvent(read, event);
+      return;
+    }
+    const { value, error } = JSON.parse(line) as Result;
+    if (value !== undefined && "key" in read.names) {
+      read.value = { data: Buffer.from(value.data, "base64"), contentType: value.content_type, version: value.version };
+    }
+    read.decided = read.value !== undefined || error?.type === notFound;
+  }
+
+  #takeEvent(read: PointRead, text: string): void {
+    const { stream, id } = read.names as EventRef;
+    const line = decodeEventLine(text, stream);
+    if (line?.id !== id) {
+      throw new SyntaxError(`the response lacks the event ${id}`);
+    }
+    read.event = new StoredEvent(line, this.cluster.config);
+    read.decided = true;
+  }
+
+  async #readAlone(scope: Scope, read: PointRead, r: string | undefined): Promise<void> {
+    const { names } = read;
+    try {
+      if ("id" in names) {
+        const request = { method: "GET", path: `/v1/stream/events/${names.id}`, query: { stream: names.stream, r } };
+        await this.cluster.send(scope, request, (response) => this.#takeEvent(read, response.body.toString().replace(/[\r\n]/g, " ")));
+      } else {
+        read.value = await this.cluster.send(scope, { method: "GET", path: "/v1/kv", query: { ...names, r } }, valueOf);
+      }
+    } catch (error) {
+      // A proxy's 404 says nothing about the item.
+      if (!hasStatus(error, 404) || error.problem.type !== notFound) {
+        throw error;
+      }
+    }
+  }
+}
+
+function valueOf(response: Response): Value {
+  return { data: response.body, contentType: response.headers["content-type"] ?? "", version: versionOf(response) };
+}
+
+function* requestsOf(reads: PointRead[]): Generator<PointRead[]> {
+  let some: PointRead[] = [];
+  let bytes = 0;
+  for (const read of reads) {
+    some.push(read);
+    bytes += Buffer.byteLength(JSON.stringify(read.names));
+    if (some.length === perRequest || bytes >= requestBytes) {
+      yield some;
+      some = [];
+      bytes = 0;
+    }
+  }
+  if (some.length > 0) {
+    yield some;
+  }
+}

@@ -1,0 +1,78 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { AbortError, InputError, PermissionError } from "../dist/index.js";
+import { cluster, failure, problem } from "./mock.js";
+
+const missing = { type: "urn:dunlin:problem:not-found" };
+const refusals = { missing: problem(404, missing), denied: problem(403), full: problem(413) };
+
+function result({ key, stream, id }) {
+  const error = refusals[key ?? stream];
+  if (error) {
+    return { status: error.status, error };
+  }
+  if (id) {
+    return `{"status":200,"event":{"id":"${id}","time":"2026-01-02T03:04:05Z","data":9007199254740993}}`;
+  }
+  return { status: 200, value: { data: Buffer.from(key).toString("base64"), content_type: "a/b", version: "v" } };
+}
+
+function serve(call) {
+  const { key } = call.query;
+  if (call.method === "POST") {
+    call.lines(JSON.parse(call.body).reads.map(result));
+  } else if (key === "missing" || key === "denied") {
+    call.refuse(refusals[key].status, refusals[key]);
+  } else {
+    call.response.writeHead(200, { "Content-Type": "a/b", ETag: '"v"' }).end(key);
+  }
+}
+
+const count = (calls, method) => calls.filter((call) => call.method === method).length;
+const numbers = (length) => Array.from({ length }, (_, n) => `ü${n}`);
+const valueOf = (key) => ({ data: Buffer.from(key), contentType: "a/b", version: "v" });
+
+test("concurrent reads share requests, and each has its own result", async (t) => {
+  const { db, calls } = await cluster(t, serve);
+  assert.deepEqual(await db.get("b", "alone"), valueOf("alone"));
+  const keys = [...numbers(50), "full"];
+  const reads = [...keys, "missing"].map((key) => db.get("b", key, { r: "one" }));
+  const denied = failure(db.get("b", "denied", { r: "one" }));
+  assert.deepEqual(await Promise.all(reads), [...keys.map(valueOf), undefined]);
+  assert.ok((await denied) instanceof PermissionError);
+  assert.deepEqual([count(calls, "POST"), count(calls, "GET")], [2, 1 + 4 + 2]);
+  assert.ok(calls.slice(1).every((call) => call.query.r === "one"));
+});
+
+test("older nodes get single reads", async (t) => {
+  const { db, calls } = await cluster(t, (call) => (call.method === "POST" ? call.refuse(404, missing) : serve(call)));
+  for (let round = 0; round < 2; round++) {
+    assert.deepEqual(await Promise.all(numbers(10).map((key) => db.get("b", key))), numbers(10).map(valueOf));
+  }
+  assert.deepEqual(await db.getMany("b", ["a", "missing"]), [valueOf("a"), undefined]);
+  assert.equal(count(calls, "POST"), 1);
+});
+
+test("a signal ends only its own read, and a lost response fails none", async (t) => {
+  const { db, calls, until } = await cluster(t, (call) => call.method === "GET" && serve(call));
+  const controller = new AbortController();
+  const others = Promise.all(numbers(6).map((key) => db.get("b", key)));
+  const aborted = failure(db.get("b", "k", { signal: controller.signal }));
+  await until(() => count(calls, "POST") === 1);
+  controller.abort();
+  assert.ok((await aborted) instanceof AbortError);
+  calls.find((call) => call.method === "POST").drop();
+  assert.deepEqual(await others, numbers(6).map(valueOf));
+});
+
+test("many reads in one call", async (t) => {
+  const { db, calls } = await cluster(t, serve);
+  assert.deepEqual(await db.getMany("b", numbers(600)), numbers(600).map(valueOf));
+  assert.equal(calls.length, 3);
+  const id = db.newId();
+  const [found, absent] = await db.readEvents([{ stream: "s", id }, { stream: "missing", id }]);
+  assert.deepEqual([found.stream, found.id, found.data, absent], ["s", id, 9007199254740993n, undefined]);
+  assert.ok((await failure(db.getMany("b", ["a", "denied"]))) instanceof PermissionError);
+  assert.ok((await failure(db.getMany("b", "key"))) instanceof InputError);
+  assert.ok((await failure(db.readEvents([id]))) instanceof InputError);
+});

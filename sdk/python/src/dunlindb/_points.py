@@ -1,0 +1,234 @@
+"""Reads of single events and values, many of which can share a request.
+
+A shared request decides only the items that it finds, or finds missing. Each other item then gets a request of its
+own. So errors and retries are those of a single read, and nodes that lack the route still work.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import json
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+from uuid import UUID
+
+from . import _codec, _conditional, _ids
+from ._errors import DunlinError, InvalidRequest, NotFound, Unavailable, expired, from_problem, is_foreign, malformed
+from ._model import Event, Level, Value
+from ._names import Name, check_name
+from ._session import NDJSON, Request, Session
+from ._waiting import cancel_and_wait, now
+
+_PERMITS = 2  # requests of one consistency level in flight, before further reads wait and share the next
+_PERMIT_SECONDS = 0.25  # as for appends
+_MERGED = 32  # concurrent reads in one request; a node runs about so many at once
+_PER_REQUEST = 256
+_REQUEST_BYTES = 512 << 10
+_LEFTOVERS_AT_ONCE = 8
+_UNMERGED_SECONDS = 60.0  # after the route was refused
+
+
+@dataclass
+class PointRead:
+    names: dict[str, str]
+    decided: bool = False
+    event: Event | None = None
+    value: Value | None = None
+
+    def take(self, line: bytes) -> None:
+        """Takes a result of POST /v1/read."""
+        result = _codec.loads(line)
+        if "event" in result and "id" in self.names:
+            raw = line[line.index(b"{", 1) : line.rindex(b"}")]  # the event is the result's only object, and its end
+            self.event = _codec.to_event(result["event"], raw, self.names["stream"])
+            self.decided = self.event.id == self.names["id"]
+        elif "value" in result and "key" in self.names:
+            self.value = _to_value(result["value"])
+            self.decided = True
+        elif result.get("status") == 404:
+            self.decided = not is_foreign(from_problem(404, result["error"]))
+
+
+def _to_value(fields: dict[str, Any]) -> Value:
+    return Value(base64.b64decode(fields["data"], validate=True), fields["content_type"], fields["version"])
+
+
+def of_value(bucket: Name, key: Name) -> PointRead:
+    return PointRead({"bucket": check_name(bucket, "bucket"), "key": check_name(key, "key")})
+
+
+def of_values(bucket: Name, keys: Iterable[Name]) -> list[PointRead]:
+    if isinstance(keys, str):
+        raise InvalidRequest(f"keys is {keys!r}: give a list of keys, or call get")
+    return [of_value(bucket, key) for key in keys]
+
+
+def of_event(pair: tuple[Name, str | UUID]) -> PointRead:
+    if not isinstance(pair, tuple | list) or len(pair) != 2:
+        raise InvalidRequest(f"events has {pair!r}: give a pair of a stream and an id for each event")
+    return PointRead({"stream": check_name(pair[0], "stream"), "id": _ids.parse(pair[1], "id")})
+
+
+@dataclass
+class _Batch:
+    reads: list[PointRead] = field(default_factory=list)
+    done: asyncio.Future[None] = field(default_factory=lambda: asyncio.get_running_loop().create_future())
+
+
+@dataclass
+class _Lane:
+    """The reads of one consistency level."""
+
+    r: Level | None
+    permits: set[asyncio.TimerHandle] = field(default_factory=set)
+    open: _Batch | None = None  # waits for a permit
+
+
+class _Budget:
+    """What is left of a call's deadline."""
+
+    def __init__(self, deadline: float | None) -> None:
+        self.deadline = deadline
+        self._began = now()
+
+    def left(self) -> float | None:
+        return None if self.deadline is None else max(0.0, self.deadline - (now() - self._began))
+
+
+class PointReader:
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._lanes: dict[Level | None, _Lane] = {}
+        self._unmerged_until = 0.0
+        self._tasks: set[asyncio.Task[None]] = set()
+
+    async def read(self, read: PointRead, r: Level | None, deadline: float | None) -> None:
+        """Shares a request while all permits are taken.
+
+        That request is sent after all its calls have begun, so each sees at least what its own would have seen.
+        """
+        self._session.check_usable()
+        lane = self._lanes.setdefault(r, _Lane(r))
+        if now() < self._unmerged_until:
+            await self._read_alone(read, r, deadline)
+        elif len(lane.permits) < _PERMITS:
+            permit = self._take_permit(lane)
+            try:
+                await self._read_alone(read, r, deadline)
+            finally:
+                self._release(lane, permit)
+        else:
+            budget = _Budget(deadline)
+            done, _ = await asyncio.wait([self._join(lane, read).done], timeout=deadline)
+            if deadline is not None and not done:
+                raise expired(deadline, None)
+            if not read.decided:
+                await self._read_alone(read, r, budget.left())
+
+    async def read_many(self, reads: Sequence[PointRead], r: Level | None, deadline: float | None) -> None:
+        self._session.check_usable()
+        budget = _Budget(deadline)
+        for some in _requests(reads):
+            if now() >= self._unmerged_until:
+                await self._read_together(some, r, deadline=budget.left())
+            left = [read for read in some if not read.decided]
+            for start in range(0, len(left), _LEFTOVERS_AT_ONCE):
+                alone = [self._read_alone(read, r, budget.left()) for read in left[start : start + _LEFTOVERS_AT_ONCE]]
+                for failure in await asyncio.gather(*alone, return_exceptions=True):
+                    if failure:
+                        raise failure
+
+    async def close(self) -> None:
+        while self._tasks:  # the end of one request may start the next
+            await cancel_and_wait(self._tasks.pop())
+
+    def _join(self, lane: _Lane, read: PointRead) -> _Batch:
+        batch = lane.open = lane.open or _Batch()
+        batch.reads.append(read)
+        if len(batch.reads) == _MERGED:  # a full batch needs no permit, so only one batch ever waits
+            self._send(lane, batch)
+        return batch
+
+    def _take_permit(self, lane: _Lane) -> asyncio.TimerHandle:
+        permit: asyncio.TimerHandle = asyncio.get_running_loop().call_later(
+            _PERMIT_SECONDS, lambda: self._release(lane, permit)
+        )
+        lane.permits.add(permit)
+        return permit
+
+    def _release(self, lane: _Lane, permit: asyncio.TimerHandle) -> None:
+        if permit not in lane.permits:
+            return
+        permit.cancel()
+        lane.permits.remove(permit)
+        if lane.open:
+            next_permit = self._take_permit(lane)
+            self._send(lane, lane.open).add_done_callback(lambda _: self._release(lane, next_permit))
+
+    def _send(self, lane: _Lane, batch: _Batch) -> asyncio.Task[None]:
+        def finish(task: asyncio.Task[None]) -> None:
+            self._tasks.discard(task)
+            if not task.cancelled():
+                task.exception()  # each caller makes its own attempts, and raises its own error
+            batch.done.set_result(None)
+
+        lane.open = None
+        task = asyncio.create_task(self._read_together(batch.reads, lane.r, attempts=1))
+        self._tasks.add(task)
+        task.add_done_callback(finish)
+        return task
+
+    async def _read_together(
+        self, reads: Sequence[PointRead], r: Level | None, *, attempts: int | None = None, deadline: float | None = None
+    ) -> None:
+        body = json.dumps({"reads": [read.names for read in reads]}).encode()
+        headers = {"Content-Type": "application/json", "Accept": NDJSON}
+        request = Request("POST", "/v1/read", {"r": r}, headers, body, attempts=attempts, deadline=deadline)
+        try:
+            response = await self._session.call(request)
+        except Unavailable:
+            raise
+        except DunlinError as error:
+            # A node before release 0.7 lacks the route, and a proxy may let only GET pass.
+            if is_foreign(error) or error.status == 404:
+                self._unmerged_until = now() + _UNMERGED_SECONDS
+            return
+        lines = [line for line in response.body.split(b"\n") if line]
+        if len(lines) != len(reads):
+            return
+        try:
+            for read, line in zip(reads, lines, strict=True):
+                read.take(line)
+        except (AttributeError, KeyError, TypeError, ValueError) as error:
+            raise malformed(repr(error)) from error
+
+    async def _read_alone(self, read: PointRead, r: Level | None, deadline: float | None) -> None:
+        params: dict[str, object] = {**read.names, "r": r}
+        id = params.pop("id", None)
+        path = f"/v1/stream/events/{id}" if id else "/v1/kv"
+        read.event = read.value = None
+        try:
+            response = await self._session.call(Request("GET", path, params, deadline=deadline))
+        except NotFound as error:
+            if is_foreign(error):  # a proxy's 404 says nothing about the item
+                raise
+            return
+        if id:
+            read.event = _codec.to_event(_codec.loads(response.body), response.body, read.names["stream"])
+        else:
+            content_type = response.headers.get("Content-Type", "")
+            read.value = Value(response.body, content_type, _conditional.version_of(response))
+
+
+def _requests(reads: Sequence[PointRead]) -> list[list[PointRead]]:
+    requests: list[list[PointRead]] = []
+    size = 0
+    for read in reads:
+        if not requests or len(requests[-1]) == _PER_REQUEST or size >= _REQUEST_BYTES:
+            requests.append([])
+            size = 0
+        requests[-1].append(read)
+        size += len(json.dumps(read.names))
+    return requests

@@ -1,0 +1,100 @@
+import asyncio
+import base64
+import json
+
+import fake
+import pytest
+from fake import NDJSON, hang, ndjson, problem, refusal, response
+
+from dunlindb import InvalidRequest, Unavailable, _ids
+
+
+def result(item):
+    name = item.get("key") or item["stream"]
+    if name.startswith("status"):
+        status = int(name[6:])
+        return {"status": status, "error": problem(status)}
+    if "id" in item:
+        return {"status": 200, "event": {"id": item["id"], "data": {"of": name}}}
+    data = base64.b64encode(name.encode()).decode()
+    return {"status": 200, "value": {"data": data, "content_type": "a/b", "version": "v"}}
+
+
+@pytest.fixture(autouse=True)
+def routes(cluster):
+    async def read_many(request):
+        return response(ndjson(*map(result, json.loads(request.body)["reads"])), headers=NDJSON)
+
+    async def get(request):
+        key = request.params["key"]
+        if key in ("status403", "status404"):
+            return refusal(int(key[6:]))
+        return response(key.encode(), headers={"Content-Type": "a/b", "ETag": '"v"'})
+
+    cluster.latency = 0.01
+    cluster.routes |= {"POST /v1/read": read_many, "GET /v1/kv": get}
+
+
+async def without_route(_request):
+    return refusal(404)
+
+
+def methods(cluster):
+    return [request.method for request in cluster.requests]
+
+
+async def test_a_lone_read_waits_for_nothing(cluster, db):
+    began = fake.now()
+    assert (await db.get("b", "k")).data == b"k"
+    assert (methods(cluster), fake.now() - began) == (["GET"], pytest.approx(0.01))
+
+
+async def test_concurrent_reads_share_requests_and_keep_their_results(cluster, db):
+    keys = [f"ü{n}" for n in range(50)] + ["status404", "status413", "status503", "status403"]
+    *values, denied = await asyncio.gather(*(db.get("b", key, r="one") for key in keys), return_exceptions=True)
+    assert [value and value.data.decode() for value in values] == [*keys[:50], None, "status413", "status503"]
+    assert values[49].content_type == values[0].content_type
+    assert values[49].version == values[0].version
+    assert denied.status == 403
+    assert methods(cluster).count("POST") == 2
+    assert methods(cluster).count("GET") == 2 + 3
+    assert {request.params["r"] for request in cluster.requests} == {"one"}
+
+
+async def test_no_read_joins_a_request_that_was_sent(cluster, db):
+    early = asyncio.gather(*(db.get("b", "k") for _ in range(3)))
+    await asyncio.sleep(0.015)  # the shared request is on its way
+    await asyncio.gather(early, *(db.get("b", "late") for _ in range(3)))
+    assert all(request.time > cluster.requests[2].time for request in cluster.requests[3:])
+    assert b"late" not in cluster.requests[2].body
+
+
+async def test_older_nodes_get_single_reads(cluster, db):
+    cluster.routes["POST /v1/read"] = without_route
+    for _ in range(2):
+        values = await asyncio.gather(*(db.get("b", str(n)) for n in range(10)))
+        assert [int(value.data) for value in values] == list(range(10))
+    assert [value and value.data for value in await db.get_many("b", ["a", "status404"])] == [b"a", None]
+    assert methods(cluster).count("POST") == 1
+
+
+async def test_each_read_has_its_own_deadline(cluster, db):
+    cluster.faults += [hang, hang, hang]
+    calls = [db.get("b", "k", deadline=deadline) for deadline in (None, None, 1, None)]
+    results = await asyncio.gather(*calls, return_exceptions=True)
+    assert [isinstance(value, Unavailable) for value in results] == [False, False, True, False]
+
+
+async def test_many_reads(cluster, db):
+    values = await db.get_many("b", (str(n) for n in range(600)))
+    assert [int(value.data) for value in values] == list(range(600))
+    assert methods(cluster) == ["POST"] * 3
+    id = _ids.new(10**9)
+    found, missing = await db.read_events([("s", id), ("status404", id)])
+    assert (found.stream, found.id, found.data, missing) == ("s", id, {"of": "s"}, None)
+    assert json.loads(found.raw) == {"id": id, "data": {"of": "s"}}
+    assert await db.get_many("b", []) == []
+    with pytest.raises(InvalidRequest, match="keys"):
+        await db.get_many("b", "key")
+    with pytest.raises(InvalidRequest, match="pair"):
+        await db.read_events([id])
