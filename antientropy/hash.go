@@ -51,6 +51,9 @@ type hashing struct {
 	rests    rests
 	unsaved  uint64                    // rows of the leaves that were read since rests were saved
 	endRests [token.Ranges]atomic.Bool // any goroutine may set them
+	// awaited says that a comparison has asked for a range's hashes, and not all are there yet. Its leaves
+	// then wait for no seal.
+	awaited [token.Ranges]bool
 }
 
 // hotRest is how much longer a range's hot leaves are left alone than the last of
@@ -327,6 +330,7 @@ func (a *AntiEntropy) findDirty(ctx context.Context, v *schema.View) (looked boo
 			continue // what is dirty now will be known when the copy ends
 		}
 		if _, dirty := a.env.Marks.LeafRange(id); dirty == 0 {
+			h.awaited[id] = false
 			if purgeable, err := a.purgeable(ctx, v, id); err != nil || !purgeable {
 				if err != nil {
 					return true, err
@@ -340,12 +344,13 @@ func (a *AntiEntropy) findDirty(ctx context.Context, v *schema.View) (looked boo
 			return true, err
 		}
 		hot, rested := a.hot(id), h.endRests[id].Swap(false)
+		h.awaited[id] = h.awaited[id] || rested
 		for i := range leaves {
 			l := &leaves[i]
 			if rested {
 				delete(h.rests, l.Leaf)
 			}
-			if a.due(v, l, hot) && (rested || !a.leftToSeal(v, l)) {
+			if a.due(v, l, hot) && (h.awaited[id] || !a.leftToSeal(v, l)) {
 				h.todo = append(h.todo, l.Leaf)
 			}
 		}

@@ -18,7 +18,7 @@ type Nodes struct {
 	Login           client.Login
 	// The levels at which events are written and read; empty: the nodes' own default.
 	WriteLevel, ReadLevel string
-	// ShareRequests lets concurrent writes of one event each share requests: see client.Batching.
+	// ShareRequests lets concurrent reads and writes of one event each share requests: see client.Batching.
 	ShareRequests bool
 }
 

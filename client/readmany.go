@@ -127,7 +127,7 @@ func isMissing(err error) bool {
 type pointRead struct {
 	path  string // of a request of its own
 	query url.Values
-	item  []byte // in a shared request; nil: JSON cannot have its names
+	item  []byte // in a shared request; nil: JSON cannot encode its names
 	id    string // of an event
 
 	// At most one of these is set.

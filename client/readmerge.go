@@ -4,9 +4,10 @@ import (
 	"context"
 	"fmt"
 	"net/http/httptrace"
+	"time"
 )
 
-// mergedReadsMax is how many concurrent reads share a request. A node runs about so many at once.
+// mergedReadsMax is how many concurrent reads share a request. A node runs about this many at once.
 const mergedReadsMax = 32
 
 // readPoint reads an event or a value. While all permits of its level are taken, it shares a request.
@@ -17,14 +18,26 @@ func (c *Client) readPoint(ctx context.Context, r *pointRead, level string) erro
 	if c.cfg.Batching == BatchingOff || httptrace.ContextClientTrace(ctx) != nil || !c.mayShare(ctx, r) {
 		return c.readAlone(ctx, r, level, nil)
 	}
-	m := &member{ctx: ctx, line: r.item, read: r}
+	shared := *r // the batch may outlast this call's interest in it
+	m := &member{ctx: ctx, line: r.item, read: &shared}
 	release, b := c.readBatcher.join(level, m)
 	if b == nil {
 		defer release()
 		return c.readAlone(ctx, r, level, nil)
 	}
+	// The response waits for its slowest item, which must not cost this call its whole deadline.
+	var halfway <-chan time.Time
+	if deadline, ok := ctx.Deadline(); ok {
+		timer := time.NewTimer(time.Until(deadline) / 2)
+		defer timer.Stop()
+		halfway = timer.C
+	}
 	select {
 	case <-b.done:
+		*r = shared
+	case <-halfway:
+		c.readBatcher.leave(b, context.DeadlineExceeded)
+		return c.readAlone(ctx, r, level, nil)
 	case <-ctx.Done():
 		c.readBatcher.leave(b, ctx.Err())
 		return fmt.Errorf("client: %w", ctx.Err())

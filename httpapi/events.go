@@ -54,10 +54,7 @@ func (a *API) getEvents(w *answer, r *http.Request) error {
 
 // read reads rows, and takes memory for them until the client has read the answer.
 func (a *API) read(w *answer, r *http.Request, req *coordinator.ReadRequest) (*coordinator.ReadResult, error) {
-	each := &a.eventSize
-	if req.Table.Identity() == schema.KVTable {
-		each = &a.valueSize
-	}
+	each := a.rowSizeOf(req.Table)
 	if err := w.holdPage(r.Context(), req.MaxRows, each); err != nil {
 		return nil, err
 	}
@@ -73,6 +70,13 @@ func (a *API) read(w *answer, r *http.Request, req *coordinator.ReadRequest) (*c
 		}
 	}
 	return result, w.havePage(r.Context(), len(result.Rows), size, each)
+}
+
+func (a *API) rowSizeOf(t *schema.TableView) *rowSize {
+	if t.Identity() == schema.KVTable {
+		return &a.valueSize
+	}
+	return &a.eventSize
 }
 
 // slice reads the parameters of getEvents.

@@ -34,8 +34,6 @@ const readManyRoute = "POST /v1/read"
 const (
 	readsMax       = 256
 	readsBodyBytes = 1 << 20
-	// readsAtOnce is how many reads of a request run at the same time, if the memory allows.
-	readsAtOnce = 32
 	// readsMemoryShare limits what a request holds for its running reads, as a divisor of Config.MemoryBytes.
 	readsMemoryShare = 8
 	// readsBeginWithin keeps a request whose reads all time out from taking many timeouts in a row.
@@ -67,9 +65,8 @@ func (a *API) readMany(w *answer, r *http.Request) error {
 	for i := range wanted {
 		reads[i] = w.planRead(&wanted[i], opts)
 	}
-	atOnce := min(len(reads), readsAtOnce, int(a.cfg.MemoryBytes/readsMemoryShare/readBytes))
-	atOnce = max(atOnce, 1)
-	if err := w.hold(r.Context(), atOnce*readBytes); err != nil {
+	atOnce, each := a.readsAtOnce(reads)
+	if err := w.hold(r.Context(), atOnce*each); err != nil {
 		return err
 	}
 	runner := readset.Runner{
@@ -78,10 +75,28 @@ func (a *API) readMany(w *answer, r *http.Request) error {
 	}
 	clock, size := runner.Run(r.Context(), reads)
 	w.seen(clock)
+	for i := range reads {
+		if size := len(reads[i].Result); size > 0 {
+			a.rowSizeOf(reads[i].Request.Table).note(1, size)
+		}
+	}
 	if err := w.hold(r.Context(), size); err != nil {
 		return err
 	}
 	return a.writeResults(w, r, reads)
+}
+
+// readsAtOnce returns how many of some reads may run at the same time, and the memory that each is taken to need.
+func (a *API) readsAtOnce(reads []readset.Read) (count, each int) {
+	each = readBytes
+	for i := range reads {
+		if reads[i].Err == nil { // a read has both its row and its result in memory
+			each = max(each, 2*int(a.rowSizeOf(reads[i].Request.Table).bytes.Load()))
+		}
+	}
+	each = min(each, pageBytes)
+	memory := min(int(a.cfg.MemoryBytes/readsMemoryShare), pageBytes)
+	return max(min(len(reads), memory/each), 1), each
 }
 
 func (a *API) readWanted(w *answer, r *http.Request) ([]wantedRow, error) {

@@ -42,7 +42,7 @@ func (w *answer) confine(r *http.Request, n need) (err error) {
 	case n.on == eachLine:
 		return nil // allowedOn checks each line's tenant with its permission
 	case n.on == eachItem:
-		return nil // planEventRead each item's
+		return nil // planEventRead checks each item's tenant
 	case n.on == someGroup:
 		return nil // and groupCall.admit each group's
 	case n == need{access.Append, oneStream}:

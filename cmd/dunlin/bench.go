@@ -81,7 +81,7 @@ func newBenchCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.IntVar(&cfg.Clients, "clients", cfg.Clients, "concurrent clients, each with one request in flight")
 	f.IntVar(&cfg.Batch, "batch", cfg.Batch, "events per write request")
-	f.BoolVar(&target.ShareRequests, "share-requests", false, "with --batch 1, let concurrent writes share requests, as the Go client does")
+	f.BoolVar(&target.ShareRequests, "share-requests", false, "let concurrent reads and writes of one event share requests, as the Go client does")
 	f.DurationVar(&cfg.Duration, "duration", cfg.Duration, "length of the run")
 	f.Float64Var(&cfg.Rate, "rate", cfg.Rate, "operations per second over all clients; 0 is unlimited")
 	f.Var((*sizeFlag)(&cfg.ValueSize), "value-size", "size of an event's data, such as 256 or 4K")

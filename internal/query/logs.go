@@ -79,9 +79,11 @@ func (e *Engine) Logs(ctx context.Context, q *LogsRequest) (*Page, error) {
 // runNewestFirst scans a span in slices; see newest.go. A full page narrows the older slices to nothing.
 func (s *scan) runNewestFirst(ctx context.Context, all round.Span, page *best) error {
 	slicer, before := newSlicer(all, time.Now()), s.Progress.Examined()
-	for {
+	// A query without words matches about every event, and each match may cost a pack's decompression.
+	staged := s.request.Program.WordSet() == nil && len(s.request.Streams.Prefixes) > 0 && !s.far
+	for ; ; staged = false {
 		slice, share, more := slicer.next(yield{examined: s.Progress.Examined() - before, matches: len(page.events), limit: page.limit})
-		if err := s.run(ctx, slice, share); err != nil || !more {
+		if err := s.runLanes(ctx, slice, share, staged); err != nil || !more {
 			return err
 		}
 	}

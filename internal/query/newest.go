@@ -1,9 +1,11 @@
 package query
 
 import (
+	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/token"
 )
 
 // A page of the newest events is sought in slices of time, from the end of the span backward. A full
@@ -66,4 +68,29 @@ func (y yield) growth() time.Duration {
 		return growthMax
 	}
 	return growthMin // the streams have been silent, which says nothing about the text
+}
+
+// halvings is how often stagesOf halves a task.
+const halvings = 3
+
+// stagesOf divides a task by its ranges: an eighth, an eighth, a quarter and a half. Once the first stages
+// have filled the page, its oldest event narrows the span of the others. Of 1,000 matches in a slice, a page
+// of 100 then reads about 125, 100, 100 and 100.
+func stagesOf(whole task) (stages []task) {
+	first := whole
+	for range halvings {
+		second := first
+		second.Ranges = token.Set{}
+		keep := (first.Ranges.Len() + 1) / 2
+		for i, id := range slices.Collect(first.Ranges.All()) {
+			if i >= keep {
+				second.Ranges.Add(id)
+			}
+		}
+		first.Ranges = first.Ranges.Without(second.Ranges)
+		first.share /= 2
+		second.share /= 2
+		stages = slices.Insert(stages, 0, second)
+	}
+	return slices.Insert(stages, 0, first)
 }

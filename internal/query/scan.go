@@ -49,6 +49,7 @@ type scan struct {
 	request round.Request // the fields that all rounds share
 	lanes   []token.Set
 	marks   *marksCache
+	far     bool // a round may wait for another datacenter
 
 	// turn has one slot, whose holder may use the fields below. It is no mutex, since Hold may wait.
 	turn   chan struct{}
@@ -88,7 +89,8 @@ func (e *Engine) plan(ctx context.Context, program *logql.Program, o Options, in
 	}
 	s.marks = newMarksCache()
 	table := view.Current(o.Table)
-	count := e.laneCount(view.Ring.Members(), crossesDatacenters(view, table, o.Level))
+	s.far = crossesDatacenters(view, table, o.Level)
+	count := e.laneCount(view.Ring.Members(), s.far)
 	s.lanes = divide(s.request.Streams.Ranges(), count, view, table)
 	return s, nil
 }
@@ -168,11 +170,19 @@ func divide(ranges token.Set, count int, view *schema.View, table *schema.TableV
 
 // run scans a span, which is a share of the query's work.
 func (s *scan) run(ctx context.Context, span round.Span, share float64) error {
+	return s.runLanes(ctx, span, share, false)
+}
+
+// runLanes is run, with each lane's ranges in stages or all at once.
+func (s *scan) runLanes(ctx context.Context, span round.Span, share float64, staged bool) error {
 	group, laneCtx := errgroup.WithContext(ctx)
 	for _, ranges := range s.lanes {
-		first := task{Scope: round.Scope{Ranges: ranges, Span: span}, share: share / float64(len(s.lanes))}
+		tasks := []task{{Scope: round.Scope{Ranges: ranges, Span: span}, share: share / float64(len(s.lanes))}}
+		if staged {
+			tasks = stagesOf(tasks[0])
+		}
 		group.Go(func() error {
-			return s.Panics.Do(panics.Coordinator, func() error { return s.runLane(laneCtx, first) })
+			return s.Panics.Do(panics.Coordinator, func() error { return s.runLane(laneCtx, tasks) })
 		})
 	}
 	if err := group.Wait(); err != nil {
@@ -190,8 +200,8 @@ func endOf(ctx context.Context) error {
 	return ctx.Err()
 }
 
-func (s *scan) runLane(ctx context.Context, first task) error {
-	for tasks := []task{first}; len(tasks) > 0; {
+func (s *scan) runLane(ctx context.Context, tasks []task) error {
+	for len(tasks) > 0 {
 		rest, err := s.step(ctx, tasks[0])
 		if err != nil {
 			return err

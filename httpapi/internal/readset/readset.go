@@ -24,7 +24,7 @@ import (
 // The errors of reads that a limit has left out.
 var (
 	ErrFull = errors.New("the results have reached their limit")
-	ErrLate = errors.New("the read was not begun in time")
+	ErrLate = errors.New("the read did not start in time")
 )
 
 // Read is one read, and afterwards its result. Run skips a read that has an error already.
@@ -114,7 +114,7 @@ func (l *lane) TakeOver(deadline time.Time) {
 	ctx, cancel := context.WithDeadline(l.ctx, deadline)
 	defer cancel()
 	l.serve(ctx, l.current, nil)
-	l.work()
+	l.Workers.Go(l.work) // the stuck read keeps its permit until this call returns
 }
 
 // serve reports whether the goroutine still has its lane. If not, it must touch neither the lane nor the read.

@@ -96,11 +96,11 @@ func (m *Monitor) acceptHere(ctx context.Context, seen hlc.Timestamp, within tim
 	m.trust(now)
 	m.kept.Watched = hlc.Day
 	m.mu.Unlock()
+	m.env.Logger.Warn("an operator has confirmed the machines' time: deletion follows it", "time", now.Time())
 	// The operator hears of a success, so a power cut in the next second must not bring the lag back.
 	if err := m.store(ctx, true); err != nil {
-		return false, err
+		return false, fmt.Errorf("this node follows the time, but would forget that in a crash; repeat the command: %w", err)
 	}
-	m.env.Logger.Warn("an operator has confirmed the machines' time: deletion follows it", "time", now.Time())
 	return true, nil
 }
 

@@ -139,7 +139,7 @@ export class Client {
     return this.#call(options, async (scope) => {
       const r = readLevel(options);
       const read = PointRead.ofValue(bucket, key);
-      await this.#points.read(scope, read, r);
+      await this.#points.read(scope, read, r, options.signal !== undefined);
       return read.value;
     });
   }

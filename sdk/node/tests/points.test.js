@@ -65,6 +65,13 @@ test("a signal ends only its own read, and a lost response fails none", async (t
   assert.deepEqual(await others, numbers(6).map(valueOf));
 });
 
+test("a read with a signal does not wait for a slow shared response", async (t) => {
+  const { db, calls } = await cluster(t, (call) => call.method === "GET" && serve(call));
+  const { signal } = new AbortController();
+  assert.deepEqual(await Promise.all(numbers(6).map((key) => db.get("b", key, { signal }))), numbers(6).map(valueOf));
+  await calls.find((call) => call.method === "POST").closed;
+});
+
 test("many reads in one call", async (t) => {
   const { db, calls } = await cluster(t, serve);
   assert.deepEqual(await db.getMany("b", numbers(600)), numbers(600).map(valueOf));

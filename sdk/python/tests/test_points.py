@@ -79,10 +79,12 @@ async def test_older_nodes_get_single_reads(cluster, db):
 
 
 async def test_each_read_has_its_own_deadline(cluster, db):
-    cluster.faults += [hang, hang, hang]
-    calls = [db.get("b", "k", deadline=deadline) for deadline in (None, None, 1, None)]
-    results = await asyncio.gather(*calls, return_exceptions=True)
-    assert [isinstance(value, Unavailable) for value in results] == [False, False, True, False]
+    cluster.faults += [hang, hang, hang, fake.healthy, hang]
+    calls = [db.get("b", "k", deadline=deadline) for deadline in (None, None, 1, 2, None)]
+    *_, hasty, unlucky, patient = await asyncio.gather(*calls, return_exceptions=True)
+    assert hasty.data == patient.data == b"k"  # the first has not waited for the shared request
+    assert isinstance(unlucky, Unavailable)
+    assert "deadline of 2 s" in str(unlucky)
 
 
 async def test_many_reads(cluster, db):

@@ -51,6 +51,9 @@ func (s *ColumnScan) excludes(c *runCursor, last bool) bool {
 		s.Filtered += c.reader.Rows()
 		s.load.met += c.reader.Rows()
 	}
+	if !inSpan && last {
+		s.load.met += c.reader.Rows() / keysPerRow
+	}
 	return true
 }
 

@@ -195,6 +195,10 @@ func overlapOf(all, twice []timeRange) (_, _ timeRanges) {
 	return closeGaps(all, 1), closeGaps(twice, 1)
 }
 
+// keysPerRow is how many keys a walk decodes in the time that it takes for a row. It decodes those of each
+// pack that it passes, also where a synopsis tells a scan that the pack lies outside the span.
+const keysPerRow = 4
+
 // load counts the rows of a scan, to compare it with a walk.
 type load struct {
 	met       int // fragments in the packs and unsealed rows that were taken

@@ -31,7 +31,7 @@ type Reach struct {
 }
 
 const (
-	// searchAheadMax limits the memory of one search. It holds the log events of a query's round.
+	// searchAheadMax limits the memory of one Iter. It holds the log events of a query's round.
 	searchAheadMax = 8 << 20
 	// aheadMargin lets most generations do with one read, although their rows are not spread quite evenly.
 	aheadMargin = 1.15
@@ -77,7 +77,7 @@ func (it *Iter) hasLogs(c *child) bool {
 // noteBounds follows SetBounds, when no child uses a part. The memory is divided anew if a child has none.
 func (a *searchAhead) noteBounds(it *Iter) {
 	lacksPart := func(c *child) bool { return it.hasLogs(c) && a.parts[c.source] == nil }
-	if len(a.parts) > 0 && slices.ContainsFunc(it.children, lacksPart) {
+	if a.parts != nil && slices.ContainsFunc(it.children, lacksPart) {
 		a.parts = nil
 	}
 }

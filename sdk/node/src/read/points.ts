@@ -20,13 +20,15 @@ export interface EventRef {
   id: string;
 }
 
-/** Concurrent reads in one request. A node runs about so many at once. */
+/** Concurrent reads in one request. A node runs about this many at once. */
 const mergedMax = 32;
 const perRequest = 256;
 const requestBytes = 512 << 10;
 const leftoversAtOnce = 8;
 /** How long reads are sent alone after the route was refused. */
 const unmergedMs = 60_000;
+/** How long a call with a signal waits for a shared response, which waits for its slowest item. */
+const patienceMs = 200;
 const notFound = "urn:dunlin:problem:not-found";
 
 export class PointRead {
@@ -38,6 +40,11 @@ export class PointRead {
 
   static ofValue(bucket: unknown, key: unknown): PointRead {
     return new PointRead({ bucket: checkName("bucket", bucket), key: checkName("key", key) });
+  }
+
+  /** Returns the same read without a result. */
+  copy(): PointRead {
+    return new PointRead(this.names);
   }
 
   static ofEvent(ref: EventRef): PointRead {
@@ -68,7 +75,9 @@ interface Lane {
 
 interface Batch {
   reads: PointRead[];
+  /** Ends with the request, or when the last caller has left. */
   done: Scope;
+  callers: number;
 }
 
 export class PointReader {
@@ -83,9 +92,9 @@ export class PointReader {
 
   /**
    * Shares a request while all permits are taken. That request is sent after all its calls have begun, so each
-   * sees at least what its own would have seen.
+   * sees at least what its own would have seen. `hasty` says that the call has a signal, which may be a deadline.
    */
-  async read(scope: Scope, read: PointRead, r: string | undefined): Promise<void> {
+  async read(scope: Scope, read: PointRead, r: string | undefined, hasty: boolean): Promise<void> {
     const lane = this.#lanes.get(r) ?? { r, permits: 0 };
     this.#lanes.set(r, lane);
     if (!this.#merges() || lane.permits < appendLimits.permits) {
@@ -93,10 +102,18 @@ export class PointReader {
       return;
     }
     scope.throwIfEnded();
-    const waiting = new Scope(scope, this.#join(lane, read).done);
+    const shared = read.copy(); // the batch may outlast this call's interest in it
+    const batch = this.#join(lane, shared);
+    const waiting = new Scope(scope, batch.done);
+    if (hasty) {
+      waiting.endAfter(patienceMs, new DOMException("a shared read is slow", "TimeoutError"));
+    }
     await new Promise<void>((resolve) => waiting.onEnd(resolve));
+    this.#leave(lane, batch, waiting.reason);
     scope.throwIfEnded();
-    if (!read.decided) {
+    if (shared.decided) {
+      Object.assign(read, shared);
+    } else {
       await this.#readAlone(scope, read, r);
     }
   }
@@ -118,13 +135,23 @@ export class PointReader {
   }
 
   #join(lane: Lane, read: PointRead): Batch {
-    const batch = lane.open ?? { reads: [], done: new Scope() };
+    const batch = lane.open ?? { reads: [], done: new Scope(this.lifetime), callers: 0 };
     lane.open = batch;
     batch.reads.push(read);
+    batch.callers++;
     if (batch.reads.length === mergedMax) {
       void this.#send(lane, batch); // a full batch needs no permit, so only one batch ever waits
     }
     return batch;
+  }
+
+  /** The last caller ends the request with its own reason, so a node that has outlasted a deadline is avoided. */
+  #leave(lane: Lane, batch: Batch, reason: unknown): void {
+    batch.callers--;
+    if (batch.callers === 0) {
+      lane.open = lane.open === batch ? undefined : lane.open;
+      batch.done.end(reason);
+    }
   }
 
   #takePermit(lane: Lane): () => void {
@@ -142,7 +169,7 @@ export class PointReader {
   async #send(lane: Lane, batch: Batch): Promise<void> {
     lane.open = undefined;
     // After a failure each caller makes its own attempts, and throws its own error.
-    await this.#readTogether(this.lifetime, batch.reads, lane.r, { mayRetry: () => false }).catch(() => {});
+    await this.#readTogether(batch.done, batch.reads, lane.r, { mayRetry: () => false }).catch(() => {});
     batch.done.end();
   }
 

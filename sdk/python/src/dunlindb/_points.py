@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import json
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Coroutine, Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 from uuid import UUID
@@ -19,11 +19,12 @@ from ._errors import DunlinError, InvalidRequest, NotFound, Unavailable, expired
 from ._model import Event, Level, Value
 from ._names import Name, check_name
 from ._session import NDJSON, Request, Session
-from ._waiting import cancel_and_wait, now
+from ._waiting import cancel_and_wait, now, within
+from ._writer import LastError
 
 _PERMITS = 2  # requests of one consistency level in flight, before further reads wait and share the next
 _PERMIT_SECONDS = 0.25  # as for appends
-_MERGED = 32  # concurrent reads in one request; a node runs about so many at once
+_MERGED = 32  # concurrent reads in one request; a node runs about this many at once
 _PER_REQUEST = 256
 _REQUEST_BYTES = 512 << 10
 _LEFTOVERS_AT_ONCE = 8
@@ -86,15 +87,14 @@ class _Lane:
     open: _Batch | None = None  # waits for a permit
 
 
-class _Budget:
-    """What is left of a call's deadline."""
-
-    def __init__(self, deadline: float | None) -> None:
-        self.deadline = deadline
-        self._began = now()
-
-    def left(self) -> float | None:
-        return None if self.deadline is None else max(0.0, self.deadline - (now() - self._began))
+async def _by_deadline(deadline: float | None, work: Coroutine[Any, Any, None], last: LastError) -> None:
+    """Gives several requests one deadline."""
+    try:
+        await within(deadline, work)
+    except TimeoutError:
+        if deadline is None:
+            raise
+        raise expired(deadline, last.error) from last.error
 
 
 class PointReader:
@@ -120,22 +120,30 @@ class PointReader:
             finally:
                 self._release(lane, permit)
         else:
-            budget = _Budget(deadline)
-            done, _ = await asyncio.wait([self._join(lane, read).done], timeout=deadline)
-            if deadline is not None and not done:
-                raise expired(deadline, None)
-            if not read.decided:
-                await self._read_alone(read, r, budget.left())
+            last = LastError()
+            await _by_deadline(deadline, self._read_merged(lane, read, deadline, last), last)
+
+    async def _read_merged(self, lane: _Lane, read: PointRead, deadline: float | None, last: LastError) -> None:
+        shared = PointRead(read.names)  # the batch may outlast this call's interest in it
+        # The response waits for its slowest item, which must not cost this call its whole deadline.
+        await asyncio.wait([self._join(lane, shared).done], timeout=None if deadline is None else deadline / 2)
+        if shared.decided:
+            read.event, read.value = shared.event, shared.value
+        else:
+            await self._read_alone(read, lane.r, last=last)
 
     async def read_many(self, reads: Sequence[PointRead], r: Level | None, deadline: float | None) -> None:
         self._session.check_usable()
-        budget = _Budget(deadline)
+        last = LastError()
+        await _by_deadline(deadline, self._read_all(reads, r, last), last)
+
+    async def _read_all(self, reads: Sequence[PointRead], r: Level | None, last: LastError) -> None:
         for some in _requests(reads):
             if now() >= self._unmerged_until:
-                await self._read_together(some, r, deadline=budget.left())
+                await self._read_together(some, r, last)
             left = [read for read in some if not read.decided]
             for start in range(0, len(left), _LEFTOVERS_AT_ONCE):
-                alone = [self._read_alone(read, r, budget.left()) for read in left[start : start + _LEFTOVERS_AT_ONCE]]
+                alone = [self._read_alone(read, r, last=last) for read in left[start : start + _LEFTOVERS_AT_ONCE]]
                 for failure in await asyncio.gather(*alone, return_exceptions=True):
                     if failure:
                         raise failure
@@ -147,7 +155,9 @@ class PointReader:
     def _join(self, lane: _Lane, read: PointRead) -> _Batch:
         batch = lane.open = lane.open or _Batch()
         batch.reads.append(read)
-        if len(batch.reads) == _MERGED:  # a full batch needs no permit, so only one batch ever waits
+        # A full batch needs no permit, so only one batch ever waits. A call with a deadline joins from a task of
+        # its own, when the last permit may be free already.
+        if len(batch.reads) == _MERGED or not lane.permits:
             self._send(lane, batch)
         return batch
 
@@ -175,17 +185,17 @@ class PointReader:
             batch.done.set_result(None)
 
         lane.open = None
-        task = asyncio.create_task(self._read_together(batch.reads, lane.r, attempts=1))
+        task = asyncio.create_task(self._read_together(batch.reads, lane.r, lambda _: False))
         self._tasks.add(task)
         task.add_done_callback(finish)
         return task
 
     async def _read_together(
-        self, reads: Sequence[PointRead], r: Level | None, *, attempts: int | None = None, deadline: float | None = None
+        self, reads: Sequence[PointRead], r: Level | None, may_retry: Callable[[DunlinError], bool]
     ) -> None:
         body = json.dumps({"reads": [read.names for read in reads]}).encode()
         headers = {"Content-Type": "application/json", "Accept": NDJSON}
-        request = Request("POST", "/v1/read", {"r": r}, headers, body, attempts=attempts, deadline=deadline)
+        request = Request("POST", "/v1/read", {"r": r}, headers, body, may_retry=may_retry)
         try:
             response = await self._session.call(request)
         except Unavailable:
@@ -204,13 +214,16 @@ class PointReader:
         except (AttributeError, KeyError, TypeError, ValueError) as error:
             raise malformed(repr(error)) from error
 
-    async def _read_alone(self, read: PointRead, r: Level | None, deadline: float | None) -> None:
+    async def _read_alone(
+        self, read: PointRead, r: Level | None, deadline: float | None = None, last: LastError | None = None
+    ) -> None:
         params: dict[str, object] = {**read.names, "r": r}
         id = params.pop("id", None)
         path = f"/v1/stream/events/{id}" if id else "/v1/kv"
+        request = Request("GET", path, params, deadline=deadline, may_retry=last or LastError())
         read.event = read.value = None
         try:
-            response = await self._session.call(Request("GET", path, params, deadline=deadline))
+            response = await self._session.call(request)
         except NotFound as error:
             if is_foreign(error):  # a proxy's 404 says nothing about the item
                 raise
