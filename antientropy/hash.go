@@ -21,7 +21,6 @@ const (
 	keepAt     = 64
 	keepWithin = time.Second
 
-	looksAtAll = 16   // ranges that are looked at in one step
 	corruptMax = 1024 // leaves that are remembered not to be reported twice
 )
 
@@ -54,6 +53,7 @@ type hashing struct {
 	// awaited says that a comparison has asked for a range's hashes, and not all are there yet. Its leaves
 	// then wait for no seal.
 	awaited [token.Ranges]bool
+	waits   [token.Ranges]sealWait
 }
 
 // hotRest is how much longer a range's hot leaves are left alone than the last of
@@ -311,51 +311,6 @@ func (a *AntiEntropy) keep(ctx context.Context) error {
 		h.hashed = nil // else once more, when the committers have room
 	}
 	return err
-}
-
-// findDirty looks at some ranges for dirty leaves that have settled. looked is false when the pass is over.
-func (a *AntiEntropy) findDirty(ctx context.Context, v *schema.View) (looked bool, err error) {
-	h := &a.hashing
-	if h.left == 0 {
-		if time.Now().Before(h.pass) {
-			return false, nil
-		}
-		h.left, h.pass = token.Ranges, time.Now().Add(a.cfg.Settle/2)
-		h.heads = a.nextInterruption()
-	}
-	for looks := 0; h.left > 0 && looks < looksAtAll && len(h.todo) == 0; h.left-- {
-		id := h.id
-		h.id = (h.id + 1) % token.Ranges
-		if a.isCopied(id) {
-			continue // what is dirty now will be known when the copy ends
-		}
-		if _, dirty := a.env.Marks.LeafRange(id); dirty == 0 {
-			h.awaited[id] = false
-			if purgeable, err := a.purgeable(ctx, v, id); err != nil || !purgeable {
-				if err != nil {
-					return true, err
-				}
-				continue
-			}
-		}
-		looks++
-		leaves, err := a.env.Marks.Leaves(ctx, id)
-		if err != nil {
-			return true, err
-		}
-		hot, rested := a.hot(id), h.endRests[id].Swap(false)
-		h.awaited[id] = h.awaited[id] || rested
-		for i := range leaves {
-			l := &leaves[i]
-			if rested {
-				delete(h.rests, l.Leaf)
-			}
-			if a.due(v, l, hot) && (h.awaited[id] || !a.leftToSeal(v, l)) {
-				h.todo = append(h.todo, l.Leaf)
-			}
-		}
-	}
-	return h.left > 0 || len(h.todo) > 0, nil
 }
 
 // wanted reports whether this node compares a leaf with anybody.

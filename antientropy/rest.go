@@ -136,8 +136,8 @@ func (a *AntiEntropy) mayHaveGarbage(v *schema.View, l *record.LeafState) bool {
 	return l.Clean || droppedSince || a.env.Tallies.MayHaveGarbage(l.Leaf, expired)
 }
 
-// leftToSeal reports whether a due leaf waits for the seal of its rows. That seal stores their sum, so a
+// leftToSeal reports whether a leaf waits for the seal of its rows. That seal stores their sum, so a
 // reading would hash them twice. Meanwhile the sums of writes verify the range.
 func (a *AntiEntropy) leftToSeal(v *schema.View, l *record.LeafState) bool {
-	return a.usesSums(v) && sumsRuns(v) && !a.mayHaveGarbage(v, l) && a.env.Engine.AwaitsSeal(l.Leaf)
+	return !l.Clean && a.usesSums(v) && sumsRuns(v) && !a.mayHaveGarbage(v, l) && a.env.Engine.AwaitsSeal(l.Leaf)
 }

@@ -1447,7 +1447,7 @@ paths:
         Each item is read as by a `GET` of its own, with the same rights, and has its own status. The items are not read at one moment.
         The response waits for the slowest item. With `Accept: application/x-ndjson` it has a result on each line.
 
-        Once the results reach 4 MiB, the other items get the status 413. An item that has not started after 2 s, or after `timeout`,
+        Once the results reach 4 MiB, the other items get the status 503. An item that has not started after 2 s, or after `timeout`,
         gets 504. Ask for those again. Nodes before release 0.7 respond with 404.
       parameters:
         - {$ref: "#/components/parameters/r"}

@@ -62,8 +62,9 @@ func (a *API) readMany(w *answer, r *http.Request) error {
 		return err
 	}
 	reads := make([]readset.Read, len(wanted))
+	planner := readPlanner{answer: w, checked: map[access.Scope]error{}}
 	for i := range wanted {
-		reads[i] = w.planRead(&wanted[i], opts)
+		reads[i] = planner.planRead(&wanted[i], opts)
 	}
 	atOnce, each := a.readsAtOnce(reads)
 	if err := w.hold(r.Context(), atOnce*each); err != nil {
@@ -117,23 +118,55 @@ func (a *API) readWanted(w *answer, r *http.Request) ([]wantedRow, error) {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
 	err = decoder.Decode(&body)
+	wrongType, _ := errors.AsType[*json.UnmarshalTypeError](err)
 	switch {
 	case !utf8.Valid(text):
 		return nil, problem.BadInput("body", "is not valid UTF-8")
-	case errors.As(err, new(*json.UnmarshalTypeError)):
-		return nil, problem.BadInput("body", "has a value of the wrong type: "+example)
+	case wrongType != nil:
+		return nil, problem.BadInput(cmp.Or(wrongType.Field, "body"), "has a value of the wrong type: "+example)
 	case err != nil:
 		return nil, problem.BadInput("body", "cannot be read ("+problem.Printable(strings.TrimPrefix(err.Error(), "json: "))+"): "+example)
 	case len(bytes.TrimSpace(text[decoder.InputOffset():])) > 0:
 		return nil, problem.BadInput("body", "has more than one JSON value: "+example)
 	case body.Reads == nil:
 		return nil, problem.BadInput("reads", "is missing: "+example)
+	case hasLoneSurrogate(text, body.Reads):
+		return nil, problem.BadInput("reads", "has a name with a lone surrogate: names must be valid Unicode")
 	}
 	return body.Reads, nil
 }
 
+// hasLoneSurrogate reports whether the decoder has put U+FFFD in place of an escape, and so made another name.
+func hasLoneSurrogate(text []byte, wanted []wantedRow) bool {
+	const replacement = "\ufffd"
+	decoded := 0
+	for _, row := range wanted {
+		decoded += strings.Count(row.Stream+row.Bucket+row.Key, replacement)
+	}
+	if decoded == 0 {
+		return false
+	}
+	return decoded > bytes.Count(text, []byte(replacement))+bytes.Count(bytes.ToLower(text), []byte(`\ufffd`))
+}
+
+// readPlanner plans the reads of one request.
+type readPlanner struct {
+	*answer
+	checked map[access.Scope]error
+}
+
+// mayRead checks each scope once, so that the items of one request cannot flood the audit log.
+func (w *readPlanner) mayRead(scope access.Scope) error {
+	err, checked := w.checked[scope]
+	if !checked {
+		err = w.caller.Check(&access.Grant{Right: access.Read, On: scope})
+		w.checked[scope] = err
+	}
+	return err
+}
+
 // planRead checks an item and the caller's right to it. A read that may not run has its error.
-func (w *answer) planRead(wanted *wantedRow, opts coordinator.ReadOptions) readset.Read {
+func (w *readPlanner) planRead(wanted *wantedRow, opts coordinator.ReadOptions) readset.Read {
 	read := readset.Read{Request: coordinator.ReadRequest{MaxRows: 1, MaxBytes: pageBytes, Options: opts}}
 	isEvent := wanted.Stream != "" || wanted.ID != ""
 	isValue := wanted.Bucket != "" || wanted.Key != ""
@@ -148,12 +181,12 @@ func (w *answer) planRead(wanted *wantedRow, opts coordinator.ReadOptions) reads
 	return read
 }
 
-func (w *answer) planEventRead(read *readset.Read, wanted *wantedRow) error {
+func (w *readPlanner) planEventRead(read *readset.Read, wanted *wantedRow) error {
 	stream := []byte(wanted.Stream)
 	if err := w.api.limits.CheckName("stream", stream); err != nil {
 		return err
 	}
-	if err := w.caller.Check(&access.Grant{Right: access.Read, On: access.Stream(wanted.Stream)}); err != nil {
+	if err := w.mayRead(access.Stream(wanted.Stream)); err != nil {
 		return err
 	}
 	if err := w.tenant.CheckStream(stream); err != nil {
@@ -183,8 +216,8 @@ func (w *answer) planEventRead(read *readset.Read, wanted *wantedRow) error {
 	return nil
 }
 
-func (w *answer) planValueRead(read *readset.Read, wanted *wantedRow) (err error) {
-	if err := w.caller.Check(&access.Grant{Right: access.Read, On: valuesScope}); err != nil {
+func (w *readPlanner) planValueRead(read *readset.Read, wanted *wantedRow) (err error) {
+	if err := w.mayRead(valuesScope); err != nil {
 		return err
 	}
 	q := &read.Request
@@ -231,7 +264,7 @@ func failedResult(p client.Problem, warning string) []byte {
 func (a *API) problemOfRead(err error) client.Problem {
 	switch {
 	case errors.Is(err, readset.ErrFull):
-		return problem.New("too-large", http.StatusRequestEntityTooLarge, "the response has reached its limit of 4 MiB: ask for this item again")
+		return problem.New("overloaded", http.StatusServiceUnavailable, "the response has reached its limit of 4 MiB: ask for this item again")
 	case errors.Is(err, readset.ErrLate):
 		return problem.New("timeout", http.StatusGatewayTimeout, "the reads before this one took too long: ask for this item again")
 	}

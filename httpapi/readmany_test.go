@@ -54,6 +54,13 @@ func TestEachReadHasItsOwnRightsAndStatus(t *testing.T) {
 	expect("", []int{403, 403, 403, 200, 403, 404, 403, 400, 400}, f.users.Add("values", "read table:dunlin.kv"))
 	expect("", []int{403, 403, 403, 403, 403, 403, 403, 400, 400}, f.users.Add("appender", "append s"))
 	f.want(f.do("POST /v1/read", readsOf(items...), jsonType), 401)
+
+	stranger := f.users.Add("stranger", "read nothing")
+	f.users.Audited()
+	f.statusesOf("", slices.Repeat(items[2:4], 100), stranger)
+	if lines := f.users.Audited(); len(lines) != 2 {
+		t.Errorf("two denials have left %d audit lines", len(lines))
+	}
 }
 
 func TestMalformedReadsAreRefused(t *testing.T) {
@@ -61,6 +68,7 @@ func TestMalformedReadsAreRefused(t *testing.T) {
 	one := readsOf(valueItem("k"))
 	for body, advice := range map[string]string{
 		"": "cannot be read", "{}": "reads is missing", "[" + valueItem("k") + "]": "wrong type", `{"reads":["k"]}`: "wrong type",
+		`{"reads":[{"bucket":"b","key":"\ud800"}]}`: "surrogate", `{"reads":[{"bucket":"b","key":17}]}`: "reads.key has",
 		`{"reads":[{"name":"k"}]}`: "unknown field", one + one: "more than one", one + "]": "more than one", one[:20]: "cannot be read",
 		readsOf(`{"bucket":"b","key":"` + "\xff" + `"}`):         "UTF-8",
 		readsOf(slices.Repeat([]string{valueItem("k")}, 257)...): "more than 256",
@@ -73,6 +81,7 @@ func TestMalformedReadsAreRefused(t *testing.T) {
 	if p := f.want(f.do("POST /v1/read?r=most", one, jsonType), 400); p["field"] != "r" {
 		t.Errorf("a wrong level: %v", p)
 	}
+	f.statusesOf("", []string{`{"bucket":"\uFFFD","key":"` + "\ufffd" + `\ud83d\ude00"}`})
 	if got := f.statusesOf("", nil); len(got) > 0 {
 		t.Errorf("no reads have the results %v", got)
 	}
@@ -84,7 +93,7 @@ func TestReadsEndAtTheirLimitOfBytes(t *testing.T) {
 	f.want(f.do("PUT /v1/kv/b/k", strings.Repeat("x", size)), 200)
 	statuses := f.statusesOf("", slices.Repeat([]string{valueItem("k")}, keys))
 	slices.Sort(statuses)
-	if want := slices.Concat(slices.Repeat([]int{200}, 4), slices.Repeat([]int{413}, keys-4)); !slices.Equal(statuses, want) {
+	if want := slices.Concat(slices.Repeat([]int{200}, 4), slices.Repeat([]int{503}, keys-4)); !slices.Equal(statuses, want) {
 		t.Errorf("statuses %v", statuses)
 	}
 	values, err := f.goClient("", func(*client.Config) {}).GetMany(t.Context(), "b", slices.Repeat([]string{"k"}, 8), "")

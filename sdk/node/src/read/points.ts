@@ -48,7 +48,10 @@ export class PointRead {
   }
 
   static ofEvent(ref: EventRef): PointRead {
-    return new PointRead({ stream: checkName("stream", ref?.stream), id: checkId("id", ref?.id) });
+    if (ref?.stream === undefined) {
+      throw invalid("an item of events", ref, "give an object with stream and id");
+    }
+    return new PointRead({ stream: checkName("stream", ref.stream), id: checkId("id", ref.id) });
   }
 }
 

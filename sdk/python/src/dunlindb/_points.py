@@ -61,7 +61,7 @@ def of_value(bucket: Name, key: Name) -> PointRead:
 
 
 def of_values(bucket: Name, keys: Iterable[Name]) -> list[PointRead]:
-    if isinstance(keys, str):
+    if isinstance(keys, str | bytes):
         raise InvalidRequest(f"keys is {keys!r}: give a list of keys, or call get")
     return [of_value(bucket, key) for key in keys]
 

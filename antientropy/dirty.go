@@ -1,0 +1,98 @@
+package antientropy
+
+import (
+	"context"
+	"time"
+
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// This file finds the leaves that are to be hashed, in passes over all ranges.
+
+const (
+	looksAtAll = 16 // ranges that are looked at in one step
+	// waitPasses is how many passes leave out a range that waits for a seal. Under steady writes all ranges
+	// do, and reading their leaves in each pass would be most of what anti-entropy costs.
+	waitPasses = 3
+)
+
+// sealWait is a range that had no leaf to hash, and one with unsealed rows.
+type sealWait struct {
+	passes int // that may still leave it out
+	dirty  int // leaves that it had; one more, such as that of a deleted partition, ends the wait
+}
+
+// findDirty looks at some ranges for dirty leaves that have settled. looked is false when the pass is over.
+func (a *AntiEntropy) findDirty(ctx context.Context, v *schema.View) (looked bool, err error) {
+	h := &a.hashing
+	if h.left == 0 {
+		if time.Now().Before(h.pass) {
+			return false, nil
+		}
+		h.left, h.pass = token.Ranges, time.Now().Add(a.cfg.Settle/2)
+		h.heads = a.nextInterruption()
+	}
+	for looks := 0; h.left > 0 && looks < looksAtAll && len(h.todo) == 0; h.left-- {
+		id := h.id
+		h.id = (h.id + 1) % token.Ranges
+		worth, err := a.worthALook(ctx, v, id)
+		if worth {
+			looks++
+			err = a.findDueLeaves(ctx, v, id)
+		}
+		if err != nil {
+			return true, err
+		}
+	}
+	return h.left > 0 || len(h.todo) > 0, nil
+}
+
+// worthALook reports whether this pass reads the leaves of a range.
+func (a *AntiEntropy) worthALook(ctx context.Context, v *schema.View, id token.RangeID) (bool, error) {
+	h := &a.hashing
+	if a.isCopied(id) {
+		return false, nil // what is dirty now will be known when the copy ends
+	}
+	_, dirty := a.env.Marks.LeafRange(id)
+	if dirty == 0 {
+		h.awaited[id] = false
+		return a.purgeable(ctx, v, id)
+	}
+	wait := &h.waits[id]
+	if wait.passes > 0 && wait.dirty == dirty && !h.full && !h.endRests[id].Load() {
+		wait.passes--
+		return false, nil
+	}
+	*wait = sealWait{dirty: dirty}
+	return true, nil
+}
+
+// findDueLeaves adds to hashing.todo, which is empty.
+func (a *AntiEntropy) findDueLeaves(ctx context.Context, v *schema.View, id token.RangeID) error {
+	h := &a.hashing
+	leaves, err := a.env.Marks.Leaves(ctx, id)
+	if err != nil {
+		return err
+	}
+	hot := a.hot(id)
+	rested := h.endRests[id].Swap(false)
+	h.awaited[id] = h.awaited[id] || rested
+	waits := false
+	for i := range leaves {
+		l := &leaves[i]
+		if rested {
+			delete(h.rests, l.Leaf)
+		}
+		switch {
+		case !h.awaited[id] && a.leftToSeal(v, l):
+			waits = true
+		case a.due(v, l, hot):
+			h.todo = append(h.todo, l.Leaf)
+		}
+	}
+	if waits && len(h.todo) == 0 {
+		h.waits[id].passes = waitPasses
+	}
+	return nil
+}
