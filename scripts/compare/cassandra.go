@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
@@ -55,7 +57,8 @@ var cassandraOpens = []string{
 	"java.base/java.io", "java.base/java.nio", "java.base/java.lang", "java.base/java.lang.reflect",
 	"java.base/java.util", "java.base/java.util.concurrent", "java.base/java.util.concurrent.atomic",
 	"java.base/sun.nio.ch", "java.base/jdk.internal.misc", "java.base/jdk.internal.ref",
-	"java.rmi/sun.rmi.registry", "jdk.management/com.sun.management.internal",
+	"java.rmi/sun.rmi.registry", "java.rmi/sun.rmi.server", "java.management.rmi/com.sun.jmx.remote.internal.rmi",
+	"java.management/com.sun.jmx.remote.security", "jdk.management/com.sun.management.internal",
 }
 
 func startCassandra(ctx context.Context, s *system, o *options, dir string) error {
@@ -67,6 +70,12 @@ func startCassandra(ctx context.Context, s *system, o *options, dir string) erro
 	if err != nil {
 		return err
 	}
+	ports, err := servers.FreePorts(len(hosts)) // of JMX
+	if err != nil {
+		return err
+	}
+	s.files = cassandraFiles
+	s.flush = func(ctx context.Context) error { return flushCassandra(ctx, o.jars, ports) }
 	for i, host := range hosts {
 		name := fmt.Sprint("cassandra", i+1)
 		home := filepath.Join(dir, name)
@@ -79,7 +88,7 @@ func startCassandra(ctx context.Context, s *system, o *options, dir string) erro
 		if err != nil {
 			return err
 		}
-		if err := s.nodes.Launch(dir, name, "java", cassandraArgs(home, o.jars, agents[0])...); err != nil {
+		if err := s.nodes.Launch(dir, name, "java", cassandraArgs(home, o.jars, agents[0], ports[i])...); err != nil {
 			return err
 		}
 	}
@@ -95,10 +104,23 @@ func startCassandra(ctx context.Context, s *system, o *options, dir string) erro
 			return err
 		}
 	}
-	return connectCQL(ctx, s, hosts)
+	return connectCQL(ctx, s, hosts, "")
 }
 
-func cassandraArgs(home, jars, agent string) []string {
+// flushCassandra runs nodetool for each node.
+func flushCassandra(ctx context.Context, jars string, ports []int) error {
+	for _, port := range ports {
+		args := append(openPackages(), "-XX:TieredStopAtLevel=1", "-cp", filepath.Join(jars, "*"),
+			"org.apache.cassandra.tools.NodeTool", "-h", "127.0.0.1", "-p", strconv.Itoa(port), "flush", "bench")
+		nodetool := exec.CommandContext(ctx, "java", args...)
+		if out, err := nodetool.CombinedOutput(); err != nil {
+			return fmt.Errorf("nodetool flush: %w: %.500s", err, out)
+		}
+	}
+	return nil
+}
+
+func cassandraArgs(home, jars, agent string, jmxPort int) []string {
 	args := []string{
 		"-Xms2g", "-Xmx2g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=300", "-XX:+PerfDisableSharedMem", "-XX:+ExitOnOutOfMemoryError",
 		"-XX:-UseDynamicNumberOfCompilerThreads", // a thread that has exited could not be told from the rest
@@ -106,14 +128,20 @@ func cassandraArgs(home, jars, agent string) []string {
 		"-Djava.net.preferIPv4Stack=true",
 		"-Dlogback.configurationFile=" + filepath.Join(home, "logback.xml"),
 		"-Dcassandra-foreground=yes",
+		fmt.Sprint("-Dcassandra.jmx.local.port=", jmxPort),
 		"-Dcassandra.config=file://" + filepath.Join(home, "cassandra.yaml"),
 		"-Dcassandra.storagedir=" + home,
 		// These let three empty nodes start at once.
 		"-Dcassandra.skip_wait_for_gossip_to_settle=0", "-Dcassandra.ring_delay_ms=1000",
 		"-Dcassandra.consistent.rangemovement=false", "-Dcassandra.allow_unsafe_join=true",
 	}
+	args = append(args, openPackages()...)
+	return append(args, "-cp", filepath.Join(jars, "*"), "org.apache.cassandra.service.CassandraDaemon")
+}
+
+func openPackages() (args []string) {
 	for _, pkg := range cassandraOpens {
 		args = append(args, "--add-opens="+pkg+"=ALL-UNNAMED")
 	}
-	return append(args, "-cp", filepath.Join(jars, "*"), "org.apache.cassandra.service.CassandraDaemon")
+	return args
 }

@@ -10,11 +10,13 @@ import (
 
 const cqlKeyspace = "CREATE KEYSPACE IF NOT EXISTS bench WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': %d}"
 
-// Dunlin and Cassandra get the same schema, statements and driver.
-var cqlSchema = []string{
-	"CREATE TABLE IF NOT EXISTS bench.events (stream text, id timeuuid, data blob, PRIMARY KEY (stream, id)) WITH CLUSTERING ORDER BY (id DESC)",
-	"SELECT id FROM bench.events WHERE stream = 'ready'", // at ALL, it succeeds once every node has the table
-}
+// Dunlin and Cassandra get the same schema, statements and driver. Only Dunlin's table has time windows, so
+// that its rows are sealed as events are, and a read by CQL is the same work as one by HTTP.
+const (
+	cqlTable      = "CREATE TABLE IF NOT EXISTS bench.events (stream text, id timeuuid, data blob, PRIMARY KEY (stream, id)) WITH CLUSTERING ORDER BY (id DESC)"
+	dunlinWindows = " AND windows = {'width': '1w'}"
+	cqlReady      = "SELECT id FROM bench.events WHERE stream = 'ready'" // at ALL, it succeeds once every node has the table
+)
 
 const (
 	cqlInsert = "INSERT INTO events (stream, id, data) VALUES (?, ?, ?)"
@@ -22,7 +24,7 @@ const (
 	cqlGet    = "SELECT data FROM events WHERE stream = ? AND id = ?"
 )
 
-func connectCQL(ctx context.Context, s *system, hosts []string) error {
+func connectCQL(ctx context.Context, s *system, hosts []string, tableOptions string) error {
 	cluster := gocql.NewCluster(hosts...)
 	cluster.Timeout, cluster.ConnectTimeout = 30*time.Second, 30*time.Second
 	cluster.Logger = gocql.NewLogger(gocql.LogLevelNone)
@@ -33,7 +35,7 @@ func connectCQL(ctx context.Context, s *system, hosts []string) error {
 			return err
 		}
 		defer session.Close()
-		err = define(ctx, session, append([]string{fmt.Sprintf(cqlKeyspace, len(hosts))}, cqlSchema...))
+		err = define(ctx, session, []string{fmt.Sprintf(cqlKeyspace, len(hosts)), cqlTable + tableOptions, cqlReady})
 		if err != nil {
 			fmt.Printf("%s is not ready: %v\n", s.name, err)
 		}

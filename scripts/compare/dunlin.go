@@ -31,11 +31,12 @@ func startDunlin(binary string, network int, connect func(context.Context, *syst
 			return err
 		}
 		s.nodes, s.dunlin, s.healthy = cluster.Group, cluster, cluster.Formed
+		s.files = dunlinFiles
 		return connect(ctx, s, cluster)
 	}
 }
 
-// connectClient uses the Go client, which gathers concurrent appends into batches.
+// connectClient uses the Go client, which gathers concurrent appends and reads into batches.
 func connectClient(_ context.Context, s *system, cluster *servers.Dunlin) error {
 	one := &bench.Nodes{ReadLevel: "one", ShareRequests: true}
 	quorum := &bench.Nodes{ReadLevel: "quorum", ShareRequests: true}
@@ -47,7 +48,7 @@ func connectClient(_ context.Context, s *system, cluster *servers.Dunlin) error 
 }
 
 func connectDunlinCQL(ctx context.Context, s *system, cluster *servers.Dunlin) error {
-	return connectCQL(ctx, s, cluster.Hosts)
+	return connectCQL(ctx, s, cluster.Hosts, dunlinWindows)
 }
 
 // connectHTTP uses net/http alone, with one request for each call, as programs in other languages do.

@@ -38,6 +38,7 @@ func startEtcd(ctx context.Context, s *system, o *options, dir string) error {
 	if err != nil {
 		return err
 	}
+	s.files = etcdFiles
 	s.one = &etcdTarget{client: c, read: []clientv3.OpOption{clientv3.WithSerializable()}}
 	s.quorum = &etcdTarget{client: c}
 	s.healthy = func(ctx context.Context) error { return checkEtcd(ctx, c) }

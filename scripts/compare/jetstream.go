@@ -15,31 +15,35 @@ import (
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 
-// startJetStream starts NATS JetStream: one stream with three replicas, and a subject for each
-// of the load's streams. With sync, each write is synced before it is acknowledged, as in
-// Dunlin; by default JetStream syncs every two minutes. It has no read from a majority.
-func startJetStream(sync bool) func(context.Context, *system, *options, string) error {
-	return func(ctx context.Context, s *system, o *options, dir string) error {
-		return launchJetStream(ctx, s, filepath.Join(o.servers, "nats-server"), dir, sync)
-	}
+// jetstreamSetup is NATS JetStream with one stream of three replicas, and a subject for each of the
+// load's streams. It has no read from a majority.
+type jetstreamSetup struct {
+	sync       bool // each write is synced before it is acknowledged, as in Dunlin; by default every two minutes
+	compressed bool
+	publishing publishing
 }
 
-func launchJetStream(ctx context.Context, s *system, binary, dir string, sync bool) error {
-	urls, err := s.nodes.LaunchNATS(binary, dir, sync)
+func (setup jetstreamSetup) start(ctx context.Context, s *system, o *options, dir string) error {
+	urls, err := s.nodes.LaunchNATS(filepath.Join(o.servers, "nats-server"), dir, setup.sync)
 	if err != nil {
 		return err
 	}
-	t := new(jetstreamTarget)
-	s.one, s.healthy = t, t.check
+	t := &jetstreamTarget{publishing: setup.publishing}
+	s.one, s.healthy, s.files = t, t.check, jetstreamFiles
 	for i := range 3 { // clients are spread over the nodes, as Dunlin's are
 		if err := t.connect(ctx, s.nodes, urls[i]); err != nil {
 			return err
 		}
 	}
+	config := jetstream.StreamConfig{
+		Name: "bench", Subjects: []string{"bench.*"}, Replicas: 3, Storage: jetstream.FileStorage, AllowDirect: true,
+		AllowAtomicPublish: setup.publishing == atomicBatches, AllowBatchPublish: setup.publishing == fastBatches,
+	}
+	if setup.compressed {
+		config.Compression = jetstream.S2Compression
+	}
 	return s.nodes.Until(ctx, retryPause, func(ctx context.Context) error {
-		_, err := t.connections[0].CreateStream(ctx, jetstream.StreamConfig{
-			Name: "bench", Subjects: []string{"bench.*"}, Replicas: 3, Storage: jetstream.FileStorage, AllowDirect: true,
-		})
+		_, err := t.connections[0].CreateStream(ctx, config)
 		return err
 	})
 }
@@ -48,6 +52,7 @@ func launchJetStream(ctx context.Context, s *system, binary, dir string, sync bo
 type jetstreamTarget struct {
 	connections []jetstream.JetStream
 	turn        atomic.Uint64
+	publishing  publishing
 }
 
 func (t *jetstreamTarget) connect(ctx context.Context, nodes servers.Group, url string) error {
@@ -98,6 +103,9 @@ func (t *jetstreamTarget) Append(ctx context.Context, stream string, data [][]by
 	if len(data) == 1 {
 		_, err := js.Publish(ctx, subject(stream), data[0])
 		return acknowledged(1, err)
+	}
+	if t.publishing != plainPublishing {
+		return acknowledged(len(data), publishBatch(ctx, js.Conn(), t.publishing, subject(stream), data))
 	}
 	acks := make([]jetstream.PubAckFuture, len(data))
 	for i, d := range data {

@@ -26,7 +26,7 @@ type load struct {
 	mode           bench.Mode
 	clients, batch int
 	quorum         bool // of reads
-	logs           bool // scattered log events, in place of random text for one stream
+	payload        payload
 	// open names the open loop that follows the rounds, if there is one. The rounds give it its rate.
 	open string
 	// statement, if there is one, replaces the reads and writes of events.
@@ -39,13 +39,14 @@ var loads = []load{
 	{name: "Read one event from a quorum", mode: bench.Get, clients: 64, batch: 1, quorum: true},
 	{name: "Read a page of 100 from one replica", mode: bench.Read, clients: 64, batch: 1},
 	{name: "Read a page of 100 from a quorum", mode: bench.Read, clients: 64, batch: 1, quorum: true},
-	{name: "Write single events, 256 clients", mode: bench.Write, clients: clientsMax, batch: 1, open: report.OpenPrefix + "single events"},
-	{name: "Write single events, one client", mode: bench.Write, clients: 1, batch: 1},
+	{name: "Write single log events, 256 clients", mode: bench.Write, clients: clientsMax, batch: 1, open: report.OpenPrefix + "single log events"},
+	{name: "Write single log events, one client", mode: bench.Write, clients: 1, batch: 1},
 	batches,
-	{name: "Write scattered log events, 64 clients", mode: bench.Write, clients: 64, batch: 100, logs: true, open: report.OpenPrefix + "scattered log events"},
+	{name: "Write batches of 100, random text", mode: bench.Write, clients: 64, batch: 100, payload: randomEvents},
+	{name: "Write scattered log events, 64 clients", mode: bench.Write, clients: 64, batch: 100, payload: scatteredLogs, open: report.OpenPrefix + "scattered log events"},
 }
 
-var batches = load{name: "Write batches of 100, 64 clients", mode: bench.Write, clients: 64, batch: 100, open: report.OpenPrefix + "batches of 100"}
+var batches = load{name: "Write batches of 100 log events", mode: bench.Write, clients: 64, batch: 100, open: report.OpenPrefix + "batches of 100 log events"}
 
 // choose returns the loads whose names match. An open loop brings the rounds that it needs.
 func choose(all []load, names *regexp.Regexp) (chosen []load) {
@@ -66,8 +67,8 @@ var seeds atomic.Uint64
 func (l load) config(d time.Duration) bench.Config {
 	c := bench.DefaultConfig()
 	c.Mode, c.Clients, c.Batch, c.Duration, c.Streams, c.Seed = l.mode, l.clients, l.batch, d, streams, seeds.Add(1)
-	if l.logs {
-		c.ValueSize = 2 // the least; that target makes its own events
+	if l.payload != randomEvents && l.statement == nil {
+		c.ValueSize = 2 // the least; the target makes its own events
 	}
 	return c
 }
@@ -89,8 +90,10 @@ func (l load) contenders(systems []*system) (all []contender) {
 			target = &fairTarget{Target: &statementTarget{cqlTarget{system: s}, *l.statement}}
 		case l.quorum:
 			target = s.quorum
-		case l.logs:
+		case l.payload == scatteredLogs:
 			target = s.scattered
+		case l.payload == logEvents:
+			target = logTarget{target}
 		}
 		if target != nil {
 			all = append(all, contender{s, target})
@@ -107,11 +110,11 @@ func (l load) prepare(ctx context.Context, o *options, s *system) error {
 	if l.mode == bench.Write || s.filled {
 		return nil
 	}
-	if err := fill(ctx, s.one, o.stored); err != nil {
+	if err := fill(ctx, logTarget{s.one}, o.stored); err != nil {
 		return fmt.Errorf("fill: %w", err)
 	}
 	s.filled = true
-	return s.finishWork(ctx)
+	return s.finishWork(ctx, true)
 }
 
 // run gives the contenders their turns, and saves each result at once. A contender that fails
@@ -159,7 +162,7 @@ func (l load) run(ctx context.Context, o *options, systems []*system, all *repor
 	rate := all.CommonRate(l.name, names)
 	fmt.Printf("== %s: %.0f events a second\n", l.open, rate)
 	each(1, func(c contender) (report.Result, error) {
-		return measure(ctx, c.system, func() (report.Result, error) { return l.openLoop(ctx, c, rate, o.open) })
+		return l.measureAll(ctx, c.system, func() (report.Result, error) { return l.openLoop(ctx, c, rate, o.open) })
 	})
 	return failures
 }
@@ -181,7 +184,7 @@ func (l load) topRate(ctx context.Context, o *options, c contender) (report.Resu
 	if l.mode == bench.Write && l.statement == nil {
 		length = cmp.Or(o.eachWrite, o.each)
 	}
-	result, err := measure(ctx, c.system, func() (report.Result, error) { return l.closedLoop(ctx, c, length) })
+	result, err := l.measureAll(ctx, c.system, func() (report.Result, error) { return l.closedLoop(ctx, c, length) })
 	if err != nil || l.mode != bench.Write || result.Count == 0 {
 		return result, err
 	}
@@ -193,8 +196,27 @@ func (l load) topRate(ctx context.Context, o *options, c contender) (report.Resu
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
+// measureAll is measure until the events that a load writes are in their lasting form.
+func (l load) measureAll(ctx context.Context, s *system, load func() (report.Result, error)) (report.Result, error) {
+	if l.mode != bench.Write || l.statement != nil {
+		return measure(ctx, s, false, load)
+	}
+	before, err := s.keptBytes()
+	if err != nil {
+		return report.Result{}, err
+	}
+	result, err := measure(ctx, s, true, load)
+	if err != nil {
+		return result, err
+	}
+	after, err := s.keptBytes()
+	result.Kept = (after - before) / float64(max(result.Count, 1))
+	return result, err
+}
+
 // measure runs a load, and adds to its result what the servers spent on it, then and afterwards.
-func measure(ctx context.Context, s *system, load func() (report.Result, error)) (report.Result, error) {
+// settles is as for finishWork.
+func measure(ctx context.Context, s *system, settles bool, load func() (report.Result, error)) (report.Result, error) {
 	sealedBefore, mergedBefore, err := s.sealing(ctx)
 	if err := cmp.Or(s.nodes.Check(), err, s.nodes.ResetPeakMemory()); err != nil {
 		return report.Result{}, err
@@ -206,7 +228,7 @@ func measure(ctx context.Context, s *system, load func() (report.Result, error))
 	}
 	underLoad := s.nodes.Usage().Since(before)
 	sealed, merged, err := s.sealing(ctx)
-	if err := cmp.Or(err, s.finishWork(ctx)); err != nil {
+	if err := cmp.Or(err, s.finishWork(ctx, settles)); err != nil {
 		return report.Result{}, err
 	}
 	used, n := s.nodes.Usage().Since(before), float64(max(result.Count, 1))

@@ -2,14 +2,11 @@ package main
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
-	"github.com/dunlindb/dunlin/bench"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/loop"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 )
@@ -20,12 +17,7 @@ func (l load) openLoop(ctx context.Context, c contender, rate float64, d time.Du
 	began := time.Now()
 	schedule := loop.Schedule{Rate: rate / float64(l.batch), Length: d, Callers: l.clients}
 	got := schedule.Measure(ctx, func(ctx context.Context) error {
-		data := make([][]byte, l.batch)
-		if !l.logs { // that target makes its own events
-			for i := range data {
-				data[i] = randomText(bench.DefaultConfig().ValueSize)
-			}
-		}
+		data := make([][]byte, l.batch) // the target makes its own events
 		n, err := c.target.Append(ctx, fmt.Sprint("bench/", rand.IntN(streams)), data)
 		stored.Add(int64(n))
 		return err
@@ -39,15 +31,4 @@ func (l load) openLoop(ctx context.Context, c contender, rate float64, d time.Du
 		PerSecond: float64(stored.Load()) / max(d, time.Since(began)).Seconds(),
 		P50:       ms(50), P99: ms(99), P999: ms(99.9),
 	}, nil
-}
-
-// randomText returns a JSON string with six random bits in a letter, as the closed loops write.
-func randomText(size int) []byte {
-	bits := make([]byte, 0, size)
-	for len(bits)*8 < size*6 {
-		bits = binary.LittleEndian.AppendUint64(bits, rand.Uint64())
-	}
-	text := base64.RawURLEncoding.AppendEncode(nil, bits)[:size]
-	text[0], text[size-1] = '"', '"'
-	return text
 }

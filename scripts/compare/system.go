@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"sync"
 	"time"
 
@@ -23,14 +24,19 @@ type system struct {
 	start func(ctx context.Context, s *system, o *options, dir string) error
 	jvm   bool
 	cql   bool // it sets session, and takes the loads that are statements
-	logs  bool // it sets scattered, and takes the loads of log events
+	logs  bool // it sets scattered, and takes the load of scattered log events
 	open  bool // it takes the open loops
+	// onlyBatches is for a variant that differs from another system only in how it writes batches.
+	onlyBatches bool
 
-	dir    string // of the nodes' data
+	dir    string         // of the nodes' data
+	files  *regexp.Regexp // below dir, in which the events stay
 	nodes  servers.Group
 	dunlin *servers.Dunlin // nil for the other systems
 	// healthy returns an error unless all nodes serve, and see each other.
 	healthy func(context.Context) error
+	// flush moves the events from memory to their files; nil: the system does so by itself.
+	flush func(context.Context) error
 	// Both targets wait for a majority when they write. They read from one replica, or from a
 	// majority; quorum is nil if the system cannot.
 	one, quorum bench.Target
@@ -63,8 +69,11 @@ func systems(o *options) []*system {
 	}
 	return append(all,
 		&system{name: "Cassandra", start: startCassandra, jvm: true, cql: true, open: true},
-		&system{name: "JetStream, sync", start: startJetStream(true), open: true},
-		&system{name: "JetStream, no sync", start: startJetStream(false)},
+		&system{name: "JetStream, sync", start: jetstreamSetup{sync: true}.start, open: true},
+		&system{name: "JetStream, sync, S2", start: jetstreamSetup{sync: true, compressed: true}.start, onlyBatches: true},
+		&system{name: "JetStream, sync, fast", start: jetstreamSetup{sync: true, publishing: fastBatches}.start, onlyBatches: true},
+		&system{name: "JetStream, sync, atomic", start: jetstreamSetup{sync: true, publishing: atomicBatches}.start, onlyBatches: true},
+		&system{name: "JetStream, no sync", start: jetstreamSetup{}.start},
 		&system{name: "etcd", start: startEtcd},
 	)
 }
@@ -96,7 +105,7 @@ func (s *system) launch(ctx context.Context, o *options, parent string) error {
 }
 
 func (s *system) takes(l load) bool {
-	return (s.cql || l.statement == nil) && (s.logs || !l.logs)
+	return (s.cql || l.statement == nil) && (s.logs || l.payload != scatteredLogs) && (!s.onlyBatches || l.batch > 1)
 }
 
 // stop may be called twice.
@@ -113,7 +122,7 @@ func (s *system) relaunch(ctx context.Context, o *options, parent string) error 
 	if err := os.RemoveAll(s.dir); err != nil {
 		return err
 	}
-	*s = system{name: s.name, start: s.start, jvm: s.jvm, cql: s.cql, logs: s.logs, open: s.open}
+	*s = system{name: s.name, start: s.start, jvm: s.jvm, cql: s.cql, logs: s.logs, open: s.open, onlyBatches: s.onlyBatches}
 	return s.launch(ctx, o, parent)
 }
 

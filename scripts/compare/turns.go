@@ -50,12 +50,22 @@ func (s *system) runAlone(ctx context.Context, systems []*system) (time.Duration
 	return s.nodes.Usage().Since(before).CPU, err
 }
 
-// finishWork waits for the background work that writes have caused, so that no pause puts it off.
-func (s *system) finishWork(ctx context.Context) error {
+// finishWork waits for the background work that writes have caused, so that no pause puts it off. With
+// settles, that includes what a system does only later: Dunlin's repacking and hashing, and Cassandra's flush.
+func (s *system) finishWork(ctx context.Context, settles bool) (err error) {
+	lastWrite := time.Now()
 	if s.dunlin != nil {
-		if err := s.dunlin.AwaitLastSeal(ctx); err != nil {
-			return err
-		}
+		err = s.dunlin.AwaitLastSeal(ctx)
+	}
+	switch {
+	case err != nil || !settles:
+	case s.dunlin != nil:
+		err = s.dunlin.AwaitSettled(ctx, lastWrite)
+	case s.flush != nil:
+		err = s.flush(ctx)
+	}
+	if err != nil {
+		return err
 	}
 	return s.nodes.AwaitQuiet(ctx, backgroundLimit)
 }

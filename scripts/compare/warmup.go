@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/dunlindb/dunlin/bench"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 )
 
@@ -16,6 +17,8 @@ const (
 	warmPercent = 5
 	// warmNice gives a compiler thread the weight of nine other threads.
 	warmNice = -10
+	// warmWrites is how long other systems are written to, which opens their connections.
+	warmWrites = 100 * time.Millisecond
 )
 
 func (l load) warmUp(ctx context.Context, o *options, c contender, all *report.Compared) error {
@@ -27,12 +30,14 @@ func (l load) warmUp(ctx context.Context, o *options, c contender, all *report.C
 		if err == nil {
 			fmt.Println(warmup)
 			all.Warmups = append(all.Warmups, warmup)
+			err = c.finishWork(ctx, true) // or the first turn would pay for the flush
 		}
 		return err
 	}
+	// What this writes counts for the first turn, so it is little.
 	d := min(o.each, time.Second)
-	if c.cql && l.batch > 1 {
-		d = o.each // large, empty memtables would take much of the first turn without a flush
+	if l.mode == bench.Write {
+		d = min(d, warmWrites)
 	}
 	_, err := l.closedLoop(ctx, c, d)
 	if err != nil {
@@ -52,7 +57,7 @@ func (l load) warmUpJVM(ctx context.Context, o *options, c contender) (warmup re
 	}
 	calm := 0
 	for left := o.warmup; left > 0 && calm < warmSteps; left -= warmStep {
-		result, err := measure(ctx, c.system, func() (report.Result, error) { return l.closedLoop(ctx, c, min(left, warmStep)) })
+		result, err := measure(ctx, c.system, false, func() (report.Result, error) { return l.closedLoop(ctx, c, min(left, warmStep)) })
 		if err != nil {
 			return warmup, err
 		}

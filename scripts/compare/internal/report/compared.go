@@ -51,11 +51,12 @@ type Result struct {
 	P50       float64 `json:"p50_ms"`
 	P99       float64 `json:"p99_ms"`
 	P999      float64 `json:"p99_9_ms"`
-	CPU       float64 `json:"cpu_us_each"`            // of all nodes, without JIT
-	JIT       float64 `json:"jit_us_each,omitempty"`  // near 0 once a JVM has warmed up
-	Written   float64 `json:"written_bytes_each"`     // by all nodes
-	Memory    float64 `json:"memory_mib"`             // the highest peak of a node in the turn
-	Resume    float64 `json:"resume_cpu_s,omitempty"` // of all nodes, between the end of their pause and the turn
+	CPU       float64 `json:"cpu_us_each"`               // of all nodes, without JIT
+	JIT       float64 `json:"jit_us_each,omitempty"`     // near 0 once a JVM has warmed up
+	Written   float64 `json:"written_bytes_each"`        // by all nodes
+	Kept      float64 `json:"kept_bytes_each,omitempty"` // by one node, once its work is done
+	Memory    float64 `json:"memory_mib"`                // the highest peak of a node in the turn
+	Resume    float64 `json:"resume_cpu_s,omitempty"`    // of all nodes, between the end of their pause and the turn
 
 	// Deferred is the part of the CPU time that the nodes took after the last response.
 	Deferred float64 `json:"deferred_cpu_s,omitempty"`
@@ -81,8 +82,8 @@ func (r Result) JITPercent() float64 {
 
 // String describes the result in one line.
 func (r Result) String() string {
-	return fmt.Sprintf("%-26s %8.0f/s, each %7.1f µs CPU (JIT %.0f %%) and %5.0f bytes written; p50 %.2f, p99 %.2f, p99.9 %.2f ms; %4.0f MiB, %d failed, %d unsent",
-		r.System, r.PerSecond, r.CPU, r.JITPercent(), r.Written, r.P50, r.P99, r.P999, r.Memory, r.Failed, r.Unsent)
+	return fmt.Sprintf("%-26s %8.0f/s, each %7.1f µs CPU (JIT %.0f %%), %5.0f bytes written and %3.0f kept; p50 %.2f, p99 %.2f, p99.9 %.2f ms; %4.0f MiB, %d failed, %d unsent",
+		r.System, r.PerSecond, r.CPU, r.JITPercent(), r.Written, r.Kept, r.P50, r.P99, r.P999, r.Memory, r.Failed, r.Unsent)
 }
 
 // figure is one measure of the comparison. It gets a table, and a chart if it has a file.
@@ -101,6 +102,7 @@ func (f figure) title() string {
 var figures = []figure{
 	{"Events or requests a second", "higher", "throughput.svg", func(r Result) float64 { return r.PerSecond }},
 	{"CPU of all nodes for an event or request, µs", "lower", "cpu.svg", func(r Result) float64 { return r.CPU }},
+	{"Bytes that a node keeps for an event", "lower", "", func(r Result) float64 { return r.Kept }},
 	{"p99 of a request, ms", "lower", "p99.svg", func(r Result) float64 { return r.P99 }},
 	{"Peak resident memory of a node, MiB", "lower", "memory.svg", func(r Result) float64 { return r.Memory }},
 	{"Writes a second, without the work that followed them", "higher", "", func(r Result) float64 { return r.Burst }},

@@ -10,7 +10,7 @@ import (
 const natsConfig = `server_name: n%d
 listen: 127.0.0.1:%d
 cluster { name: compare, listen: 127.0.0.1:%d, routes: [%s] }
-jetstream { store_dir: %q%s }
+jetstream { store_dir: %q%s, limits { batch { max_inflight_per_stream: 1000 } } }
 `
 
 // LaunchNATS adds three NATS servers with JetStream to the group, and returns their URLs. With sync,
