@@ -92,16 +92,21 @@ func (m *Monitor) acceptHere(ctx context.Context, seen hlc.Timestamp, within tim
 		m.env.Logger.Warn("an operator has confirmed this machine's time for writes; deletion needs most members", "time", now.Time())
 		return false, nil
 	}
-	m.mu.Lock()
-	m.trust(now)
-	m.kept.Watched = hlc.Day
-	m.mu.Unlock()
+	m.follow(now)
 	m.env.Logger.Warn("an operator has confirmed the machines' time: deletion follows it", "time", now.Time())
 	// The operator hears of a success, so a power cut in the next second must not bring the lag back.
 	if err := m.store(ctx, true); err != nil {
 		return false, fmt.Errorf("this node follows the time, but would forget that in a crash; repeat the command: %w", err)
 	}
 	return true, nil
+}
+
+// follow makes deletion follow a time that an operator has confirmed.
+func (m *Monitor) follow(now hlc.Timestamp) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.trust(now)
+	m.kept.Watched = hlc.Day
 }
 
 // trust ends the lag. A node without a peer stays a day behind all the same. m.mu is held.

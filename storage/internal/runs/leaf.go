@@ -82,7 +82,7 @@ func (s *Store) AwaitsSeal(l record.Leaf) bool {
 	for _, src := range s.list() {
 		if src.kind != run {
 			unsealed += src.size
-			young = young || time.Since(src.created) < sealPatience && src.mayHave(&rows)
+			young = young || (time.Since(src.created) < sealPatience && src.mayHave(&rows))
 		}
 	}
 	return young && unsealed >= s.cfg.IdleBytes
