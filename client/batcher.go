@@ -10,9 +10,10 @@ import (
 
 const (
 	// appendPermits is how many append requests of one level are in flight before further appends
-	// wait, and share the next one. A caller waits for about 1/appendPermits of a round trip. Reads
-	// have as many permits of their own.
+	// wait, and share the next one. A caller waits for about 1/appendPermits of a round trip.
 	appendPermits = 4
+	// readPermits is the same for point reads. They wait for no sync, so their round trips are short.
+	readPermits = 2
 	// permitTimeout is how long a request keeps its permit. Without it, a few requests to a node
 	// that hangs would hold up all appends until they time out.
 	permitTimeout = 50 * time.Millisecond
@@ -27,9 +28,9 @@ const (
 type batcher struct {
 	// send writes a batch and completes it. It is called on a goroutine of its own, which ends
 	// with the request, or when the last caller has left.
-	send func(*batch)
-	// members is the most calls of a batch.
-	members int
+	send    func(*batch)
+	permits int // of each level
+	members int // the most calls of a batch
 
 	mu    sync.Mutex       // guards lanes, what they hold, and batch.callers
 	lanes map[string]*lane // by consistency level; only those with a permit in use
@@ -83,7 +84,7 @@ func (q *batcher) join(level string, m *member) (release func(), joined *batch) 
 		l = &lane{level: level}
 		q.lanes[level] = l
 	}
-	if l.permits < appendPermits {
+	if l.permits < q.permits {
 		l.permits++
 		return q.lease(l), nil
 	}

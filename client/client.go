@@ -52,8 +52,8 @@ type Config struct {
 	OnRateLimit func()
 }
 
-// Batching says whether appends or point reads that find four requests of their kind and level in flight
-// share the next one, which costs the nodes far less. A shared request has none of the values of its callers'
+// Batching says whether appends that find four requests of their level in flight share the next one, and
+// point reads that find two. That costs the nodes far less. A shared request has none of the values of its callers'
 // contexts.
 type Batching uint8
 
@@ -176,8 +176,8 @@ func New(cfg Config) (*Client, error) {
 		}
 		c.nodes = append(c.nodes, &node{url: strings.TrimSuffix(n, "/")})
 	}
-	c.batcher = batcher{send: c.sendBatch, members: batchEvents, lanes: map[string]*lane{}}
-	c.readBatcher = batcher{send: c.sendReads, members: mergedReadsMax, lanes: map[string]*lane{}}
+	c.batcher = batcher{send: c.sendBatch, permits: appendPermits, members: batchEvents, lanes: map[string]*lane{}}
+	c.readBatcher = batcher{send: c.sendReads, permits: readPermits, members: mergedReadsMax, lanes: map[string]*lane{}}
 	c.next.Store(cfg.Rand.Uint32())
 	return c, nil
 }

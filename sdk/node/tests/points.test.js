@@ -40,7 +40,7 @@ test("concurrent reads share requests, and each has its own result", async (t) =
   const denied = failure(db.get("b", "denied", { r: "one" }));
   assert.deepEqual(await Promise.all(reads), [...keys.map(valueOf), undefined]);
   assert.ok((await denied) instanceof PermissionError);
-  assert.deepEqual([count(calls, "POST"), count(calls, "GET")], [2, 1 + 4 + 2]);
+  assert.deepEqual([count(calls, "POST"), count(calls, "GET")], [2, 1 + 2 + 2]);
   assert.ok(calls.slice(1).every((call) => call.query.r === "one"));
 });
 

@@ -20,6 +20,8 @@ export interface EventRef {
   id: string;
 }
 
+/** Requests of one consistency level in flight, before further reads wait and share the next. */
+const permits = 2;
 /** Concurrent reads in one request. A node runs about this many at once. */
 const mergedMax = 32;
 const perRequest = 256;
@@ -100,7 +102,7 @@ export class PointReader {
   async read(scope: Scope, read: PointRead, r: string | undefined, hasty: boolean): Promise<void> {
     const lane = this.#lanes.get(r) ?? { r, permits: 0 };
     this.#lanes.set(r, lane);
-    if (!this.#merges() || lane.permits < appendLimits.permits) {
+    if (!this.#merges() || lane.permits < permits) {
       await this.#readAlone(scope, read, r).finally(this.#takePermit(lane));
       return;
     }
