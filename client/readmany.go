@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
+	"path"
 	"slices"
 	"sync"
 	"time"
@@ -137,12 +137,11 @@ type pointRead struct {
 }
 
 func eventRead(stream, id string) (*pointRead, error) {
-	known, err := event.ParseID(id)
+	at, query, err := eventPath(stream, id)
 	if err != nil {
-		return nil, fmt.Errorf("client: the event's id %w", err)
+		return nil, err
 	}
-	r := &pointRead{id: known.String()}
-	r.path, r.query = streamPath("/events/"+r.id, stream)
+	r := &pointRead{path: at, query: query, id: path.Base(at)} // the path has the id as nodes write it
 	r.item = encodeItem("stream", stream, "id", r.id)
 	return r, nil
 }

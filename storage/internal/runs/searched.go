@@ -11,7 +11,7 @@ import "github.com/dunlindb/dunlin/internal/conc"
 // searchesPerSeal is how many times searches walk the unsealed rows before these are sealed early.
 const searchesPerSeal = 4
 
-// A scattered row in the logs costs a search as much as so many more rows: with a system call of its own,
+// A scattered row in the logs costs a search as much as this many more rows: with a system call of its own,
 // and with its share of a read-ahead. So the first or the second search of such rows has them sealed.
 const (
 	rowsPerCall  = 4
