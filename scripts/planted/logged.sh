@@ -83,7 +83,7 @@ plant 'logged: a node does not wait for the feature level' \
 
 plant 'logged: a search that reads the logs row by row does not hasten the seal' \
   --test ./storage TestOneSearchHasScatteredRowsOfLogsSealed \
-  --edit storage/internal/runs/searched.go 's/^const rowsPerCall = 4/const rowsPerCall = 0/'
+  --edit storage/internal/runs/searched.go 's/rowsPerCall  = 4/rowsPerCall  = 0/'
 
 plant 'logged: logs with dropped rows wait as spares' \
   --test ./storage TestRemovedRowsLeaveTheLogsOfAStoreThatIsNeverIdle \

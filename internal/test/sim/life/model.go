@@ -143,7 +143,7 @@ type table struct {
 	highestRuleCutoff time.Time // likewise, of any stream
 	deletions         []deletion
 
-	merges int // into this table
+	merges int // into this table, or out of it
 }
 
 // emptied returns a table with the same settings and no rows.
