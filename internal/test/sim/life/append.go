@@ -152,6 +152,9 @@ func (w *world) stored(d *draft, p promise, began time.Time) {
 	v.journal = d.journal
 	// All attempts have the same marker, which dunlin/refused keeps if any of them was refused.
 	v.unnamed = d.copied
+	if d.copied { // a merge may yet bring a version of an earlier attempt
+		w.copied.Store(d.marker, true)
+	}
 	if earlier := r.find(d.marker); earlier != nil && earlier.unnamed {
 		v.unnamed = true
 	}

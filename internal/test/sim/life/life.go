@@ -85,7 +85,7 @@ type world struct {
 	erasures []*erasure
 	group    *consumerGroup // nil: its state is unknown
 	workers  []*worker
-	copied   sync.Map // markers of the events that may have a dead letter; workers add to it
+	copied   sync.Map // markers of the events that may have a dead letter or a refused record; workers add to it
 	chores   []*chore
 	events   int // how many were made up
 	bursts   int

@@ -38,11 +38,22 @@ func (t *table) ageByRules(now time.Time) {
 			t.highestRuleCutoff = due
 		}
 		for _, r := range partition {
-			if r.at.from.Before(due) && r.versions[len(r.versions)-1].value != "" {
+			if r.at.from.Before(due) && r.mayHaveOutlivedCutoffs() {
 				r.versions = append(r.versions, version{written: now})
 			}
 		}
 	}
+}
+
+// mayHaveOutlivedCutoffs reports whether a row's last write was a value. The table's cutoff may lag, so a
+// rule can be the first to delete a row whose window is due.
+func (r *row) mayHaveOutlivedCutoffs() bool {
+	for _, v := range slices.Backward(r.versions) {
+		if !v.cutOff || v.acknowledged {
+			return v.value != ""
+		}
+	}
+	return false
 }
 
 func (w *world) changeRetentionRule() {
