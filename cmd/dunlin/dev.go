@@ -15,17 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/node"
 )
 
-func newDevCommand() *cobra.Command {
-	opts := dev.Options{
-		Ports: dev.Ports{HTTP: defaultHTTPPort, Internode: defaultInternodePort, Gossip: defaultGossipPort, Admin: defaultAdminPort, CQL: defaultCQLPort},
-	}
-	var sample, add bool
-	var remove string
-	var approval consent.Flags
-	cmd := &cobra.Command{
-		Use:   "dev",
-		Short: "Run a local cluster for development",
-		Long: `Run a cluster of child processes on this machine. On Linux each node has its own
+const devHelp = `Run a cluster of child processes on this machine. On Linux each node has its own
 loopback address. Elsewhere the nodes share one, with ports 10 apart (7480, 7490, …).
 Data is kept in --dir and reused by the next run. A node that dies is not restarted:
 the command to restart it is printed. Ctrl-C stops all nodes. Each node has a memory
@@ -34,14 +24,37 @@ budget of 160MiB, unless DUNLIN_MEMORY_BUDGET is set.
 Use --add and --remove from another terminal, with the cluster's --base and --dir.
 --add starts one more node, waits until it holds its ranges, and runs it until
 Ctrl-C. It remains a member, and the next "dunlin dev" starts it too. --remove
-decommissions a node and renames its directory. "dunlin layout abort" cancels either.`,
-		Example: `  dunlin dev                       # three nodes on 127.0.0.1 … 127.0.0.3
+decommissions a node and renames its directory. "dunlin layout abort" cancels either.
+
+--temp runs one node for a test, with free ports and a new directory under TMPDIR. When
+the node is ready, it prints one line of JSON with "http", "admin", "cql", "dir", "log"
+and "pid". At a signal, or when its parent process ends, it deletes its directory and
+exits. It reads no DUNLIN_ variable but DUNLIN_MEMORY_BUDGET.`
+
+const devExample = `  dunlin dev                       # three nodes on 127.0.0.1 … 127.0.0.3
   dunlin dev --nodes 5 --dir /tmp/d5 --wipe
   dunlin dev --base 127.0.1.1      # beside another cluster
   dunlin dev --add                 # a fourth node, from another terminal
-  dunlin dev --remove 4            # decommission it`,
-		Args: cobra.NoArgs,
+  dunlin dev --remove 4            # decommission it
+  dunlin dev --temp                # one node for a test`
+
+func newDevCommand() *cobra.Command {
+	opts := dev.Options{
+		Ports: dev.Ports{HTTP: defaultHTTPPort, Internode: defaultInternodePort, Gossip: defaultGossipPort, Admin: defaultAdminPort, CQL: defaultCQLPort},
+	}
+	var sample, add, temp bool
+	var remove string
+	var approval consent.Flags
+	cmd := &cobra.Command{
+		Use:     "dev",
+		Short:   "Run a local cluster for development",
+		Long:    devHelp,
+		Example: devExample,
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if temp {
+				return runTempNode(cmd, opts)
+			}
 			opts.Again = !cmd.Flags().Changed("nodes")
 			if sample {
 				opts.Sample = writeSample
@@ -74,6 +87,7 @@ decommissions a node and renames its directory. "dunlin layout abort" cancels ei
 	approval.Add(cmd, "what --wipe would delete")
 	f.DurationVar(&opts.EventsWindow, "events-window", 0, "width of the events' time windows in a new cluster: whole hours from 1h to 7d (default 7d)")
 	f.BoolVar(&sample, "sample", false, "write a few sample events once the cluster is ready, and read them back")
+	f.BoolVar(&temp, "temp", false, "run one node for a test, with free ports and a directory that is deleted at its end")
 	f.BoolVar(&add, "add", false, "add a node to the running cluster")
 	f.StringVar(&remove, "remove", "", "decommission a `NODE` of the running cluster, by number or id")
 	return cmd
