@@ -41,6 +41,29 @@ var (
 	ErrPark = errors.New("park the event")
 )
 
+// RetryAfter returns the verdict ErrRetryLater with a delay, such as that of a downstream's Retry-After.
+// The worker waits for the delay, from 0.25 s to an hour, in place of its back-off. If the part passes to
+// another worker meanwhile, that worker does not wait. cause may be nil.
+func RetryAfter(delay time.Duration, cause error) error {
+	return &retryAfterError{delay: delay, cause: cause}
+}
+
+type retryAfterError struct {
+	delay time.Duration
+	cause error
+}
+
+func (e *retryAfterError) Error() string {
+	if e.cause == nil {
+		return fmt.Sprintf("retry after %s", e.delay)
+	}
+	return fmt.Sprintf("retry after %s: %v", e.delay, e.cause)
+}
+
+func (e *retryAfterError) Is(target error) bool { return target == ErrRetryLater }
+
+func (e *retryAfterError) Unwrap() error { return e.cause }
+
 const (
 	leaveTimeout = 10 * time.Second
 	// abortTimeout is how long the last commit waits for interrupted handlers.
@@ -120,6 +143,7 @@ type worker struct {
 	parts        map[int]*partReader
 	validSeconds float64  // of the last response, if the nodes want to hear it
 	warnings     []string // of the last response
+	namesStream  bool     // a response has had CountsDeadLetters
 
 	reporting sync.Mutex // serializes the calls of OnError
 }
@@ -169,6 +193,9 @@ func (w *worker) noteProtocol(response *groupsync.Response) {
 	}
 	if response.TracksFailures {
 		w.tracked.Store(true)
+	}
+	if response.CountsDeadLetters {
+		w.namesStream = true
 	}
 	if w.reports.Load() {
 		w.validSeconds = response.ValidSeconds
@@ -224,6 +251,9 @@ func (w *worker) sync(ctx context.Context, body groupsync.Request) (response gro
 	body.ValidSeconds = w.validSeconds
 	if o := &w.options; o.DeadLetter != "" && w.tracked.Load() {
 		body.Budget = &groupsync.Budget{Letters: o.DeadLetterLimit, PeriodSeconds: int(math.Ceil(o.DeadLetterPeriod.Seconds()))}
+	}
+	if w.namesStream {
+		body.DeadLetter = &w.options.DeadLetter
 	}
 	r := &request{method: http.MethodPost, path: "/sync"}
 	r.limit = func(ctx context.Context) (context.Context, context.CancelFunc) {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,8 @@ import (
 const (
 	handlerPauseMin = 250 * time.Millisecond
 	handlerPauseMax = 30 * time.Second
+	// handlerDelayMax limits a handler's own delay, which may come from a downstream that is wrong.
+	handlerDelayMax = time.Hour
 	// rereadAfter is how long a batch is retried from memory. An event that was deleted meanwhile must
 	// not hold up its part for ever, nor come back as a dead letter.
 	rereadAfter = 30 * time.Second
@@ -71,7 +74,7 @@ func (r *partReader) deliver(events []Event, stepped bool) bool {
 			events = events[size:]
 			continue
 		}
-		pause := conc.Backoff(handlerPauseMin, handlerPauseMax, r.sizer.Retries())
+		pause := cmp.Or(r.delay, conc.Backoff(handlerPauseMin, handlerPauseMax, r.sizer.Retries()))
 		if conc.Sleep(r.wanted, pause) != nil {
 			return false
 		}
@@ -86,6 +89,7 @@ func (r *partReader) deliver(events []Event, stepped bool) bool {
 
 // offer calls the handler at most once, and reports whether the part may go past the events.
 func (r *partReader) offer(events []Event, stepped bool) bool {
+	r.delay = 0
 	crashes := r.crashesOn(events)
 	if r.sizer.Lethal(crashes) && r.passLethalEvent(newAttempt(events), crashes, stepped) {
 		return true
@@ -144,6 +148,10 @@ func (r *partReader) passFailure(a *attempt, err error, timedOut, stepped bool) 
 	reason := groupsync.StallFailing
 	if wish == batching.Later {
 		reason = groupsync.StallRetryLater
+	}
+	if asked, ok := errors.AsType[*retryAfterError](err); ok {
+		r.delay = min(max(asked.delay, handlerPauseMin), handlerDelayMax)
+		next += fmt.Sprintf(" after %s", r.delay)
 	}
 	r.stall(a, reason, next, err)
 	return false

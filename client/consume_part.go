@@ -36,6 +36,7 @@ type partReader struct {
 	midway  bool  // the handler has had events that no watermark covers yet
 	sizer   *batching.Sizer
 	passed  passed
+	delay   time.Duration // that the handler has asked for at its last call; 0: none
 
 	mu sync.Mutex // guards the fields below
 	// commit is what the next sync sends. With Release, the reader has ended and the cursor is final.

@@ -18,11 +18,9 @@ import (
 
 // The types of the events in a dead-letter stream end in the group's name.
 const (
-	deadLetterType = "dunlin.dead_letter/"
-	// deadLetterDataType is that of an event with the data that has not fitted into its dead letter.
-	deadLetterDataType = "dunlin.dead_letter_data/"
-	// replayRecordType is that of an event which says that a dead letter has been replayed.
-	replayRecordType = "dunlin.dead_letter_replayed/"
+	deadLetterType     = groupsync.LetterType
+	deadLetterDataType = groupsync.DataType
+	replayRecordType   = groupsync.RecordType
 )
 
 // deadLetterOf returns the group that has written an event as a dead letter, or as the data of one.

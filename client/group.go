@@ -43,6 +43,12 @@ type Group struct {
 	Waiting *GroupWaiting `json:"waiting,omitempty"`
 	// Overtaken is set for 7 days after retention has overtaken the group, or until a seek of all its parts.
 	Overtaken *GroupOvertaken `json:"overtaken,omitempty"`
+	// Pause is nil unless the group is paused.
+	Pause *GroupPause `json:"pause,omitempty"`
+	// RetentionSeconds is the shortest retention period of the group's streams; 0: unlimited.
+	RetentionSeconds int64 `json:"retention_seconds,omitempty"`
+	// DeadLetters is nil in the responses to changes of a group, and in those of release 0.6.
+	DeadLetters *GroupDeadLetters `json:"dead_letters,omitempty"`
 	// Positions has every part. A list of groups leaves it out.
 	Positions []GroupPosition `json:"positions,omitempty"`
 	// Unreadable says why the group's row cannot be decoded. Then only Name is set beside it.
@@ -95,6 +101,9 @@ type GroupChange struct {
 	Users []string `json:"users,omitzero"`
 	// LeaseSeconds applies to each worker from its next sync. 0 keeps the lease.
 	LeaseSeconds int `json:"lease_seconds,omitempty"`
+	// DeadLetterStreams replaces the streams in which the group's dead letters are counted, for workers that
+	// do not name their stream. Nil keeps them. It needs feature level 9.
+	DeadLetterStreams []string `json:"dead_letter_streams,omitzero"`
 }
 
 // GroupSeek moves the cursors of a consumer group.
@@ -125,7 +134,7 @@ func (c *Client) Groups(ctx context.Context) ([]Group, error) {
 	return list.Groups, err
 }
 
-// SetGroup changes a consumer group's users or lease. Only its creator and administrators may.
+// SetGroup changes a consumer group's settings. Only its creator and administrators may.
 // Changing the lease needs feature level 7, and a node of release 0.4 responds with status 405.
 func (c *Client) SetGroup(ctx context.Context, name string, change GroupChange) (Group, error) {
 	return parsed[Group](c.doGroup(ctx, &request{method: http.MethodPatch}, name, change))

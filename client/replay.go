@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -69,6 +70,24 @@ func (r *Replay) Append(ctx context.Context) (ReplayResult, error) {
 	})
 }
 
+// Dismiss records that nobody will replay the letters, which then no longer wait. It deletes nothing: a
+// replay with Again still finds them. It returns how many of Letters it has dismissed.
+func (r *Replay) Dismiss(ctx context.Context) (int, error) {
+	// A new failure of these events must not rewrite a letter that counts as dismissed.
+	if err := r.prepare(ctx); err != nil {
+		return 0, err
+	}
+	for i := range r.Letters {
+		if err := ctx.Err(); err != nil {
+			return i, err
+		}
+		if err := r.finish(ctx, &r.Letters[i], groupsync.Record{Dismissed: true}); err != nil {
+			return i, fmt.Errorf("cannot dismiss the dead letter %s: %w", r.Letters[i].ID, err)
+		}
+	}
+	return len(r.Letters), nil
+}
+
 // blameLetter lets a replay go on after a refusal, and ends the replay in an outage.
 func blameLetter(err error) error {
 	if rejected(err) {
@@ -86,7 +105,7 @@ func (r *Replay) run(ctx context.Context, replay func(*DeadLetter, wholeLetter) 
 			return result, err
 		}
 		picked := &r.Letters[i]
-		letter, err := r.read(ctx, picked.ID)
+		letter, err := r.read(ctx, picked)
 		if err == nil {
 			err = replay(picked, letter)
 		}
@@ -115,8 +134,13 @@ func (r *Replay) prepare(ctx context.Context) error {
 	if len(r.Letters) == 0 {
 		return nil
 	}
-	if err := r.c.checkAppendRight(ctx, r.options.DeadLetter); err != nil {
-		return fmt.Errorf("a replay records its progress in the dead-letter stream: %w", err)
+	for _, stream := range r.Streams {
+		if !slices.ContainsFunc(r.Letters, func(l DeadLetter) bool { return r.streamOf(&l) == stream }) {
+			continue
+		}
+		if err := r.c.checkAppendRight(ctx, stream); err != nil {
+			return fmt.Errorf("a replay records its progress in the dead-letter stream: %w", err)
+		}
 	}
 	for letters := range slices.Chunk(r.Letters, groupsync.ForgetMax) {
 		var forget groupsync.Forget
@@ -135,8 +159,8 @@ func (r *Replay) prepare(ctx context.Context) error {
 }
 
 // read returns a letter with its event's data, which the plan does not keep in memory.
-func (r *Replay) read(ctx context.Context, id string) (wholeLetter, error) {
-	stored, err := r.c.Event(ctx, r.options.DeadLetter, id, "quorum")
+func (r *Replay) read(ctx context.Context, picked *DeadLetter) (wholeLetter, error) {
+	stored, err := r.c.Event(ctx, r.streamOf(picked), picked.ID, "quorum")
 	if err != nil {
 		return wholeLetter{}, blameLetter(err)
 	}
@@ -150,7 +174,7 @@ func (r *Replay) read(ctx context.Context, id string) (wholeLetter, error) {
 	if _, err := event.ParseID(letter.DataID); err != nil {
 		return letter, letterFailure{errMalformedLetter}
 	}
-	data, err := r.c.Event(ctx, r.options.DeadLetter, letter.DataID, "quorum")
+	data, err := r.c.Event(ctx, r.streamOf(picked), letter.DataID, "quorum")
 	if err != nil {
 		return letter, blameLetter(fmt.Errorf("cannot read the event's data, %s: %w", letter.DataID, err))
 	}
@@ -169,14 +193,27 @@ func (r *Replay) parkAgain(ctx context.Context, picked *DeadLetter, letter whole
 	if err == nil && !next.Time.After(old.Time()) { // this clock is behind the worker's
 		next.Time = old.Time().Add(time.Microsecond)
 	}
-	if err := r.c.appendDeadLetter(ctx, r.options.DeadLetter, next, letter.deadLetter, letter.Event); err != nil {
+	if err := r.c.appendDeadLetter(ctx, r.streamOf(picked), next, letter.deadLetter, letter.Event); err != nil {
 		return err
 	}
 	return r.record(ctx, picked)
 }
 
-// record outlasts ctx, so that an orderly stop repeats nothing.
+// streamOf also serves a letter that the caller has added to Letters.
+func (r *Replay) streamOf(l *DeadLetter) string {
+	return cmp.Or(l.DeadLetterStream, r.options.DeadLetter)
+}
+
 func (r *Replay) record(ctx context.Context, picked *DeadLetter) error {
+	if err := r.finish(ctx, picked, groupsync.Record{}); err != nil {
+		return fmt.Errorf("cannot record the replay, so the next replay repeats this event: %w", err)
+	}
+	return nil
+}
+
+// finish appends a record for a letter, and for the older letters of its event. It outlasts ctx, so that
+// an orderly stop repeats nothing.
+func (r *Replay) finish(ctx context.Context, picked *DeadLetter, outcome groupsync.Record) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deadLetterTimeout)
 	defer cancel()
 	for _, id := range slices.Concat(picked.older, []string{picked.ID}) {
@@ -184,10 +221,11 @@ func (r *Replay) record(ctx context.Context, picked *DeadLetter) error {
 		if err != nil {
 			return fmt.Errorf("the letter's id %w", err)
 		}
-		data, _ := json.Marshal(replayRecord{Letter: id}) // a string cannot fail
+		outcome.Letter = id
+		data, _ := json.Marshal(outcome) // a string and a flag cannot fail
 		record := Event{Key: id, Time: FormatTime(parsed.Time()), Type: replayRecordType + r.group, Data: data}
-		if _, err := r.c.Append(ctx, r.options.DeadLetter, record, "quorum"); err != nil {
-			return fmt.Errorf("cannot record the replay, so the next replay repeats this event: %w", err)
+		if _, err := r.c.Append(ctx, r.streamOf(picked), record, "quorum"); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -11,16 +11,16 @@ import (
 	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
 )
 
-// ReplayOptions pick the dead letters of a replay. Only DeadLetter is required.
+// ReplayOptions pick the dead letters of a replay.
 type ReplayOptions struct {
-	// DeadLetter is the stream of ConsumeOptions.DeadLetter. The user needs the rights to read it and
-	// to append to it.
+	// DeadLetter is the stream of ConsumeOptions.DeadLetter; empty: all that the group has recorded. The
+	// user needs the rights to read the streams and to append to them.
 	DeadLetter string
 	// From and To limit the time of the failure, as in ReadOptions.
 	From, To string
 	// Error is a text that the letter's error must contain.
 	Error string
-	// Again also picks the letters that have been replayed.
+	// Again also picks the letters that have been replayed or dismissed.
 	Again bool
 	// OnError is told of each letter that fails.
 	OnError func(error)
@@ -34,25 +34,24 @@ type DeadLetter struct {
 	// Stream and EventID are those of the failed event. They are empty if the letter is malformed.
 	Stream  string `json:"stream"`
 	EventID string `json:"event_id"`
+	// DeadLetterStream is the stream that has the letter.
+	DeadLetterStream string `json:"dead_letter_stream,omitempty"`
 
 	older []string // the ids of earlier letters of the same event, which are replayed with this letter
 }
 
-// Replay is the dead letters that PlanReplay has picked. Handle or Append replays them.
+// Replay is the dead letters that PlanReplay has picked. Handle or Append replays them, and Dismiss gives them up.
 type Replay struct {
 	// Letters has one letter for each event, in the order of the events' first picked letters.
 	Letters []DeadLetter
-	// Done counts the letters that are left out because they have been replayed.
+	// Done counts the letters that are left out because they have been replayed or dismissed.
 	Done int
+	// Streams are the dead-letter streams that were read.
+	Streams []string
 
 	c       *Client
 	group   string
 	options ReplayOptions
-}
-
-// replayRecord is the data of the event which says that a dead letter has been replayed.
-type replayRecord struct {
-	Letter string `json:"letter"`
 }
 
 // PlanReplay reads a group's dead letters at a quorum, and changes nothing.
@@ -60,25 +59,52 @@ func (c *Client) PlanReplay(ctx context.Context, group string, o ReplayOptions) 
 	if err := groupsync.CheckName(group); err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}
-	if o.DeadLetter == "" || strings.HasSuffix(o.DeadLetter, "*") {
+	if strings.HasSuffix(o.DeadLetter, "*") {
 		return nil, fmt.Errorf("client: DeadLetter is %q: name the stream that has the dead letters", o.DeadLetter)
 	}
-	p := letterPicker{group: group, options: o, replayed: map[string]bool{}}
-	for ev, err := range c.Events(ctx, o.DeadLetter, ReadOptions{From: o.From, To: o.To, Level: "quorum"}) {
-		if err != nil {
-			return nil, err
-		}
-		p.add(&ev)
+	streams, err := c.letterStreams(ctx, group, o.DeadLetter)
+	if err != nil {
+		return nil, err
 	}
-	r := &Replay{c: c, group: group, options: o}
-	r.Letters, r.Done = p.pick()
+	r := &Replay{Streams: streams, c: c, group: group, options: o}
+	for _, stream := range streams {
+		p := letterPicker{group: group, stream: stream, options: o, replayed: map[string]bool{}}
+		for ev, err := range c.Events(ctx, stream, ReadOptions{From: o.From, To: o.To, Level: "quorum"}) {
+			if err != nil {
+				return nil, err
+			}
+			p.add(&ev)
+		}
+		letters, done := p.pick()
+		r.Letters = append(r.Letters, letters...)
+		r.Done += done
+	}
 	return r, nil
+}
+
+// ErrUnknownDeadLetters is the error of a PlanReplay without a stream, if the group does not know all its streams.
+var ErrUnknownDeadLetters = errors.New("client: the group has not recorded where all its dead letters are: name the stream")
+
+func (c *Client) letterStreams(ctx context.Context, group, given string) ([]string, error) {
+	if given != "" {
+		return []string{given}, nil
+	}
+	g, err := c.Group(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	// Without a stream, only a count says that there are no letters.
+	if d := g.DeadLetters; d == nil || d.Unnamed || (len(d.Streams) == 0 && d.Count == nil) {
+		return nil, ErrUnknownDeadLetters
+	}
+	return g.DeadLetters.Streams, nil
 }
 
 // letterPicker takes the events of a dead-letter stream in their order. A replay record has the time of
 // its letter, so a range of time has both or neither, in any order.
 type letterPicker struct {
 	group    string
+	stream   string
 	options  ReplayOptions
 	matching []DeadLetter
 	replayed map[string]bool // by the letter's id
@@ -87,7 +113,7 @@ type letterPicker struct {
 func (p *letterPicker) add(ev *Event) {
 	switch ev.Type {
 	case replayRecordType + p.group:
-		var record replayRecord
+		var record groupsync.Record
 		if json.Unmarshal(ev.Data, &record) == nil {
 			p.replayed[record.Letter] = true
 		}
@@ -95,6 +121,7 @@ func (p *letterPicker) add(ev *Event) {
 		stored, _ := decodeLetter(ev.Data) // a malformed letter is picked, so that its replay reports it
 		if strings.Contains(stored.Error, p.options.Error) {
 			letter := DeadLetter{ID: ev.ID, Time: ev.Time, Error: stored.Error, Stream: stored.Event.Stream, EventID: stored.Event.ID}
+			letter.DeadLetterStream = p.stream
 			p.matching = append(p.matching, letter)
 		}
 	}

@@ -292,7 +292,7 @@ func setReceipt(h http.Header, r *coordinator.Receipt) error {
 // fail answers a request with a problem, unless its answer has begun.
 func (a *API) fail(out *answer, r *http.Request, err error) {
 	p := problem.Of(err)
-	if isLoki(r) && !isPush(r) {
+	if (isLoki(r) && !isPush(r)) || out.pattern == scrapeRoute {
 		p = lokiProblem(err)
 	} else if r.Method != http.MethodGet && r.Method != http.MethodHead && out.pattern != readManyRoute {
 		p = problem.OfWrite(err)

@@ -2,6 +2,8 @@ package httpapi
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/dunlindb/dunlin/access"
@@ -25,6 +27,8 @@ func (a *API) groupRoutes() []route {
 		{"DELETE /v1/groups/{group}", reader, a.serveGroup("drop group", (*groupCall).drop)},
 		{"POST /v1/groups/{group}/seek", reader, a.serveGroup("seek group", (*groupCall).seek)},
 		{"POST /v1/groups/{group}/resume", reader, a.serveGroup("resume group", (*groupCall).resume)},
+		{"POST /v1/groups/{group}/pause", reader, a.serveGroup("pause group", (*groupCall).pause)},
+		{"POST /v1/groups/{group}/unpause", reader, a.serveGroup("unpause group", (*groupCall).unpause)},
 		{"POST /v1/groups/{group}/forget", reader, a.serveGroup("replay dead letters", (*groupCall).forget)},
 		{"POST /v1/groups/{group}/sync", reader, a.serveGroup("", (*groupCall).sync)},
 	}
@@ -43,7 +47,10 @@ func (c *groupCall) get() (any, error) {
 	if err := c.open(row); err != nil {
 		return nil, err
 	}
-	return c.store.Show(c.r.Context(), row), nil
+	g := c.store.Show(c.r.Context(), row)
+	// A worker can name any stream, so the right to use the group does not cover the letters' texts.
+	g.DeadLetters.Newest = slices.DeleteFunc(g.DeadLetters.Newest, func(l client.DeadLetter) bool { return !c.mayRead(l.DeadLetterStream) })
+	return g, nil
 }
 
 // createdGroup is the response to a PUT.
@@ -79,7 +86,7 @@ func (c *groupCall) create() (any, error) {
 		} else if err := c.checkExisting(row, config); err != nil {
 			return nil, nil, err
 		}
-		response.Group = row.Describe(at.Now)
+		response.Group = c.store.Describe(row, at.Now)
 		response.Warnings = warnings
 		if response.Created {
 			response.Warnings = append(c.cutoffWarnings(config.Prefix, after, at.Now), warnings...)
@@ -127,6 +134,9 @@ func (c *groupCall) set() (any, error) {
 		return nil, err
 	}
 	c.noteChange(change)
+	if err := c.checkStreamNames("dead_letter_streams", change.DeadLetterStreams...); err != nil {
+		return nil, err
+	}
 	return c.update(func(state *group.State, at group.Stamp) (any, error) {
 		if err := c.admitChange(state); err != nil {
 			return nil, err
@@ -135,7 +145,7 @@ func (c *groupCall) set() (any, error) {
 		if err := state.Set(change, at); err != nil {
 			return nil, err
 		}
-		response := state.Describe(c.name, at.Now)
+		response := c.describe(state, at)
 		response.Warnings = append(group.UserWarnings(change.Users, c.w.api.env.Logins.HasUser), state.RemovalWarnings(before)...)
 		return response, nil
 	})
@@ -173,7 +183,7 @@ func (c *groupCall) seek() (any, error) {
 		if err := state.Seek(seek.Part, after, at); err != nil {
 			return nil, err
 		}
-		response := state.Describe(c.name, at.Now)
+		response := c.describe(state, at)
 		response.Warnings = c.cutoffWarnings(state.Config.Prefix, after, at.Now)
 		return response, nil
 	})
@@ -193,6 +203,38 @@ func (c *groupCall) resume() (any, error) {
 	})
 }
 
+func (c *groupCall) pause() (any, error) {
+	var request struct {
+		Seconds int `json:"seconds"`
+	}
+	if err := c.readJSON(&request); err != nil {
+		return nil, err
+	}
+	if request.Seconds != 0 {
+		c.subject += fmt.Sprintf(" for %ds", request.Seconds)
+	}
+	return c.update(func(state *group.State, at group.Stamp) (any, error) {
+		if err := state.PauseFor(request.Seconds, at); err != nil {
+			return nil, err
+		}
+		return c.describe(state, at), nil
+	})
+}
+
+func (c *groupCall) unpause() (any, error) {
+	if err := c.readJSON(new(struct{})); err != nil {
+		return nil, err
+	}
+	return c.update(func(state *group.State, at group.Stamp) (any, error) {
+		wasPaused := state.Unpause(at)
+		response := c.describe(state, at)
+		if !wasPaused {
+			response.Warnings = []string{"the group was not paused"}
+		}
+		return response, nil
+	})
+}
+
 func (c *groupCall) forget() (any, error) {
 	var request groupsync.Forget
 	if err := c.readJSON(&request); err != nil {
@@ -207,6 +249,10 @@ func (c *groupCall) sync() (any, error) {
 	var request groupsync.Request
 	if err := c.readJSON(&request); err != nil {
 		return nil, err
+	}
+	// A stream that cannot exist would fail each count. The worker learns of it from its first letter.
+	if name := request.DeadLetter; name != nil && c.checkStreamNames("dead_letter", *name) != nil {
+		request.DeadLetter = new("")
 	}
 	return c.update(func(state *group.State, at group.Stamp) (any, error) {
 		for _, commit := range request.Parts {

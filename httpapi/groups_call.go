@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -19,6 +20,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
 	"github.com/dunlindb/dunlin/login"
+	"github.com/dunlindb/dunlin/rows"
 )
 
 // groupBodyMax has room for 64 cursors that each contain the longest name of a stream.
@@ -119,6 +121,24 @@ func (c *groupCall) administers() bool {
 	return c.user == nil || c.user.May(&administer)
 }
 
+func (c *groupCall) mayRead(stream string) bool {
+	read := access.Grant{Right: access.Read, On: access.Stream(stream)}
+	return (c.user == nil || c.user.May(&read)) && c.w.tenant.CheckPrefix(stream, groupStreams) == nil
+}
+
+func (c *groupCall) checkStreamNames(field string, names ...string) error {
+	limit := c.w.api.cfg.KeyBytes
+	if slices.ContainsFunc(names, func(name string) bool { return len(name) > limit }) {
+		return &rows.TooLargeError{Field: field, Limit: limit}
+	}
+	return nil
+}
+
+// describe returns the response to a change.
+func (c *groupCall) describe(state *group.State, at group.Stamp) client.Group {
+	return c.store.Describe(&groupstore.Row{Name: c.name, State: state}, at.Now)
+}
+
 // admit returns why the caller may not see a group.
 func (c *groupCall) admit(row *groupstore.Row) error {
 	if err := c.w.confineGroup(row); err != nil {
@@ -199,6 +219,9 @@ func (c *groupCall) noteUsers(users []string) {
 func (c *groupCall) noteChange(change client.GroupChange) {
 	if change.LeaseSeconds != 0 {
 		c.subject += fmt.Sprintf(" lease %ds", change.LeaseSeconds)
+	}
+	if change.DeadLetterStreams != nil {
+		c.subject += fmt.Sprintf(" dead-letter streams [%.4200s]", strings.Join(change.DeadLetterStreams, ", "))
 	}
 	c.noteUsers(change.Users)
 }

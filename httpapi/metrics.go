@@ -111,7 +111,8 @@ func newMetrics(r prometheus.Registerer, a *API, routes []route) (*metrics, erro
 		if name == "" {
 			name = "none"
 		}
-		if rt.need.on == selected || rt.need == anybody && strings.Contains(name, lokiPath) || name == readyRoute {
+		isLokis := (rt.need.on == selected || rt.need == anybody) && strings.Contains(name, lokiPath)
+		if isLokis || name == readyRoute {
 			name = lokiPath + "*" // a label for each would add hundreds of series
 		}
 		rm := &routeMetrics{duration: duration.WithLabelValues(name)}

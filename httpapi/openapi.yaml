@@ -887,7 +887,7 @@ paths:
     get:
       operationId: getGroup
       tags: [groups]
-      summary: Show a consumer group's parts, lag, waiting events and stalls.
+      summary: Show a consumer group's parts, lag, waiting events, stalls and dead letters.
       parameters: [{$ref: "#/components/parameters/timeout"}]
       responses:
         "200":
@@ -897,7 +897,7 @@ paths:
     patch:
       operationId: changeGroup
       tags: [groups]
-      summary: Change a consumer group's users or lease.
+      summary: Change a consumer group's users, lease or dead-letter streams.
       description: |
         Only the creator and administrators may. Each worker keeps its lease until its next sync.
         A new lease needs feature level 7, and gets 501 below it.
@@ -947,6 +947,37 @@ paths:
         "200":
           description: The parts that were waiting. They have new tokens.
           content: {application/json: {schema: {type: object, required: [parts], properties: {parts: {type: array, items: {type: integer}}}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/groups/{group}/pause:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      operationId: pauseGroup
+      tags: [groups]
+      summary: Stop a consumer group's deliveries.
+      description: |
+        At their next sync, the workers are asked to give up their parts, and then stand by. A pause replaces an earlier one.
+        It needs feature level 9, and gets 501 below it.
+      parameters: [{$ref: "#/components/parameters/timeout"}]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, properties: {seconds: {type: integer, minimum: 0, maximum: 31536000, description: "default, or 0: until the group is unpaused"}}}}}
+      responses:
+        "200":
+          description: The paused group.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Group"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/groups/{group}/unpause:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      operationId: unpauseGroup
+      tags: [groups]
+      summary: End a consumer group's pause.
+      parameters: [{$ref: "#/components/parameters/timeout"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses:
+        "200":
+          description: The group, with a warning if it was not paused.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Group"}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/groups/{group}/forget:
     parameters: [{$ref: "#/components/parameters/group"}]
@@ -1121,6 +1152,27 @@ paths:
       summary: &asGet The same as GET, with the parameters in a form.
       requestBody: {$ref: "#/components/requestBodies/Form"}
       responses: *rangeResult
+  /v1/query/metrics:
+    get:
+      operationId: scrapeQuery
+      tags: [queries]
+      summary: Evaluate a metric query now, as a gauge that Prometheus can scrape.
+      description: |
+        The request fails if the result would be incomplete: if replicas are missing, the time is up, the result has over 1,000 series,
+        the query's range begins before a retention cutoff, or the caller may read none of a selector's streams. Other parameters are refused.
+      parameters:
+        - {name: name, in: query, required: true, description: of the gauge, schema: {type: string, maxLength: 200, pattern: "^[a-zA-Z_:][a-zA-Z0-9_:]*$"}}
+        - {$ref: "#/components/parameters/logql"}
+        - {$ref: "#/components/parameters/tenant"}
+        - {$ref: "#/components/parameters/r"}
+        - {$ref: "#/components/parameters/queryTimeout"}
+        - {name: X-Prometheus-Scrape-Timeout-Seconds, in: header, description: "the query ends shortly before this time, or at `timeout` if that is earlier", schema: {type: number}}
+      responses:
+        "200":
+          description: One gauge in Prometheus' text format. The query's warnings are comments.
+          headers: {Dunlin-Examined: {$ref: "#/components/headers/examined"}}
+          content: {text/plain: {schema: {type: string}}}
+        default: {$ref: "#/components/responses/Problem"}
   /loki/api/v1/query:
     get:
       operationId: queryInstant
@@ -1693,6 +1745,7 @@ components:
       properties:
         users: {type: array, maxItems: 32, items: {type: string}, description: replaces all of the group's users}
         lease_seconds: {type: integer, minimum: 15, maximum: 600}
+        dead_letter_streams: {type: array, maxItems: 8, items: {type: string}, description: "replaces the streams in which dead letters are counted; needs feature level 9"}
     GroupProgress:
       type: object
       description: Of a part, or the worst values of a group's parts.
@@ -1728,9 +1781,55 @@ components:
             before: {type: string, format: date-time, description: the retention cutoff}
             confirmed: {type: boolean, description: "false: the group may have lost nothing"}
             message: {type: string}
+        pause:
+          type: object
+          description: The group delivers no events. Its running batches have ended once `unowned_parts` equals `parts`.
+          required: [since]
+          properties:
+            since: {type: string, format: date-time}
+            until: {type: string, format: date-time, description: absent for a pause without an end}
+            warning: {type: string, description: when retention can delete waiting events}
+        retention_seconds: {type: integer, description: "the shortest retention period of the group's streams; absent if unlimited"}
+        dead_letters: {$ref: "#/components/schemas/DeadLetterReport"}
         warnings: {type: array, items: {type: string}, description: "after a PUT, a PATCH or a seek: of settings that are probably mistakes, or of a position before a retention cutoff"}
         unreadable: {type: string, description: "why the group's row cannot be decoded; then only `name` has a meaning"}
         positions: {type: array, items: {$ref: "#/components/schemas/GroupPosition"}}
+    DeadLetterReport:
+      type: object
+      description: Where a group's dead letters are, and how many wait. The response to a change lacks it.
+      required: [streams]
+      properties:
+        streams: {type: array, items: {type: string}}
+        count:
+          type: object
+          description: The letters that the streams have now. It is missing if the number of waiting letters is unknown.
+          required: [written, waiting, replayed, dismissed, accuracy, oldest_age_seconds, counted_at]
+          properties:
+            written: {type: integer, description: the sum of the next three}
+            waiting: {type: integer}
+            replayed: {type: integer}
+            dismissed: {type: integer}
+            accuracy: {enum: [counted, at_least]}
+            oldest: {type: string, format: date-time, description: the time of the oldest waiting letter}
+            oldest_age_seconds: {type: number}
+            retention_seconds: {type: integer, description: "of the streams with waiting letters; absent if unlimited"}
+            counted_at: {type: string, format: date-time}
+        unnamed: {type: boolean, description: "a worker has written letters to a stream that is not among `streams`"}
+        advice: {type: string, description: "why `count` is missing or incomplete, and what to do"}
+        newest:
+          type: array
+          maxItems: 100
+          description: Waiting letters of the streams that the caller may read, newest first. The list of groups lacks it.
+          items:
+            type: object
+            required: [id, time, error, stream, event_id]
+            properties:
+              id: {type: string}
+              time: {type: string, format: date-time}
+              error: {type: string}
+              stream: {type: string, description: "of the failed event; empty if the letter is malformed"}
+              event_id: {type: string}
+              dead_letter_stream: {type: string}
     GroupPosition:
       allOf:
         - {$ref: "#/components/schemas/GroupProgress"}
@@ -1794,6 +1893,7 @@ components:
           description: |
             That of the last response that the worker has received; needs `protocol` 2. It matters when the lease is shortened:
             without it, a worker that misses the response may work on after its parts have moved.
+        dead_letter: {type: string, description: "the worker's dead-letter stream, or empty if it has none; needs `counts_dead_letters`"}
         budget:
           type: object
           description: |
@@ -1837,6 +1937,7 @@ components:
         sync_seconds: {type: number, description: when the next request is due}
         protocol: {type: integer, description: "2 from feature level 7. Without it, the request's `stall` and `dead_letters` were not stored, and a node of release 0.4 refuses them"}
         tracks_failures: {type: boolean, description: "true from feature level 8. A node of release 0.5 refuses `budget`, `recovered` and `trial`"}
+        counts_dead_letters: {type: boolean, description: "true from feature level 9. A node of release 0.6 refuses `dead_letter`"}
         warnings: {type: array, items: {type: string}, description: "for the worker's log; a warning keeps its text while it holds"}
         parts:
           type: array

@@ -130,6 +130,8 @@ func (f *front) tourGroups() {
 	f.want(f.do("PATCH"+at, `{"lease_seconds":60}`, jsonType), 200)
 	f.want(f.do("POST"+at+"/seek", `{"to":"now"}`, jsonType), 200)
 	f.want(f.do("POST"+at+"/resume", `{"part":1}`, jsonType), 200)
+	f.want(f.do("POST"+at+"/pause", `{"seconds":60}`, jsonType), 200)
+	f.want(f.do("POST"+at+"/unpause", `{}`, jsonType), 200)
 	f.want(f.do("POST"+at+"/forget", `{"keys":["k"]}`, jsonType), 200)
 	f.succeed("DELETE" + at)
 }
@@ -153,5 +155,6 @@ func (f *front) tourQueries() {
 	ask("query_range", count)
 	ask("query", count)
 	ask("query", "1+1")
+	f.succeed(scrapeOf(count))
 	f.openTail(cartTail).CloseNow()
 }

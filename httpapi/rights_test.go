@@ -28,6 +28,7 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 	list("POST "+pushPath, "append loki/default/s/*", "")
 	list("POST "+lokiLogsPath, "append loki/default/s/*", "")
 	list("GET "+lokiPath+"tail", "read s", `query={stream="s"}`)
+	list(scrapeRoute, "read s", `name=n&query=rate({stream="s"}[1m])`)
 	list("GET /v1/keys", "read"+kv, "bucket=s")
 	list("GET /v1/prefix/streams", "write s*,read s*", "prefix=s")
 	list("GET /v1/prefix/erased", "write s*,read s*", "prefix=s&at=1")

@@ -29,6 +29,8 @@ var bodyRoutes = []string{
 	"PATCH /v1/groups/{group}",
 	"POST /v1/groups/{group}/seek",
 	"POST /v1/groups/{group}/resume",
+	"POST /v1/groups/{group}/pause",
+	"POST /v1/groups/{group}/unpause",
 	"POST /v1/groups/{group}/forget",
 	"POST /v1/groups/{group}/sync",
 }

@@ -35,6 +35,7 @@ func (a *API) routes() []route {
 		{"POST /v1/logs", need{access.Append, eachLine}, a.postLogs},
 		{"POST " + lokiLogsPath, need{access.Append, eachLine}, a.postLogs},
 		{"POST " + pushPath, need{access.Append, eachLine}, a.postPush},
+		{scrapeRoute, need{access.Read, selected}, a.getQueryMetrics},
 		{"GET " + lokiPath + "tail", need{access.Read, selected}, a.lokiTail},
 		{"GET /v1/streams", need{access.Read, prefix}, a.getStreams},
 		{"GET /v1/prefix/streams", need{access.Write, prefix}, a.getStoredStreams},

@@ -54,7 +54,8 @@ type search struct {
 	began time.Time
 	text  string // of the query or the selectors, for administrators
 
-	forTail bool // the search finds the history of a live tail
+	forTail bool   // the search finds the history of a live tail
+	gauge   string // the name of a scrape's metric
 
 	options engine.Options
 	cutoff  []string // the warning of a retention cutoff, if any. It comes before all others.
@@ -84,6 +85,11 @@ func (s *search) serve() error {
 		return err
 	}
 	s.cutoff = s.warnOfCutoff()
+	if s.isScrape() {
+		if err := s.prepareScrape(); err != nil {
+			return err
+		}
+	}
 	result, err := s.run()
 	if err != nil {
 		return err
@@ -266,6 +272,9 @@ func (s *search) metric(ctx context.Context) (*searchResult, error) {
 	warnings := s.warnings(ctx, nil, series)
 	if n := s.options.Progress.TextLines(); n > 0 {
 		warnings = append(warnings, causes.TextLines(n))
+	}
+	if s.isScrape() {
+		return s.gaugeResult(series, warnings), nil
 	}
 	write := func(w *bufio.Writer) { loki.WriteSeries(w, s.route, s.Metric, series, s.summary(warnings)) }
 	return &searchResult{media: typeJSON, write: write}, nil

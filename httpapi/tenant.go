@@ -18,6 +18,7 @@ var filteringRoutes = append([]string{
 	"POST /v1/erasure/search",
 	"POST /v1/erasure/delete",
 	"POST /v1/erasure/check",
+	scrapeRoute,
 	"GET " + lokiPath + "tail",
 }, searchPatterns()...)
 

@@ -89,8 +89,11 @@ const (
 	// FeatureGroupFailures lets a consumer group's row keep budgets of dead letters, and its workers' crashes.
 	// It is the same level.
 	FeatureGroupFailures = FeatureCompression
+	// FeatureGroupPauses is the first level after release 0.6. It lets a consumer group's row keep a pause,
+	// and the names of its dead-letter streams.
+	FeatureGroupPauses FeatureLevel = 9
 )
 
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,
 // because it changes between releases and exported constants do not.
-func NewestFeatureLevel() FeatureLevel { return FeatureCompression }
+func NewestFeatureLevel() FeatureLevel { return FeatureGroupPauses }

@@ -25,7 +25,7 @@ at least once, and those of one stream in the tail's order.`,
 		Example: "  dunlin group create billing 'orders/*' --from start\n  dunlin group consume billing --exec ./bill.sh\n  dunlin group show billing",
 	}
 	cmd.AddCommand(newGroupCreate(), newGroupConsume(), newGroupShow(), newGroupList(), newGroupSet(), newGroupSeek(),
-		newGroupResume(), newGroupReplay(), newGroupDrop())
+		newGroupPause(), newGroupUnpause(), newGroupResume(), newGroupReplay(), newGroupDismiss(), newGroupDrop())
 	return cmd
 }
 
@@ -103,23 +103,27 @@ func leaseSeconds(lease time.Duration) (int, error) {
 }
 
 func newGroupSet() *cobra.Command {
-	var users []string
+	var users, letterStreams []string
 	var noUsers bool
 	var lease time.Duration
 	cmd := &cobra.Command{
 		Use:   "set NAME",
-		Short: "Change a group's users or lease",
-		Long: `Change a group's users or lease, as its creator or an administrator. --user replaces the
-whole list. Each worker keeps its old lease until its next sync, and so does a dead one.`,
+		Short: "Change a group's users, lease or dead-letter streams",
+		Long: `Change a group's settings, as its creator or an administrator. --user replaces the whole
+list. Each worker keeps its old lease until its next sync, and so does a dead one.
+
+--dead-letter replaces the streams in which the group's dead letters are counted. It changes
+no worker. Only workers before release 0.7 need it: later ones name their stream themselves.`,
 		Example: "  dunlin group set billing --user biller --user auditor\n  dunlin group set billing --lease 2m",
 		Args:    cobra.ExactArgs(1),
 	}
 	f := cmd.Flags()
 	f.StringSliceVar(&users, "user", nil, "`NAME` of a user or role that may use the group beside its creator; may be repeated")
 	f.BoolVar(&noUsers, "no-users", false, "leave the group to its creator and administrators")
+	f.StringArrayVar(&letterStreams, "dead-letter", nil, "`STREAM` that has dead letters of the group; may be repeated")
 	f.DurationVar(&lease, "lease", 0, "how long a silent worker keeps its parts: 15s to 10m")
 	return groupCommand(cmd, func(c *client.Client, args []string) (g client.Group, err error) {
-		change := client.GroupChange{Users: users}
+		change := client.GroupChange{Users: users, DeadLetterStreams: letterStreams}
 		switch {
 		case noUsers && f.Changed("user"):
 			return g, &usageError{errors.New("give either --user or --no-users")}
@@ -127,26 +131,31 @@ whole list. Each worker keeps its old lease until its next sync, and so does a d
 			change.Users = []string{}
 		case f.Changed("user") && len(users) == 0: // as from a variable that is not set
 			return g, &usageError{errors.New("--user is empty: to remove all users, give --no-users")}
-		case !f.Changed("user") && !f.Changed("lease"):
-			return g, &usageError{errors.New("there is nothing to change: give --user, --no-users or --lease")}
+		case !f.Changed("user") && !f.Changed("lease") && !f.Changed("dead-letter"):
+			return g, &usageError{errors.New("there is nothing to change: give --user, --no-users, --lease or --dead-letter")}
 		}
 		if f.Changed("lease") {
 			if change.LeaseSeconds, err = leaseSeconds(lease); err != nil {
 				return g, err
 			}
 		}
+		for _, stream := range letterStreams {
+			if err := checkDeadLetterStream(stream); err != nil {
+				return g, &usageError{err}
+			}
+		}
 		g, err = c.SetGroup(cmd.Context(), args[0], change)
 		groupprint.Warnings(cmd.ErrOrStderr(), g)
-		return g, err
+		return g, explainMissingLetterStreams(err)
 	}, groupprint.Changed)
 }
 
 func newGroupShow() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show NAME",
-		Short: "Show each part's worker and lag, and why it is stalled",
-		Long: `Show a group's settings, waiting events, parts and stalls. While a part works through a
-backlog, its watermark stands still and its lag grows, but MOVED stays recent.`,
+		Short: "Show a group's lag, stalls and dead letters",
+		Long: `Show a group's settings, waiting events, dead letters, parts and stalls. While a part works
+through a backlog, its watermark stands still and its lag grows, but MOVED stays recent.`,
 		Example: "  dunlin group show billing",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -222,8 +231,12 @@ are at fault. After an outage it is not needed: a part goes on when its event su
 		if cmd.Flags().Changed("part") && part < 1 {
 			return client.GroupResumed{}, &usageError{errors.New("--part counts from 1: leave it out to resume all parts")}
 		}
-		if _, err := c.Group(cmd.Context(), args[0]); err != nil { // so that a 404 below is about the route
+		g, err := c.Group(cmd.Context(), args[0]) // so that a 404 below is about the route
+		if err != nil {
 			return client.GroupResumed{}, err
+		}
+		if g.Pause != nil {
+			fmt.Fprintf(cmd.ErrOrStderr(), "Warning: the group stays paused. \"dunlin group unpause %s\" ends the pause.\n", g.Name)
 		}
 		resumed, err := c.ResumeGroup(cmd.Context(), args[0], part)
 		return resumed, explainMissingResume(err)

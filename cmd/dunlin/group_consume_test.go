@@ -50,7 +50,7 @@ func TestConsumeChecksItsCommandLine(t *testing.T) {
 
 func TestReplayChecksItsCommandLine(t *testing.T) {
 	for line, want := range map[string]string{
-		"g -- cat":                            "give --dead-letter",
+		"g --dead-letter= -- cat":             "name one stream",
 		"g --dead-letter d":                   "say where the events go",
 		"g --dead-letter d/* --dry-run":       "name one stream",
 		"g --dead-letter d --append -- cat":   "either --append or a command",

@@ -16,7 +16,8 @@ import (
 )
 
 const replayHelp = `Give the events of a group's dead letters to a command, or with --append write them to
-their streams again. --since and --until go by the time of the failure.
+their streams again. --since and --until go by the time of the failure. The group knows its
+dead-letter streams, unless its workers are older than release 0.7: then give --dead-letter.
 
 The command runs once for each event, with the input and the environment that it has under
 "dunlin group consume". DUNLIN_PART_TOKEN is 0. If the command fails, the event gets a new
@@ -26,9 +27,9 @@ No dead letter is deleted. The replay records each finished letter in the dead-l
 stream, so after an interruption, run it again, on any machine. Run one replay at a time.
 The exit code is 1 unless all letters were replayed.`
 
-const replayExample = `  dunlin group replay billing --dead-letter billing/failed --since 24h --error timeout --dry-run
-  dunlin group replay billing --dead-letter billing/failed -- ./bill.py --live
-  dunlin group replay billing --dead-letter billing/failed --append`
+const replayExample = `  dunlin group replay billing --since 24h --error timeout --dry-run
+  dunlin group replay billing -- ./bill.py --live
+  dunlin group replay billing --append`
 
 const appendWarning = `Every group and every tail of their streams receives these events again, not only this group.
 An event that was deleted, erased or overwritten since its failure returns.`
@@ -36,8 +37,7 @@ An event that was deleted, erased or overwritten since its failure returns.`
 // replayFlags is the command line of "dunlin group replay".
 type replayFlags struct {
 	handlerFlags
-	options client.ReplayOptions
-	times   rangeFlags
+	letterFlags
 	output  outputFlag
 	timeout time.Duration
 	appends bool
@@ -48,7 +48,7 @@ type replayFlags struct {
 func newGroupReplay() *cobra.Command {
 	var flags replayFlags
 	cmd := &cobra.Command{
-		Use:                   "replay NAME --dead-letter STREAM [flags] [-- PROGRAM ARGS...]",
+		Use:                   "replay NAME [flags] [-- PROGRAM ARGS...]",
 		DisableFlagsInUseLine: true,
 		Short:                 "Handle a group's dead letters, or append their events again",
 		Long:                  replayHelp,
@@ -63,13 +63,11 @@ func newGroupReplay() *cobra.Command {
 	}
 	flags.nodes.add(cmd)
 	flags.addCommand(cmd)
-	flags.times.add(cmd)
+	flags.addFilters(cmd)
 	flags.output.add(cmd, "text", "json")
 	f, o := cmd.Flags(), &flags.options
 	f.DurationVar(&flags.timeout, "exec-timeout", execTimeoutDefault, "time after which the command is killed, and has failed")
-	f.StringVar(&o.DeadLetter, "dead-letter", "", "`STREAM` that has the dead letters")
-	f.StringVar(&o.Error, "error", "", "only letters whose error contains this `TEXT`")
-	f.BoolVar(&o.Again, "again", false, "include the letters that have been replayed")
+	f.BoolVar(&o.Again, "again", false, "include the letters that have been replayed or dismissed")
 	f.BoolVar(&flags.appends, "append", false, "append the events to their streams again, in place of a command")
 	flags.consent.Add(cmd, "the letters")
 	return cmd
@@ -80,8 +78,6 @@ func (f *replayFlags) check(given func(flag string) bool) error {
 		return err
 	}
 	switch {
-	case !given("dead-letter"):
-		return errors.New("give --dead-letter STREAM, as for the group's workers")
 	case f.appends && f.hasCommand():
 		return errors.New("give either --append or a command")
 	case !f.appends && !f.hasCommand() && !f.consent.DryRun:
@@ -91,21 +87,15 @@ func (f *replayFlags) check(given func(flag string) bool) error {
 	case f.output.json() && !f.consent.DryRun:
 		return errors.New("-o json is for the list of --dry-run")
 	}
-	// A variable that is not set must not widen a replay to all letters.
-	for name, value := range map[string]string{"error": f.options.Error, "since": f.times.since, "until": f.times.until, "from": f.times.from, "to": f.times.to} {
-		if given(name) && value == "" {
-			return fmt.Errorf("--%s is empty: give a value, or leave the flag out", name)
-		}
-	}
-	return checkDeadLetterStream(f.options.DeadLetter)
+	return f.checkFilters(given)
 }
 
 func (f *replayFlags) replay(cmd *cobra.Command, c *client.Client) error {
-	plan, err := f.plan(cmd.Context(), c)
+	plan, err := f.plan(cmd, c, f.sink.Group)
 	if err != nil {
 		return err
 	}
-	groupprint.ReplayPlan(cmd.ErrOrStderr(), plan, f.sink.Group, f.options.DeadLetter)
+	groupprint.ReplayPlan(cmd.ErrOrStderr(), plan, f.sink.Group, "replay")
 	switch {
 	case f.consent.DryRun:
 		letters := append([]client.DeadLetter{}, plan.Letters...) // in JSON, none is []
@@ -125,22 +115,6 @@ func (f *replayFlags) replay(cmd *cobra.Command, c *client.Client) error {
 		})
 		return reportReplay(cmd, plan, result, err)
 	})
-}
-
-func (f *replayFlags) plan(ctx context.Context, c *client.Client) (*client.Replay, error) {
-	var times client.ReadOptions
-	if err := f.times.resolve(&times); err != nil {
-		return nil, err
-	}
-	options := f.options
-	options.From = times.From
-	options.To = times.To
-	options.OnError = logHandlerError
-	plan, err := c.PlanReplay(ctx, f.sink.Group, options)
-	if err == nil && len(plan.Letters)+plan.Done == 0 { // the group's name may be mistyped
-		_, err = c.Group(ctx, f.sink.Group)
-	}
-	return plan, err
 }
 
 func (f *replayFlags) appendEvents(cmd *cobra.Command, c *client.Client, plan *client.Replay) error {

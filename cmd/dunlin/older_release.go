@@ -37,6 +37,23 @@ func explainMissingResume(err error) error {
 	return err
 }
 
+// explainMissingPauses is the same for the routes of a pause.
+func explainMissingPauses(err error) error {
+	if hasStatus(err, http.StatusNotFound) {
+		return errors.New("this node runs an older release, which cannot pause a group: upgrade all members first, or stop the workers")
+	}
+	return err
+}
+
+// explainMissingLetterStreams replaces the 400 of a node that does not record dead-letter streams.
+func explainMissingLetterStreams(err error) error {
+	p, ok := errors.AsType[*client.Problem](err)
+	if ok && p.Status == http.StatusBadRequest && oldtext.LacksLetterStreams(p.Detail) {
+		return &restatedError{"this node runs an older release, which counts no dead letters: upgrade all members first", err}
+	}
+	return err
+}
+
 // explainMissingLimits replaces the 400 of a node that does not know write rate limits.
 func explainMissingLimits(err error) error {
 	p, ok := errors.AsType[*client.Problem](err)

@@ -269,6 +269,10 @@ groups:
             dunlin_group_progress_age_seconds
             * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
           ) > 600
+          unless max by (cluster_name, cluster_id, consumer_group) (
+            dunlin_group_paused
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) == 1
         for: 5m
         labels:
           severity: warning
@@ -277,7 +281,7 @@ groups:
           description: "A part of group {{ $labels.consumer_group }} in cluster {{ $labels.cluster_name }} has not moved for {{ $value | humanizeDuration }}."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlingroupstalled
 
-      # A seek into the past makes a group lag on purpose, so it gets an hour to catch up.
+      # A pause, or a seek into the past, makes a group lag on purpose, so it gets an hour to catch up.
       - alert: DunlinGroupLagging
         expr: |
           min by (cluster_name, cluster_id, consumer_group) (
@@ -288,6 +292,10 @@ groups:
             dunlin_group_seek_age_seconds
             * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
           ) <= 3600
+          unless max by (cluster_name, cluster_id, consumer_group) (
+            max_over_time(dunlin_group_paused[1h])
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) == 1
         for: 5m
         labels:
           severity: warning
@@ -295,6 +303,35 @@ groups:
           summary: A consumer group is more than an hour behind.
           description: "Group {{ $labels.consumer_group }} in cluster {{ $labels.cluster_name }} is {{ $value | humanizeDuration }} behind."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlingrouplagging
+
+      - alert: DunlinGroupPausedTooLong
+        expr: |
+          min by (cluster_name, cluster_id, consumer_group) (
+            (dunlin_group_lag_seconds * dunlin_group_paused / dunlin_group_retention_seconds)
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) > 0.5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Retention will soon reach the events that wait for a paused consumer group.
+          description: "Group {{ $labels.consumer_group }} in cluster {{ $labels.cluster_name }} is paused, and behind by {{ $value | humanizePercentage }} of its retention period."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlingrouppausedtoolong
+
+      # Letters of older workers may lie in a stream that no node counts. One such letter is known to exist.
+      - alert: DunlinGroupHasDeadLetters
+        expr: |
+          max by (cluster_name, cluster_id, consumer_group) (
+            (dunlin_group_dead_letters{state="waiting"} or on (namespace, job, instance, consumer_group) dunlin_group_dead_letters_unnamed)
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A consumer group has set events aside, and nobody has replayed them.
+          description: "Group {{ $labels.consumer_group }} in cluster {{ $labels.cluster_name }} has dead letters that wait: at least {{ $value }}."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlingrouphasdeadletters
 
       - alert: DunlinGroupOvertaken
         expr: |

@@ -472,6 +472,65 @@ tests:
               description: "Group billing in cluster dunlin is 1d 1h 6m 0s behind."
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlingrouplagging
 
+  # The group is paused for 100 minutes, and its events are kept for three hours. It never catches up.
+  - name: DunlinGroupPausedTooLong
+    interval: 1m
+    input_series:
+      - {series: 'dunlin_cluster_info{namespace="a",instance="n1",cluster_name="dunlin",cluster_id="a"}', values: 1x200}
+      - {series: 'dunlin_group_paused{namespace="a",instance="n1",consumer_group="billing"}', values: 1x100 0x99}
+      - {series: 'dunlin_group_lag_seconds{namespace="a",instance="n1",consumer_group="billing"}', values: 0+60x200}
+      - {series: 'dunlin_group_progress_age_seconds{namespace="a",instance="n1",consumer_group="billing"}', values: 0+60x100 5x99}
+      - {series: 'dunlin_group_retention_seconds{namespace="a",instance="n1",consumer_group="billing"}', values: 10800x200}
+    alert_rule_test:
+      - {alertname: DunlinGroupStalled, eval_time: 90m}
+      - {alertname: DunlinGroupLagging, eval_time: 90m}
+      - {alertname: DunlinGroupPausedTooLong, eval_time: 95m}
+      - alertname: DunlinGroupPausedTooLong
+        eval_time: 99m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, consumer_group: billing}
+            exp_annotations:
+              summary: Retention will soon reach the events that wait for a paused consumer group.
+              description: "Group billing in cluster dunlin is paused, and behind by 55% of its retention period."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlingrouppausedtoolong
+      - {alertname: DunlinGroupPausedTooLong, eval_time: 102m}
+      - {alertname: DunlinGroupLagging, eval_time: 160m}
+      - alertname: DunlinGroupLagging
+        eval_time: 180m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, consumer_group: billing}
+            exp_annotations:
+              summary: A consumer group is more than an hour behind.
+              description: "Group billing in cluster dunlin is 3h 0m 0s behind."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlingrouplagging
+
+  # The letters of the group old are in a stream that the group does not know. Those of audit were replayed.
+  - name: DunlinGroupHasDeadLetters
+    interval: 1m
+    input_series:
+      - {series: 'dunlin_cluster_info{namespace="a",instance="n1",cluster_name="dunlin",cluster_id="a"}', values: 1x200}
+      - {series: 'dunlin_group_dead_letters{namespace="a",instance="n1",consumer_group="billing",state="waiting"}', values: 0x9 38x20 0x9}
+      - {series: 'dunlin_group_dead_letters_unnamed{namespace="a",instance="n1",consumer_group="billing"}', values: 0x40}
+      - {series: 'dunlin_group_dead_letters{namespace="a",instance="n1",consumer_group="audit",state="waiting"}', values: 0x40}
+      - {series: 'dunlin_group_dead_letters{namespace="a",instance="n1",consumer_group="audit",state="replayed"}', values: 7x40}
+      - {series: 'dunlin_group_dead_letters_unnamed{namespace="a",instance="n1",consumer_group="old"}', values: 0x9 1x20 0x9}
+    alert_rule_test:
+      - {alertname: DunlinGroupHasDeadLetters, eval_time: 14m}
+      - alertname: DunlinGroupHasDeadLetters
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, consumer_group: billing}
+            exp_annotations:
+              summary: A consumer group has set events aside, and nobody has replayed them.
+              description: "Group billing in cluster dunlin has dead letters that wait: at least 38."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlingrouphasdeadletters
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, consumer_group: old}
+            exp_annotations:
+              summary: A consumer group has set events aside, and nobody has replayed them.
+              description: "Group old in cluster dunlin has dead letters that wait: at least 1."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlingrouphasdeadletters
+      - {alertname: DunlinGroupHasDeadLetters, eval_time: 35m}
+
   # One node's replica is stale. A seek ends the notice of the group audit, and time that of billing.
   - name: DunlinGroupOvertaken
     interval: 1m

@@ -16,10 +16,10 @@ func (s *State) AdmitChange(user *access.Role) error {
 	return Errorf(Denied, "%s may use this consumer group, but not change it or drop it: only its creator and administrators may", user.Name)
 }
 
-// Set changes the users and the lease. After an error, the state is unchanged.
+// Set changes the users, the lease and the dead-letter streams. After an error, the state is unchanged.
 func (s *State) Set(change client.GroupChange, at Stamp) error {
-	if change.Users == nil && change.LeaseSeconds == 0 {
-		return invalid("body", "changes nothing: give users, or a lease_seconds of %d to %d", leaseSecondsMin, leaseSecondsMax)
+	if change.Users == nil && change.LeaseSeconds == 0 && change.DeadLetterStreams == nil {
+		return invalid("body", "changes nothing: give users, dead_letter_streams, or a lease_seconds of %d to %d", leaseSecondsMin, leaseSecondsMax)
 	}
 	next := s.Config
 	next.LeaseSeconds = cmp.Or(change.LeaseSeconds, next.LeaseSeconds)
@@ -32,6 +32,13 @@ func (s *State) Set(change client.GroupChange, at Stamp) error {
 	if next.LeaseSeconds != s.Config.LeaseSeconds && !at.Reports {
 		return Errorf(Unsupported, "a group's lease can be changed once all members of the cluster have been upgraded: "+
 			"an older member would end the leases that workers already have")
+	}
+	if change.DeadLetterStreams != nil {
+		declared, err := declaredStreams(change.DeadLetterStreams, at)
+		if err != nil {
+			return err
+		}
+		s.LetterStreams = declared
 	}
 	s.Config.Users = next.Users
 	s.setLease(next.LeaseSeconds)

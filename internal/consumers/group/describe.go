@@ -12,6 +12,7 @@ import (
 func (s *State) Describe(name string, now time.Time) client.Group {
 	g := client.Group{Name: name, GroupConfig: s.Config, Creator: s.Creator, Overtaken: s.describeLoss(now)}
 	g.Workers = s.LiveWorkers(now)
+	g.Pause = s.describePause(now)
 	for i, p := range s.Parts {
 		position := client.GroupPosition{Part: i + 1, After: p.After, GroupProgress: p.progress(now)}
 		if s.alive(p.Owner, now) {
@@ -19,7 +20,8 @@ func (s *State) Describe(name string, now time.Time) client.Group {
 		} else {
 			g.UnownedParts++
 		}
-		if p.Stall != nil {
+		// A part that a pause has taken back is not stalled. Its next owner still continues the stall.
+		if p.Stall != nil && (g.Pause == nil || position.Worker != "") {
 			position.Stall = p.describeStall(name, i+1, position.Worker != "")
 			g.StalledParts++
 		}

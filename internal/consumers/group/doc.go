@@ -10,7 +10,8 @@
 //     That is the lease of which the owner was last told, also if the group's has changed since.
 //   - The tokens of a part rise.
 //
-// budget.go limits the dead letters of a part, and crash.go finds an event that kills its worker.
+// budget.go limits the dead letters of a part, and letterstreams.go records where they are. crash.go finds
+// an event that kills its worker, and pause.go stops all deliveries.
 //
 // Clocks decide only when a lease or a period ends. A wrong clock can therefore repeat events, and skips none.
 //

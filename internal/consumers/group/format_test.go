@@ -30,8 +30,14 @@ const storedAtLevel8 = `{"format":1,"table":"t","config":{"prefix":"","parts":1,
 	`"crash":{"key":"k","events":1,"count":2,"at":"2026-01-02T03:04:07Z","first_token":3,"last_token":5}}],` +
 	`"workers":{"w":{"seq":3,"renewed":"2026-01-02T03:04:06Z"}},"recent":[{"key":"j","time":"2026-01-02T03:04:00Z"}]}`
 
+// storedAtLevel9 has a pause, and the dead-letter streams.
+const storedAtLevel9 = `{"format":1,"table":"t","config":{"prefix":"","parts":1,"r":"all","lease_seconds":15},` +
+	`"parts":[{"after":"2026-01-02T03:04:05Z","moved":"2026-01-02T03:04:06Z","reset":"2026-01-01T00:00:00Z"}],"workers":{},` +
+	`"pause":{"since":"2026-01-02T03:04:07Z","seconds":60},` +
+	`"letter_streams":{"streams":[{"name":"a","used":true},{"name":"b"}],"unnamed":{"key":"j","time":"2026-01-02T03:04:00Z"}}}`
+
 func TestStoredFormatKeepsItsBytes(t *testing.T) {
-	for _, want := range []string{storedByRelease04, storedAtLevel7, storedAtLevel8} {
+	for _, want := range []string{storedByRelease04, storedAtLevel7, storedAtLevel8, storedAtLevel9} {
 		s, err := Decode([]byte(want), "t")
 		if err != nil {
 			t.Fatal(err)

@@ -129,6 +129,9 @@ func (s *stored) syncStory(t *testing.T, d *datadriven.TestData) string {
 		r.Budget = &groupsync.Budget{PeriodSeconds: 3600}
 		d.ScanArgs(t, "budget", &r.Budget.Letters)
 	}
+	if stream, given := d.Arg("stream"); given {
+		r.DeadLetter = new(strings.Join(stream.Vals, ""))
+	}
 	for line := range strings.Lines(d.Input) {
 		r.Parts = append(r.Parts, s.parseCommit(line))
 	}
@@ -155,6 +158,9 @@ func (s *stored) setStory(t *testing.T, d *datadriven.TestData) string {
 	if users, given := d.Arg("users"); given {
 		change.Users = append([]string{}, users.Vals...)
 	}
+	if streams, given := d.Arg("streams"); given {
+		change.DeadLetterStreams = streams.Vals
+	}
 	before := s.state().Config.Users
 	if err := s.set(change); err != nil {
 		return err.Error()
@@ -167,8 +173,29 @@ func TestStories(t *testing.T) { runStories(t, "testdata/stories", false) }
 
 func TestStoriesOfFailures(t *testing.T) { runStories(t, "testdata/failures", true) }
 
+func TestStoriesOfPauses(t *testing.T) { runStories(t, "testdata/pauses", true) }
+
+func TestStoriesOfLetterStreams(t *testing.T) { runStories(t, "testdata/letterstreams", true) }
+
+func (s *stored) streamsStory(d *datadriven.TestData) string {
+	if found, given := d.Arg("found"); given {
+		s.must(s.update(func(state *State) error {
+			state.FoundUnnamed(Letter{Key: found.Vals[0]}, found.Vals[1])
+			return nil
+		}))
+	}
+	l := s.state().LetterStreams
+	switch {
+	case l == nil:
+		return "not recorded"
+	case l.Unnamed != nil:
+		return fmt.Sprint(l.Streams, " unnamed=", l.Unnamed.Key)
+	}
+	return fmt.Sprint(l.Streams)
+}
+
 // runStories takes failures for Stamp.Failures. The lines of a sync are commits. With "old", a command goes to
-// a node that is below the feature level of reports.
+// a node that is below the feature level of reports, and with "level9" to one that has pauses.
 func runStories(t *testing.T, file string, failures bool) {
 	s := &stored{t: t}
 	datadriven.RunTest(t, file, func(t *testing.T, d *datadriven.TestData) string {
@@ -177,6 +204,7 @@ func runStories(t *testing.T, file string, failures bool) {
 		s.at.Now = s.at.Now.Add(time.Duration(wait) * time.Second)
 		s.at.Reports = !d.HasArg("old")
 		s.at.Failures = failures
+		s.at.Pauses = d.HasArg("level9")
 		var out strings.Builder
 		switch d.Cmd {
 		case "create":
@@ -193,6 +221,18 @@ func runStories(t *testing.T, file string, failures bool) {
 			}))
 		case "forget":
 			s.must(s.update(func(state *State) error { return state.Forget([]string{d.CmdArgs[0].Key}, s.at) }))
+		case "pause":
+			d.MaybeScanArgs(t, "seconds", &number)
+			if err := s.update(func(state *State) error { return state.PauseFor(number, s.at) }); err != nil {
+				return err.Error()
+			}
+		case "unpause":
+			s.must(s.update(func(state *State) error {
+				fmt.Fprint(&out, state.Unpause(s.at))
+				return nil
+			}))
+		case "streams":
+			return s.streamsStory(d)
 		case "restore":
 			s.table += "copy"
 		case "show":
@@ -355,6 +395,10 @@ func TestTheLargestStateFitsARow(t *testing.T) {
 	state := s.state()
 	state.Creator = long(textMax, 0)
 	state.Overtaken = &Overtaken{At: s.at.Now, Before: s.at.Now, Confirmed: true}
+	state.LetterStreams = &LetterStreams{Unnamed: &Letter{Key: strings.Repeat("k", groupsync.KeyMax), Time: s.at.Now}}
+	for i := range 2 * letterStreamsMax {
+		state.LetterStreams.add(LetterStream{Name: long(letterStreamBytesMax/letterStreamsMax/len(`\u003c`), i), Used: true})
+	}
 	for i := range 4 * workersMax {
 		_, err := state.Sync(&groupsync.Request{Worker: long(textMax, 200+i), Seq: 1 << 62, Stopping: true, Leave: true}, s.at)
 		s.must(err)

@@ -33,6 +33,10 @@ type State struct {
 	Overtaken *Overtaken
 	// Recent has the latest dead letters of all parts, oldest first. It needs Stamp.Failures.
 	Recent []Letter
+	// Pause and LetterStreams need Stamp.Pauses. A group from before that level has no LetterStreams
+	// until a worker or an operator says where its dead letters are.
+	Pause         *Pause
+	LetterStreams *LetterStreams
 }
 
 // Part is a fixed set of token ranges.
@@ -73,6 +77,8 @@ type Stamp struct {
 	Reports bool
 	// Failures is the same for schema.FeatureGroupFailures, and the fields that release 0.5 lacks.
 	Failures bool
+	// Pauses is the same for schema.FeatureGroupPauses, and the fields that release 0.6 lacks.
+	Pauses bool
 }
 
 // New returns a group with a normalized configuration, whose parts begin after a cursor.
@@ -80,6 +86,9 @@ func New(config client.GroupConfig, creator, after string, at Stamp) *State {
 	s := &State{Format: format, Config: config, Creator: creator, Parts: make([]Part, config.Parts), Workers: map[string]Worker{}}
 	for i := range s.Parts {
 		s.Parts[i].seek(after, at)
+	}
+	if at.Pauses {
+		s.LetterStreams = new(LetterStreams)
 	}
 	return s
 }

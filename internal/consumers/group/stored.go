@@ -14,6 +14,9 @@ type storedState struct {
 	Left      map[string]Worker `json:"left,omitempty"`
 	Overtaken *Overtaken        `json:"overtaken,omitempty"`
 	Recent    []Letter          `json:"recent,omitempty"`
+
+	Pause         *Pause         `json:"pause,omitempty"`
+	LetterStreams *LetterStreams `json:"letter_streams,omitempty"`
 }
 
 type storedConfig struct {
@@ -31,6 +34,7 @@ func toStored(s *State) storedState {
 	return storedState{
 		Format: s.Format, Table: s.Table, Config: config, Creator: s.Creator,
 		Parts: s.Parts, Workers: s.Workers, Left: s.Left, Overtaken: s.Overtaken, Recent: s.Recent,
+		Pause: s.Pause, LetterStreams: s.LetterStreams,
 	}
 }
 
@@ -40,5 +44,6 @@ func (s *storedState) state() *State {
 	return &State{
 		Format: s.Format, Table: s.Table, Config: config, Creator: s.Creator,
 		Parts: s.Parts, Workers: s.Workers, Left: s.Left, Overtaken: s.Overtaken, Recent: s.Recent,
+		Pause: s.Pause, LetterStreams: s.LetterStreams,
 	}
 }

@@ -29,6 +29,8 @@ func (s *State) Sync(r *groupsync.Request, at Stamp) (groupsync.Response, error)
 	}
 	s.fenceRollback(r, at.Token)
 	s.expireRecent(at.Now)
+	s.expirePause(at.Now)
+	s.noteStream(r.DeadLetter, at)
 	// A caller whose lease has ended keeps the parts that no other sync has freed: nobody has had them.
 	warnings := s.commit(r, at)
 	s.renew(r, at.Now)
@@ -49,6 +51,8 @@ func (s *State) Sync(r *groupsync.Request, at Stamp) (groupsync.Response, error)
 		Parts:          []groupsync.Grant{},
 		Warnings:       append(warnings, s.lossWarnings(at.Now)...),
 		TracksFailures: at.Failures,
+
+		CountsDeadLetters: at.Pauses,
 	}
 	if at.Reports {
 		response.Protocol = groupsync.ProtocolReports
@@ -126,6 +130,7 @@ func (s *State) commit(r *groupsync.Request, at Stamp) (warnings []string) {
 		if at.Failures && r.Budget != nil {
 			s.admitLetters(p, lettersBefore, *r.Budget, at.Now)
 		}
+		s.noteLetters(r.DeadLetter, lettersBefore, p.DeadLetters, at)
 		if c.Release {
 			p.Owner = ""
 		}
@@ -196,7 +201,7 @@ func (s *State) share(worker string) (share, owned int) {
 		counts[p.Owner]++
 	}
 	owned = counts[worker]
-	if s.Workers[worker].Stopping {
+	if s.Workers[worker].Stopping || s.Pause != nil {
 		return 0, owned
 	}
 	staying := maps.Clone(s.Workers)

@@ -14,6 +14,12 @@ var (
 	unownedDesc   = describe("unowned_parts", "Parts of the group that no worker owns.")
 	waitingDesc   = describe("waiting_events", "Events after the cursors of the parts that are behind: counted, estimated or at_least. Can be minutes old, and is absent while unknown.", "accuracy")
 	overtakenDesc = describe("overtaken_seconds", "Unix time at which retention last overtook the group, or may have. 0 after 7 days or a seek, or if it never has.")
+	pausedDesc    = describe("paused", "1 while the group is paused, else 0.")
+	retentionDesc = describe("retention_seconds", "Shortest retention period of the group's streams. It is absent if they are kept for ever.")
+
+	lettersDesc   = describe("dead_letters", "Dead letters in the group's dead-letter streams: waiting, replayed or dismissed. It is absent while unknown.", "state")
+	letterAgeDesc = describe("dead_letter_age_seconds", "Age of the oldest waiting dead letter; 0 if none waits. It is absent while unknown.")
+	unnamedDesc   = describe("dead_letters_unnamed", "1 if a worker has written dead letters to a stream that the group does not know, else 0.")
 )
 
 // The label is not "group", which scrape configurations often attach to their targets.
@@ -23,7 +29,10 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 
 // Describe implements prometheus.Collector.
 func (m *Monitor) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{lagDesc, progressDesc, seekDesc, workersDesc, unownedDesc, waitingDesc, overtakenDesc} {
+	for _, d := range []*prometheus.Desc{
+		lagDesc, progressDesc, seekDesc, workersDesc, unownedDesc, waitingDesc, overtakenDesc,
+		pausedDesc, retentionDesc, lettersDesc, letterAgeDesc, unnamedDesc,
+	} {
 		to <- d
 	}
 }
@@ -50,5 +59,23 @@ func (m *Monitor) Collect(to chan<- prometheus.Metric) {
 			overtaken = g.Overtaken.At.Unix()
 		}
 		gauge(overtakenDesc, float64(overtaken))
+		gauge(pausedDesc, oneIf(g.Pause != nil))
+		if g.RetentionSeconds > 0 {
+			gauge(retentionDesc, float64(g.RetentionSeconds))
+		}
+		gauge(unnamedDesc, oneIf(g.DeadLetters.Unnamed))
+		if count := g.DeadLetters.Count; count != nil {
+			gauge(lettersDesc, float64(count.Waiting), "waiting")
+			gauge(lettersDesc, float64(count.Replayed), "replayed")
+			gauge(lettersDesc, float64(count.Dismissed), "dismissed")
+			gauge(letterAgeDesc, count.OldestAgeSeconds)
+		}
 	}
+}
+
+func oneIf(holds bool) float64 {
+	if holds {
+		return 1
+	}
+	return 0
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/consumers/group"
 )
 
 // MonitorEvery is how often a node reads all groups.
@@ -33,14 +34,16 @@ type Monitor struct {
 	Store *Store
 	last  atomic.Pointer[[]monitored]
 
-	credit time.Duration // for counts; negative after a long count. Only Step uses it
+	// The time for counts of waiting events, and of dead letters; negative after a long count. Only Step uses these.
+	credit, letterCredit time.Duration
 }
 
-// monitored is a group as one step has read it.
+// monitored is a group as a list or a step has read it.
 type monitored struct {
 	client.Group
-	situation situation
-	seekAge   time.Duration
+	situation     situation
+	seekAge       time.Duration
+	letterStreams *group.LetterStreams
 }
 
 // Step reads the groups from one replica each, which also shows those that have lost their majority.
@@ -49,6 +52,7 @@ func (m *Monitor) Step(ctx context.Context) (idle bool, err error) {
 	m.Store.recordLosses(ctx)
 	groups, err := m.read(ctx)
 	m.countDue(ctx, groups)
+	m.stepLetters(ctx, groups)
 	m.last.Store(&groups)
 	if errors.As(err, new(*quorum.UnavailableError)) || errors.As(err, new(*quorum.TimeoutError)) {
 		return true, nil // missing nodes have their own alerts
@@ -61,21 +65,7 @@ func (m *Monitor) read(ctx context.Context) ([]monitored, error) {
 	if t == nil { // there are no groups. Whoever tries to create one is told why
 		return nil, nil
 	}
-	var groups []monitored
-	err := m.Store.scan(ctx, t, coordinator.ReadOptions{Level: quorum.One}, func(row *Row) {
-		g := monitored{Group: m.Store.summarize(row)}
-		if row.Unreadable == nil {
-			now := m.Store.Now()
-			g.situation = situationOf(row.State, now)
-			g.seekAge = max(0, now.Sub(row.State.LastSeek()))
-		}
-		groups = append(groups, g)
-	})
-	if err != nil {
-		return nil, err
-	}
-	slices.SortFunc(groups, func(a, b monitored) int { return byName(a.Group, b.Group) })
-	return groups, nil
+	return m.Store.summarizeAll(ctx, t, coordinator.ReadOptions{Level: quorum.One}, everyRow)
 }
 
 // countDue counts the waiting events of the groups whose turn it is, and updates them.
@@ -137,10 +127,4 @@ func (m *Monitor) monitored() []monitored {
 }
 
 // Groups returns the result of the last step.
-func (m *Monitor) Groups() []client.Group {
-	var groups []client.Group
-	for _, g := range m.monitored() {
-		groups = append(groups, g.Group)
-	}
-	return groups
-}
+func (m *Monitor) Groups() []client.Group { return described(m.monitored()) }

@@ -14,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
+	"github.com/dunlindb/dunlin/internal/consumers/groupstore/deadletters"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -26,6 +27,7 @@ type Store struct {
 	Log         *slog.Logger
 
 	counts   counts
+	letters  deadletters.Counter
 	findings findings
 }
 
@@ -51,6 +53,18 @@ func (r *Row) Describe(now time.Time) client.Group {
 	return r.State.Describe(r.Name, now)
 }
 
+// Describe returns a group as users see it, with what its retention means for a pause. It reads no events.
+func (s *Store) Describe(row *Row, now time.Time) client.Group {
+	g := row.Describe(now)
+	if events := s.events(); events != nil && row.Unreadable == nil {
+		g.RetentionSeconds = int64(group.Retention(events, g.Prefix, now).Seconds())
+	}
+	if g.Pause != nil {
+		g.Pause.Warning = group.PauseWarning(&g, now)
+	}
+	return g
+}
+
 // Change returns a group's next state, or nil to delete the group, and a response for the caller.
 // It may run several times, each with its own copy of the row, and must not block.
 type Change func(row *Row, at group.Stamp) (next *group.State, response any, err error)
@@ -65,10 +79,11 @@ func (s *Store) Create(ctx context.Context, name, user string, timeout time.Dura
 	if err := s.ensureTable(ctx); err != nil {
 		return nil, err
 	}
-	existing, err := s.List(ctx, timeout, everyRow)
+	listed, err := s.list(ctx, timeout, everyRow)
 	if err != nil {
 		return nil, err
 	}
+	existing := described(listed)
 	return s.update(ctx, name, timeout, func(row *Row, at group.Stamp) (*group.State, any, error) {
 		if err := group.CheckRoom(existing, user); row == nil && err != nil {
 			return nil, nil, err
@@ -100,6 +115,7 @@ func (s *Store) update(ctx context.Context, name string, timeout time.Duration, 
 			at := group.Stamp{Now: w.Born().Time().UTC(), Token: int64(w.Timestamp())}
 			at.Reports = w.View().Features >= schema.FeatureGroupReports
 			at.Failures = w.View().Features >= schema.FeatureGroupFailures
+			at.Pauses = w.View().Features >= schema.FeatureGroupPauses
 			next, response, err := change(t.decode(name, current.Rows), at)
 			if err != nil {
 				return nil, err
@@ -141,12 +157,26 @@ func (s *Store) Get(ctx context.Context, name string, timeout time.Duration) (*R
 
 // List reads the groups at a quorum, and describes the visible ones by name, without their positions.
 func (s *Store) List(ctx context.Context, timeout time.Duration, visible func(*Row) bool) ([]client.Group, error) {
+	groups, err := s.list(ctx, timeout, visible)
+	if err != nil {
+		return nil, err
+	}
+	s.addLetters(ctx, groups, listCountTime)
+	return described(groups), nil
+}
+
+func (s *Store) list(ctx context.Context, timeout time.Duration, visible func(*Row) bool) ([]monitored, error) {
 	t, err := s.table(ctx)
 	if t == nil {
-		return []client.Group{}, err
+		return nil, err
 	}
-	groups := []client.Group{}
-	err = s.scan(ctx, t, coordinator.ReadOptions{Level: quorum.Quorum, Timeout: timeout}, func(row *Row) {
+	return s.summarizeAll(ctx, t, coordinator.ReadOptions{Level: quorum.Quorum, Timeout: timeout}, visible)
+}
+
+// summarizeAll returns the visible groups by name.
+func (s *Store) summarizeAll(ctx context.Context, t *table, options coordinator.ReadOptions, visible func(*Row) bool) ([]monitored, error) {
+	var groups []monitored
+	err := s.scan(ctx, t, options, func(row *Row) {
 		if visible(row) {
 			groups = append(groups, s.summarize(row))
 		}
@@ -154,11 +184,18 @@ func (s *Store) List(ctx context.Context, timeout time.Duration, visible func(*R
 	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(groups, byName)
+	slices.SortFunc(groups, func(a, b monitored) int { return strings.Compare(a.Name, b.Name) })
 	return groups, nil
 }
 
-func byName(a, b client.Group) int { return strings.Compare(a.Name, b.Name) }
+// described never returns nil.
+func described(groups []monitored) []client.Group {
+	all := make([]client.Group, len(groups))
+	for i := range groups {
+		all[i] = groups[i].Group
+	}
+	return all
+}
 
 func everyRow(*Row) bool { return true }
 

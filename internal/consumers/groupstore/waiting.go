@@ -9,6 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore/backlog"
+	"github.com/dunlindb/dunlin/internal/consumers/groupstore/deadletters"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -101,25 +102,29 @@ func (c *counts) permits() chan struct{} {
 
 // summarize describes a group without its positions, and reads no events. A group that keeps up has
 // only the events of the last seconds after its cursors, and has handled most of them.
-func (s *Store) summarize(row *Row) client.Group {
+func (s *Store) summarize(row *Row) monitored {
 	now := s.Now()
-	g := row.Describe(now)
+	g := monitored{Group: s.Describe(row, now)}
 	g.Positions = nil
 	if row.Unreadable != nil {
 		return g
 	}
-	of := situationOf(row.State, now)
-	last, _ := s.counts.get(row.Name, of)
+	g.situation = situationOf(row.State, now)
+	g.seekAge = max(0, now.Sub(row.State.LastSeek()))
+	g.letterStreams = row.State.LetterStreams
+	last, _ := s.counts.get(row.Name, g.situation)
 	g.Waiting = last.waiting
-	if !of.behind {
+	if !g.situation.behind {
 		g.Waiting = &client.GroupWaiting{Accuracy: client.WaitingEstimated, CountedAt: now.UTC()}
 	}
 	return g
 }
 
-// Show describes a readable group with its waiting events, which it counts unless this node just has.
+// Show describes a readable group with its dead letters and waiting events, which it counts unless this node just has.
 func (s *Store) Show(ctx context.Context, row *Row) client.Group {
-	g := row.Describe(s.Now())
+	g := s.Describe(row, s.Now())
+	streams := row.State.LetterStreams
+	g.DeadLetters = deadletters.Describe(row.Name, streams, s.countLetters(ctx, row.Name, streams, true), s.Now())
 	last, found := s.counts.get(row.Name, situationOf(row.State, s.Now()))
 	if found && time.Since(last.ended) < max(showPauseMin, showPauseFactor*last.took) {
 		g.Waiting = last.waiting

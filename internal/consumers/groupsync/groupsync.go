@@ -25,6 +25,9 @@ type Request struct {
 	// Budget lets the node decide on the begun letters of the commits: the grant lacks a letter that is
 	// over the budget, and has an earlier time for a letter that exists. It needs Response.TracksFailures.
 	Budget *Budget `json:"budget,omitempty"`
+	// DeadLetter is the worker's dead-letter stream, or empty if it has none. Nil is a worker that does not
+	// say. It needs Response.CountsDeadLetters.
+	DeadLetter *string `json:"dead_letter,omitempty"`
 }
 
 // Commit says that all events of a part before a cursor have been handled.
@@ -116,6 +119,8 @@ type Response struct {
 	// TracksFailures says that all nodes keep budgets and crashes. It is no new Protocol, because a worker
 	// that follows the manual of release 0.5 may compare that number with 2.
 	TracksFailures bool `json:"tracks_failures,omitempty"`
+	// CountsDeadLetters says that all nodes take Request.DeadLetter.
+	CountsDeadLetters bool `json:"counts_dead_letters,omitempty"`
 	// Warnings are sentences for the worker's log. A warning keeps its text while it holds.
 	Warnings []string `json:"warnings,omitempty"`
 }

@@ -153,6 +153,14 @@ func (f fact) applyToCluster(s *Snapshot) bool {
 		})
 	case "group-stalled": // PARTS, of that group
 		s.Groups[len(s.Groups)-1].StalledParts = f.number(1)
+	case "group-paused": // that group
+		s.Groups[len(s.Groups)-1].Pause = new(client.GroupPause)
+	case "group-letters": // WAITING AGE RETENTION, or "unnamed", of that group
+		letters := &client.GroupDeadLetters{Unnamed: f.words[1] == "unnamed"}
+		if !letters.Unnamed {
+			letters.Count = &client.DeadLetterCount{Waiting: int64(f.number(1)), OldestAgeSeconds: f.duration(2).Seconds(), RetentionSeconds: int64(f.duration(3).Seconds())}
+		}
+		s.Groups[len(s.Groups)-1].DeadLetters = letters
 	case "group-waiting": // EVENTS ACCURACY, of that group
 		s.Groups[len(s.Groups)-1].Waiting = &client.GroupWaiting{Events: int64(f.number(1)), Accuracy: f.words[2]}
 	case "group-overtaken": // "confirmed" or "possibly", and MESSAGE, of that group

@@ -2,10 +2,10 @@ package doctor
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -22,7 +22,8 @@ func (e *exam) checkGroups() {
 	events := e.View.Builtin(schema.EventsTable)
 	for _, g := range e.Groups {
 		e.checkGroupLoss(&g)
-		retention := shortestRetention(e.keptPeriod(events.Table), events.StreamRules, g.Prefix)
+		e.checkDeadLetters(&g)
+		retention := group.Retention(events.Table, g.Prefix, e.member(e.Self).Report.Clock.Machine)
 		lag := time.Duration(g.LagSeconds) * time.Second
 		stalled := time.Duration(g.ProgressAgeSeconds) * time.Second
 		idle := g.Waiting != nil && g.Waiting.Accuracy == client.WaitingCounted && g.Waiting.Events == 0
@@ -33,6 +34,13 @@ func (e *exam) checkGroups() {
 			f.Summary = fmt.Sprintf("Consumer group %.64q cannot be read", g.Name)
 			f.Detail = "Its row in dunlin.consumer_groups is not a valid group. A CQL statement may have changed it."
 			f.Fixes = []client.Fix{{Description: "Drop it, and create it again", Command: "dunlin group drop " + Quote(g.Name)}}
+		case g.Pause != nil:
+			f.Summary = fmt.Sprintf("Consumer group %q is paused, and is %s behind", g.Name, about(lag))
+			f.Detail = "The pause has no end."
+			if !g.Pause.Until.IsZero() {
+				f.Detail = "The pause ends at " + g.Pause.Until.UTC().Format(time.RFC3339) + "."
+			}
+			f.Fixes = []client.Fix{{Description: "End the pause now", Command: "dunlin group unpause " + Quote(g.Name)}}
 		case g.Workers == 0 && (stalled > groupStalledMax || lag > groupLagMax):
 			f.Summary = fmt.Sprintf("Consumer group %q has no worker, and is %s behind", g.Name, about(lag))
 			f.Detail = "Start a worker, or drop the group if it is no longer needed."
@@ -71,23 +79,46 @@ func (e *exam) checkGroupLoss(g *client.Group) {
 	e.add(f)
 }
 
+// checkDeadLetters reports a note, which becomes a warning when retention threatens the waiting letters.
+func (e *exam) checkDeadLetters(g *client.Group) {
+	letters := g.DeadLetters
+	if letters == nil {
+		return
+	}
+	name := Quote(g.Name)
+	if letters.Unnamed {
+		f := groupNote(g.Name)
+		f.Summary = fmt.Sprintf("Consumer group %q has an unknown number of dead letters", g.Name)
+		f.Detail = "A worker has set events aside without naming its dead-letter stream, as those before release 0.7 do."
+		f.Fixes = []client.Fix{{Description: "Name the stream", Command: "dunlin group set " + name + " --dead-letter STREAM"}}
+		e.add(f)
+	}
+	count := letters.Count
+	if count == nil || count.Waiting == 0 {
+		return
+	}
+	waiting := units.Count(count.Waiting, "dead letter", "dead letters")
+	if count.Accuracy == client.WaitingAtLeast {
+		waiting = "at least " + waiting
+	}
+	age := time.Duration(count.OldestAgeSeconds) * time.Second
+	f := groupNote(g.Name)
+	f.Summary = fmt.Sprintf("Consumer group %q has %s waiting", g.Name, waiting)
+	f.Detail = fmt.Sprintf("No handler has taken these events. The oldest failed %s ago.", about(age))
+	if retention := time.Duration(count.RetentionSeconds) * time.Second; retention > 0 && age > retention/2 {
+		f.Severity = client.SeverityWarning
+		f.Detail += fmt.Sprintf(" Retention deletes dead letters after %s.", about(retention))
+	}
+	f.Fixes = []client.Fix{
+		{Description: "List them with their errors", Command: "dunlin group replay " + name + " --dry-run"},
+		{Description: "If nobody will replay them", Command: "dunlin group dismiss " + name},
+	}
+	e.add(f)
+}
+
 func groupNote(name string) client.Finding {
 	return client.Finding{
 		Check: "group", Severity: client.SeverityNote,
 		Fixes: []client.Fix{{Description: "See its parts and workers", Command: "dunlin group show " + Quote(name)}},
 	}
-}
-
-// shortestRetention returns the shortest period of any stream with a prefix; 0 if all are kept for ever.
-func shortestRetention(ofTable time.Duration, rules schema.StreamRules, prefix string) time.Duration {
-	shortest := ofTable
-	inherited := rules.For(prefix)
-	for _, r := range rules {
-		applies := r == inherited || strings.HasPrefix(r.Prefix, prefix)
-		period := time.Duration(r.Days) * 24 * time.Hour
-		if applies && r.Deletes() && (shortest == 0 || period < shortest) {
-			shortest = period
-		}
-	}
-	return shortest
 }

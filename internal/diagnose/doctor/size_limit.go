@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/cqlname"
@@ -70,14 +69,6 @@ func (e *exam) checkOverLimit(t *schema.Table) {
 		Detail:  fmt.Sprintf("Node %s drops no window now: %s.", over[0].name(), over[0].Report.Retention.OverLimit[t.ID]),
 		Fixes:   []client.Fix{e.anywhere("See how full each disk is", SizeLimitCommand(t)+" --dry-run")},
 	})
-}
-
-// keptPeriod is a table's retention period, or the shorter period that its size limit leaves; 0: unlimited.
-func (e *exam) keptPeriod(t *schema.Table) time.Duration {
-	if kept, shortened := t.ShortenedTo(e.member(e.Self).Report.Clock.Machine); shortened {
-		return kept
-	}
-	return t.Retention.Duration()
 }
 
 // SizeLimitCommand returns the command that puts a table's size limit in force.

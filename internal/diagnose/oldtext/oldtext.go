@@ -44,5 +44,10 @@ func LacksWriteRate(detail string) bool {
 	return strings.HasPrefix(detail, `there is no field "write_rate"`)
 }
 
+// LacksLetterStreams recognizes the 400 of a release in which a consumer group records no dead-letter streams.
+func LacksLetterStreams(detail string) bool {
+	return strings.Contains(detail, `unknown field "dead_letter_streams"`)
+}
+
 // LacksFollowedQueries recognizes how a release before 0.5 refuses the parameters of a query in a tail.
 func LacksFollowedQueries(detail string) bool { return strings.Contains(detail, "is not a parameter") }

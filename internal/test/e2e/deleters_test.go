@@ -224,6 +224,7 @@ func cqlMistakes(before, after string) map[string]string {
 // must join either this list or the deleters.
 var keepData = strings.Split(`advise,auth,auth on,backup,backup create,backup export,backup list,backup verify,bench,ca,ca rotate,
 clock,config,config check,config show,doctor,event,event append,event export,event load,event read,event tail,group,group consume,
+group dismiss,group pause,group unpause,
 group create,group list,group replay,group resume,group seek,group set,group show,hints,hints drain,init,keyspace,kv,kv get,kv list,
 kv put,layout,layout abort,layout plan,layout status,node,node check-rollout,node decommission,node invite,node restore,node zone,
 queries,queries cancel,query,repair,repair now,repair status,serve,status,stream,stream list,stream retention,stream retention list,
@@ -231,6 +232,7 @@ stream top,synopses,synopses build,table,table offline,user,user add,user drop,u
 user secret,version,
 POST /v1/streams/{stream}/events,POST /v1/stream/events,POST /v1/events,POST /v1/ingest,POST /v1/logs,POST /otlp/v1/logs,
 POST /v1/read,POST /v1/erasure/search,POST /v1/erasure/check,PUT /v1/groups/{group},PATCH /v1/groups/{group},POST /v1/groups/{group}/seek,
+POST /v1/groups/{group}/pause,POST /v1/groups/{group}/unpause,
 POST /v1/groups/{group}/resume,POST /v1/groups/{group}/forget,POST /v1/groups/{group}/sync,
 POST /loki/api/v1/push,POST /loki/api/v1/query_range,POST /loki/api/v1/query,POST /loki/api/v1/labels,POST /loki/api/v1/label,
 POST /loki/api/v1/label/{name}/values,POST /loki/api/v1/series,POST /loki/api/v1/detected_labels,POST /loki/api/v1/index/stats,

@@ -60,6 +60,41 @@ func (w *workerCase) throughAReplay() {
 	}
 }
 
+// throughAnOutage sees the dead letters of an outage in each view, and pauses the group for the next outage.
+func (w *workerCase) throughAnOutage() {
+	w.wantCommand(0, "Dead letters: 0 waiting", "show")
+	w.wantCommand(0, "no worker of group outage has had", "replay", "--dry-run")
+	w.produce(3, 1)
+	worker := w.start("--park-code 65 --batch-size 1 --dead-letter failed/outage", `cat >>"$1"; echo "down $(wc -l <"$1")" >&2; exit 65`, "calls")
+	awaitCommittedBy(w.t, w.c, w.name)
+	w.wantCommand(0, "Dead letters: 3 waiting", "show")
+	if got := outputOf(w.t, "", "group", "list", "--http", w.url); !strings.Contains(got, "3, oldest") {
+		w.t.Errorf("group list prints %s", got)
+	}
+	w.wantCommand(0, `has never used the dead-letter stream "failed/outgae". It has used failed/outage`, "replay", "--dry-run", "--dead-letter", "failed/outgae")
+	w.wantCommand(1, "add --yes", "dismiss")
+	w.wantCommand(2, "--error is empty", "dismiss", "--error", "", "--yes")
+	w.wantCommand(0, "Nothing was changed", "dismiss", "--dry-run", "--yes")
+	w.wantCommand(0, "Dismissed 1 of 1", "dismiss", "--error", "down 2", "--yes")
+	w.wantCommand(0, "Replayed: 2.", "replay", "--exec", "cat >/dev/null")
+	w.wantCommand(0, "0 waiting (3 written to failed/outage, 2 replayed, 1 dismissed)", "show")
+
+	w.wantCommand(2, "at least 1s", "pause", "--for", "0s")
+	w.wantCommand(0, "is paused until", "pause", "--for", "30m")
+	await(w.t, groupPatience, "the parts to be released", func() bool {
+		g, err := w.c.Group(w.t.Context(), w.name)
+		return err == nil && g.UnownedParts == g.Parts
+	})
+	w.produce(1, 1)
+	w.awaitSync()
+	w.wantCommand(0, "stays paused", "resume")
+	w.wantCommand(0, "Dead letters: 0 waiting", "show")
+	w.wantCommand(0, "has 1 worker", "unpause")
+	awaitCommittedBy(w.t, w.c, w.name)
+	w.wantCommand(0, "Dead letters: 1 waiting", "show")
+	stopWorker(worker)
+}
+
 func (w *workerCase) wantCommand(code int, want, command string, args ...string) {
 	w.t.Helper()
 	cmd := exec.CommandContext(w.t.Context(), binary, slices.Concat([]string{"group", command, w.name, "--http", w.url}, args)...)

@@ -42,6 +42,7 @@ func TestWorkerEnds(t *testing.T) {
 		"limit":  (*workerCase).atTheDeadLetterLimit,
 		"closed": (*workerCase).withAClosedOutput,
 		"replay": (*workerCase).throughAReplay,
+		"outage": (*workerCase).throughAnOutage,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

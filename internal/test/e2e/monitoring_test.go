@@ -38,14 +38,14 @@ const createShop = "CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStr
 
 var needsSetup = regexp.MustCompile(`^dunlin_(group_.*|retention_((kept|period|minimum)_seconds|disk_over_limit|size_limit_stopped))$`)
 
-// exportSizeLimitMetrics gives the events a size limit that no usable disk exceeds.
+// exportSizeLimitMetrics gives the events a period, and a size limit that no usable disk exceeds. The cluster must have a group.
 func exportSizeLimitMetrics(t *testing.T, nodes ...*node) {
 	t.Helper()
-	operator{n: nodes[0]}.table(0, "99%", "set", "dunlin.events", "--max-disk", "99%", "--min-retention", "7d")
+	operator{n: nodes[0]}.table(0, "99%", "set", "dunlin.events", "--retention", "365d", "--max-disk", "99%", "--min-retention", "7d")
 	for _, n := range nodes {
 		await(t, readyDeadline, "the metrics of a size limit", func() bool {
 			_, page := get(n.admin() + "/metrics")
-			return strings.Contains(page, "dunlin_retention_kept_seconds{")
+			return strings.Contains(page, "dunlin_retention_kept_seconds{") && strings.Contains(page, "dunlin_group_retention_seconds{")
 		})
 	}
 }

@@ -48,16 +48,19 @@ func hastenRules(t *testing.T, rules string) string {
 
 func startPrometheus(t *testing.T, address string, targets []scrapeTarget) *prometheusServer {
 	t.Helper()
-	dir := t.TempDir()
 	static, err := json.Marshal(targets)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return startPrometheusWith(t, address, contents(alertRulesPath), "scrape_configs: [{job_name: any-name, static_configs: "+string(static)+"}]")
+}
+
+func startPrometheusWith(t *testing.T, address, rules, scrapeConfigs string) *prometheusServer {
+	t.Helper()
+	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"alerts.yaml": hastenRules(t, contents(alertRulesPath)),
-		"prometheus.yml": "global: {scrape_interval: 1s, evaluation_interval: 1s}\n" +
-			"rule_files: [alerts.yaml]\n" +
-			"scrape_configs: [{job_name: any-name, static_configs: " + string(static) + "}]\n",
+		"alerts.yaml":    hastenRules(t, rules),
+		"prometheus.yml": "global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [alerts.yaml]\n" + scrapeConfigs + "\n",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)

@@ -98,4 +98,38 @@ func (r *releaseCluster) passDeadLetters(n *node) {
 		r.t.Errorf("the repaired handler gets the events %q, want %q", got, stalledEvents)
 	}
 	r.requireParked("the handler works", c)
+	r.superviseOlderWorker(n)
+}
+
+// superviseOlderWorker pauses the release's worker, whose letters the upgraded cluster must not count as none.
+func (r *releaseCluster) superviseOlderWorker(n *node) {
+	const group, stream = "older", "failed/older"
+	c, ctx := connect(r.t, 21, n), r.t.Context()
+	createGroup(r.t, c, group, client.GroupConfig{Prefix: "older/", Parts: 1, From: "start", LeaseSeconds: 15})
+	w := &node{t: r.t, host: "the release's worker", program: r.release}
+	w.args = []string{"group", "consume", group, "--http", n.url(), "--attempts", "1", "--dead-letter", stream, "--", "false"}
+	w.env = []string{"DUNLIN_USER=" + n.login.User, "DUNLIN_PASSWORD=" + n.login.Password}
+	w.start()
+	awaitGroup := func(what string, holds func(client.Group) bool) {
+		await(r.t, upgradePatience, what, func() bool {
+			g, err := c.Group(ctx, group)
+			return err == nil && holds(g)
+		})
+	}
+	awaitOwnersOf(r.t, c, group, 1)
+	await(r.t, upgradePatience, "a pause", func() bool {
+		_, err := c.PauseGroup(ctx, group, 0)
+		return err == nil
+	})
+	awaitGroup("the release's worker to stand by", func(g client.Group) bool { return g.Workers == 1 && g.UnownedParts == 1 })
+	_, err := c.Append(ctx, "older/0", client.Event{Data: json.RawMessage("1")}, "quorum")
+	r.must(err)
+	_, err = c.UnpauseGroup(ctx, group)
+	r.must(err)
+	awaitCommittedBy(r.t, c, group)
+	stopWorker(w)
+	awaitGroup("an unknown number of letters", func(g client.Group) bool { return g.DeadLetters.Unnamed && g.DeadLetters.Count == nil })
+	_, err = c.SetGroup(ctx, group, client.GroupChange{DeadLetterStreams: []string{stream}})
+	r.must(err)
+	awaitGroup("the letter to be counted", func(g client.Group) bool { return g.DeadLetters.Count != nil && g.DeadLetters.Count.Waiting == 1 })
 }

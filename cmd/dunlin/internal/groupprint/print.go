@@ -25,11 +25,18 @@ const countFreshFor = 30 * time.Second
 // Show prints a group as "group show" has read it.
 func Show(out io.Writer, g client.Group, now time.Time) error {
 	waiting := "Waiting events: " + waitingText(g.Waiting, "unknown")
-	if g.Waiting != nil && now.Sub(g.Waiting.CountedAt) > countFreshFor {
-		waiting += fmt.Sprintf(" (counted %s ago)", text.Seconds(now.Sub(g.Waiting.CountedAt).Seconds()))
+	if g.Waiting != nil {
+		waiting += countAge(g.Waiting.CountedAt, now)
 	}
-	fmt.Fprintf(out, "%s\n%s\n\n", heading(g), waiting)
+	fmt.Fprintf(out, "%s\n%s\n%s\n\n", heading(g), waiting, lettersLine(g.DeadLetters, now))
 	return printParts(out, g)
+}
+
+func countAge(countedAt, now time.Time) string {
+	if now.Sub(countedAt) <= countFreshFor {
+		return ""
+	}
+	return fmt.Sprintf(" (counted %s ago)", text.Seconds(now.Sub(countedAt).Seconds()))
 }
 
 // Changed prints a group after a change, whose response has no count of waiting events.
@@ -64,6 +71,10 @@ func printParts(out io.Writer, g client.Group) error {
 			notices.WriteString(stallText(p.Part, p.Stall))
 		}
 	}
+	notices.WriteString(lettersNotice(g))
+	if g.Pause != nil {
+		notices.WriteString("\n" + pauseText(g))
+	}
 	if g.Overtaken != nil {
 		fmt.Fprintf(&notices, "\nWarning: %s\nThis notice ends after 7 days, or with a seek of the whole group.\n", text.Plain(g.Overtaken.Message))
 	}
@@ -80,7 +91,7 @@ func stallText(part int, s *client.GroupStall) string {
 		title += ", after " + text.Count(s.Attempts, "attempt", "attempts")
 	}
 	block := "\n" + text.Plain(title) + "\n"
-	add := func(label, value string) { block += fmt.Sprintf("  %-7s %s\n", label+":", text.Plain(value)) }
+	add := func(label, value string) { block += detail(label, value) }
 	first := fmt.Sprintf("id %s of stream %s", s.ID, s.Stream)
 	if s.Events == 1 {
 		add("event", first)
@@ -94,6 +105,11 @@ func stallText(part int, s *client.GroupStall) string {
 	return block
 }
 
+// detail is a line of a notice.
+func detail(label, value string) string {
+	return fmt.Sprintf("  %-7s %s\n", label+":", text.Plain(value))
+}
+
 // List prints a table of groups.
 func List(out io.Writer, groups []client.Group) error {
 	if len(groups) == 0 {
@@ -103,18 +119,21 @@ func List(out io.Writer, groups []client.Group) error {
 	var rows [][]string
 	for _, g := range groups {
 		if g.Unreadable != "" {
-			rows = append(rows, []string{g.Name, "(unreadable)", "-", "-", "-", "-", "-", "-", "-"})
+			rows = append(rows, []string{g.Name, "(unreadable)", "-", "-", "-", "-", "-", "-", "-", "-"})
 			continue
 		}
 		owned := fmt.Sprintf("%d of %d", g.Parts-g.UnownedParts, g.Parts)
 		row := append([]string{g.Name, g.Prefix + "*", strconv.Itoa(g.Workers), owned}, progressCells(g.GroupProgress)...)
-		rows = append(rows, append(row, waitingText(g.Waiting, "?"), notes(g)))
+		rows = append(rows, append(row, waitingText(g.Waiting, "?"), lettersCell(g.DeadLetters), notes(g)))
 	}
-	return text.Table(out, []string{"GROUP", "STREAMS", "WORKERS", "OWNED PARTS", "COMPLETE TO", "LAG", "MOVED", "WAITING", "NOTES"}, rows)
+	return text.Table(out, []string{"GROUP", "STREAMS", "WORKERS", "OWNED PARTS", "COMPLETE TO", "LAG", "MOVED", "WAITING", "DEAD LETTERS", "NOTES"}, rows)
 }
 
 func notes(g client.Group) string {
 	var all []string
+	if g.Pause != nil {
+		all = append(all, pauseState(g.Pause))
+	}
 	if g.StalledParts > 0 {
 		all = append(all, text.Count(g.StalledParts, "part", "parts")+" stalled")
 	}

@@ -53,6 +53,15 @@ test("groups appear with their parts, workers and stalls, and names stay text", 
   await rows("Groups").filter({ hasText: "billing" }).getByText("Stalled").waitFor();
   assert.equal(await rows("Parts").getByText("Stalled").count(), 2);
 
+  await send("POST", "billing/sync", { worker: markup, seq: 3, dead_letter: "failed" });
+  const letter = { type: "dunlin.dead_letter/billing", data: { error: `no customer ${markup}`, event: { stream: stall.stream, id: stall.id, data: 1 } } };
+  await fetch(`${cluster.admin()}/v1/streams/failed/events`, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(letter) });
+  await rows("Dead letters").getByText(letter.data.error).waitFor();
+  await rows("Groups").filter({ hasText: "billing" }).getByText("the oldest for").waitFor();
+  await send("POST", "billing/pause", { seconds: 600 });
+  await page.getByText("The group is paused until").waitFor();
+  await rows("Groups").filter({ hasText: "billing" }).getByText("Paused").waitFor();
+
   // Retention takes days to overtake a group.
   const overtaken = { confirmed: true, message: "Retention overtook the group." };
   const waiting = { events: 1200, accuracy: "estimated", counted_at: new Date(Date.now() - 180_000) };

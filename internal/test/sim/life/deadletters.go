@@ -95,8 +95,67 @@ func hasCopy(events map[eventName][]client.Event, want client.Event) bool {
 	})
 }
 
-// mayHaveDeadLetter reports whether a worker may have copied a value, which an erasure then does not reach.
-func (w *world) mayHaveDeadLetter(marker string) bool {
+// mayHaveCopy reports whether a dead letter or a refused record may have a value, which an erasure then does not reach.
+func (w *world) mayHaveCopy(marker string) bool {
 	_, copied := w.copied.Load(marker)
 	return copied
+}
+
+// checkLetterCount holds the group's count against its stream, on a healed cluster without workers.
+// The stream also has the letters of earlier groups of that name, which a replay would find too.
+func (w *world) checkLetterCount() {
+	if w.failed() || w.currentGroup() == nil || w.group.sloppy || w.mayHaveLostRows() {
+		return
+	}
+	read := func() (client.DeadLetterCount, bool) {
+		stored, known := w.eventPages(newRequest(http.MethodGet, "/v1/streams/"+deadLetterStream+"/events"))
+		return countLetters(stored), known
+	}
+	before, known := read()
+	var shown client.Group
+	if !known || !w.askGroup(http.MethodGet, groupPath, nil, &shown) {
+		return
+	}
+	// Retention and repair may change the stream meanwhile.
+	if after, known := read(); !known || after != before {
+		return
+	}
+	got := shown.DeadLetters.Count
+	switch {
+	case got == nil || got.Accuracy != client.WaitingCounted || w.now().Sub(got.CountedAt).Abs() > time.Second:
+		w.note("the dead letters have no fresh count: %s", mustJSON(shown.DeadLetters))
+	case got.Written != before.Written || got.Waiting != before.Waiting || got.Replayed != before.Replayed || got.Dismissed != before.Dismissed:
+		w.violate(WrongData, "the consumer group counts the dead letters %s, and its stream has %s", mustJSON(got), mustJSON(before))
+	case got.Written > 0:
+		w.happened("counted dead letters")
+	}
+}
+
+// countLetters follows the manual.
+func countLetters(stored []client.Event) (count client.DeadLetterCount) {
+	dismissed := map[string]bool{} // of each letter that has a record
+	for _, e := range stored {
+		var record struct {
+			Letter    string
+			Dismissed bool
+		}
+		if e.Type == "dunlin.dead_letter_replayed/"+groupName && json.Unmarshal(e.Data, &record) == nil {
+			dismissed[record.Letter] = record.Dismissed
+		}
+	}
+	for _, e := range stored {
+		if e.Type != "dunlin.dead_letter/"+groupName {
+			continue
+		}
+		count.Written++
+		switch isDismissed, finished := dismissed[e.ID]; {
+		case isDismissed:
+			count.Dismissed++
+		case finished:
+			count.Replayed++
+		default:
+			count.Waiting++
+		}
+	}
+	return count
 }

@@ -138,7 +138,7 @@ func (w *world) isErased(e *erasure) bool {
 		// A stream that was only in hints is missed. The command fails then, and promises nothing.
 		return slices.ContainsFunc(progress.Waiting, func(waiting client.Waiting) bool { return waiting.Missed != "" })
 	}
-	e.markers = slices.DeleteFunc(e.markers, w.mayHaveDeadLetter)
+	e.markers = slices.DeleteFunc(e.markers, w.mayHaveCopy)
 	for _, m := range w.members() {
 		for _, file := range w.cluster.Disk(m.index).Files(dataDir) {
 			if held := markersIn(e.markers, w.decoded(file)...); len(held) > 0 {

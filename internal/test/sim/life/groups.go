@@ -120,6 +120,9 @@ func (w *world) manageGroup() {
 		return
 	}
 	w.changeGroup()
+	if w.extra.IntN(2) == 0 {
+		w.pauseGroup()
+	}
 	w.tendDeadLetters()
 }
 
@@ -245,6 +248,10 @@ func (w *world) drainGroup() {
 	if w.failed() || w.currentGroup() == nil {
 		return
 	}
+	w.unpauseGroup()
+	if w.currentGroup() == nil {
+		return
+	}
 	began := w.now()
 	w.startWorker(workerPlan{options: w.drawOptionsOfCleanup(), lifetime: drainPatience})
 	w.await(drainPatience, 2*time.Second, func() string {
@@ -254,6 +261,8 @@ func (w *world) drainGroup() {
 	})
 	w.endWorkers()
 	w.auditGroup()
+	w.checkLetterCount()
 	w.replayDeadLetters()
+	w.checkLetterCount()
 	w.happened("drained group")
 }

@@ -271,6 +271,9 @@ func (w *world) countEvents() {
 	}
 	last := oneOf(w.draw, w.now(), w.now(), w.drawBound(), w.drawBound().Add(window))
 	w.judgeChart(s, m, label, chart{last: last, points: points, window: window, step: step})
+	if w.extra.IntN(4) == 0 {
+		w.aside(w.scrapeEvents)
+	}
 }
 
 func metricRoute(points int) string {

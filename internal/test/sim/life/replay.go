@@ -47,14 +47,20 @@ func (w *world) runReplay(ctx context.Context, g *consumerGroup, plan *client.Re
 		}
 	}
 	done := g.ledger.read()
-	_, err := plan.Handle(ctx, func(_ context.Context, b client.Batch) error {
+	handle := func(_ context.Context, b client.Batch) error {
 		e := b.Events[0]
 		if !hasCopy(done.failedAlone, e) && !hasCopy(done.lostAlone, e) && !w.mayHaveLostRows() {
 			w.violate(WrongData, "a replay has delivered event %s of %.40q, on which no handler has failed: %.200s", e.ID, e.Stream, e.Data)
 		}
 		w.happened("replayed dead letter")
 		return nil
-	})
+	}
+	var err error
+	if w.extra.IntN(4) == 0 {
+		_, err = plan.Dismiss(ctx)
+	} else {
+		_, err = plan.Handle(ctx, handle)
+	}
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import { Await, Empty, Notice } from "../components/states";
 import { count, duration, plural, since, timestamp } from "../format";
 import { useLoad } from "../load";
 import { href, type Params } from "../router";
+import { type DeadLetters, LetterList, WaitingLetters } from "./letters";
 import { type Stall, StallDetails } from "./stall";
 
 interface Progress {
@@ -25,6 +26,11 @@ interface Waiting {
   counted_at: string;
 }
 
+interface Pause {
+  until?: string;
+  warning?: string;
+}
+
 interface Group extends Progress {
   name: string;
   prefix: string;
@@ -37,6 +43,8 @@ interface Group extends Progress {
   stalled_parts?: number;
   waiting?: Waiting;
   overtaken?: { confirmed: boolean; message: string };
+  pause?: Pause;
+  dead_letters?: DeadLetters;
   positions?: Position[];
   unreadable?: string;
 }
@@ -68,6 +76,9 @@ export function Groups({ params }: { params: Params }) {
           <Fact label="Run a worker">
             <Code text="dunlin group consume NAME --exec COMMAND" />
           </Fact>
+          <Fact label="Pause for an outage">
+            <Code text="dunlin group pause NAME --for 30m" />
+          </Fact>
           <Fact label="Repeat an hour">
             <Code text="dunlin group seek NAME 1h" />
           </Fact>
@@ -91,6 +102,7 @@ function GroupTable({ groups }: { groups: Group[] }) {
             <th>Workers</th>
             <ProgressHeadings />
             <th>Waiting</th>
+            <th>Dead letters</th>
           </tr>
         </thead>
         <tbody>
@@ -103,7 +115,7 @@ function GroupTable({ groups }: { groups: Group[] }) {
                 {g.overtaken && <small class="toned critical">{g.overtaken.confirmed ? "Lost events" : "May have lost events"}</small>}
               </td>
               {g.unreadable ? (
-                <td colSpan={7}>
+                <td colSpan={8}>
                   <Badge tone="critical">Unreadable</Badge>
                 </td>
               ) : (
@@ -118,9 +130,12 @@ function GroupTable({ groups }: { groups: Group[] }) {
                       {g.parts - g.unowned_parts} of {plural(g.parts, "part")} owned
                     </small>
                   </td>
-                  <ProgressCells progress={g} attended={g.workers > 0} stalled={!!g.stalled_parts} />
+                  <ProgressCells progress={g} attended={g.workers > 0} stalled={!!g.stalled_parts} paused={!!g.pause} />
                   <td data-label="Waiting">
                     <WaitingEvents waiting={g.waiting} />
+                  </td>
+                  <td data-label="Dead letters">
+                    <WaitingLetters letters={g.dead_letters} />
                   </td>
                 </>
               )}
@@ -138,7 +153,7 @@ function Parts({ group }: { group: Group }) {
   return (
     <Card title={`Parts of ${group.name}`} note={note} actions={<a href={href("groups")}>Close</a>}>
       <Await loaded={loaded}>
-        {({ positions = [], overtaken, waiting }) => (
+        {({ positions = [], overtaken, waiting, pause, dead_letters }) => (
           <>
             <div class="group-notices">
               {overtaken && (
@@ -146,12 +161,14 @@ function Parts({ group }: { group: Group }) {
                   {overtaken.message} This notice ends after 7 days, or with a seek of the whole group.
                 </Notice>
               )}
+              {pause && <PauseNotice name={group.name} pause={pause} />}
               {positions.map((p) => p.stall && <StallDetails key={p.part} part={p.part} stall={p.stall} />)}
               <p>
                 Waiting events: <WaitingEvents waiting={waiting} />
               </p>
             </div>
-            <PartTable positions={positions} />
+            <PartTable positions={positions} paused={!!pause} />
+            <LetterList group={group.name} letters={dead_letters} />
           </>
         )}
       </Await>
@@ -159,7 +176,17 @@ function Parts({ group }: { group: Group }) {
   );
 }
 
-function PartTable({ positions }: { positions: Position[] }) {
+function PauseNotice({ name, pause }: { name: string; pause: Pause }) {
+  return (
+    <Notice tone={pause.warning ? "warning" : "info"}>
+      <strong>The group is paused{pause.until && ` until ${timestamp(pause.until).slice(0, -4)} UTC`}</strong>
+      {pause.warning && <p>{pause.warning}</p>}
+      <Code text={`dunlin group unpause ${name}`} />
+    </Notice>
+  );
+}
+
+function PartTable({ positions, paused }: { positions: Position[]; paused: boolean }) {
   return (
     <div class="scroll">
       <table class="stacked" aria-label="Parts">
@@ -177,7 +204,7 @@ function PartTable({ positions }: { positions: Position[] }) {
               <td data-label="Worker" class="wrap">
                 {p.worker ? <code>{p.worker}</code> : <Missing />}
               </td>
-              <ProgressCells progress={p} attended={!!p.worker} stalled={!!p.stall} />
+              <ProgressCells progress={p} attended={!!p.worker} stalled={!!p.stall} paused={paused} />
             </tr>
           ))}
         </tbody>
@@ -215,15 +242,16 @@ interface ProgressProps {
   attended: boolean;
   /** A worker has reported a stall. */
   stalled: boolean;
+  paused: boolean;
 }
 
 const begun = ({ complete = "" }: Progress) => Date.parse(complete) > 0;
 
-function ProgressCells({ progress, attended, stalled }: ProgressProps) {
+function ProgressCells({ progress, attended, stalled, paused }: ProgressProps) {
   return (
     <>
       <td data-label="State">
-        <State progress={progress} attended={attended} stalled={stalled} />
+        <State progress={progress} attended={attended} stalled={stalled} paused={paused} />
       </td>
       <td data-label="Lag">{duration(progress.lag_seconds)}</td>
       <td data-label="Complete to (UTC)">{begun(progress) ? timestamp(progress.complete!).slice(0, -4) : "The start"}</td>
@@ -232,7 +260,10 @@ function ProgressCells({ progress, attended, stalled }: ProgressProps) {
   );
 }
 
-function State({ progress, attended, stalled }: ProgressProps) {
+function State({ progress, attended, stalled, paused }: ProgressProps) {
+  if (paused) {
+    return <Badge tone="info">Paused</Badge>;
+  }
   if (!attended) {
     return <Badge tone="warning">No worker</Badge>;
   }

@@ -17,7 +17,7 @@ export interface Stall {
 const escape = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
 
 /** Writes a worker's text with escapes for the characters that are invisible, or that reverse the text after them. */
-const plain = (text: string) => text.replace(/(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu, escape);
+export const plain = (text: string) => text.replace(/(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu, escape);
 
 /** Why a part does not move, as its worker has reported. */
 export function StallDetails({ part, stall }: { part: number; stall: Stall }) {

@@ -73,6 +73,9 @@ function Commands({ backup }: { backup: Backup }) {
         <Fact label="Verify">
           <Code text={`dunlin backup verify ${location} --read`} />
         </Fact>
+        <Fact label="Search them as an archive">
+          <Code text={`dunlin query '{stream=~".+"} |= "TEXT"' --since 365d --archive ${location}`} />
+        </Fact>
       </dl>
     </Card>
   );

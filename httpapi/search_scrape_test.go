@@ -1,0 +1,71 @@
+package httpapi
+
+import (
+	"context"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/httpapi/internal/scrape"
+	engine "github.com/dunlindb/dunlin/internal/query"
+)
+
+func scrapeOf(query string) string {
+	return scrapeRoute + "?name=errors&query=" + url.QueryEscape(query)
+}
+
+const cartLines = `sum by (app) (count_over_time({app=~".+"}[5m]))`
+
+func TestScrapeKeepsTenantsAndRights(t *testing.T) {
+	inBubble(t, func(t *testing.T, f *front, _ *pipeListener) {
+		f.storePushed("bank", "vault", "secret", time.Time{})
+		f.storePushed("shop", "cart", "own", time.Time{})
+		time.Sleep(5 * time.Second)
+		got := f.do(scrapeOf(cartLines), "", asShop)
+		if !strings.HasSuffix(got.body, "# TYPE errors gauge\nerrors{app=\"cart\"} 1\n") || got.Header.Get("Content-Type") != scrape.MediaType {
+			t.Errorf("got %v, %s", got.Header, got.body)
+		}
+		if got := f.do(scrapeOf(`sum by (stream) (count_over_time({stream=~".+"}[5m]))`), "", asShop); strings.Contains(got.body, "vault") {
+			t.Errorf("the tenant shop sees %s", got.body)
+		}
+		f.wantText(f.do(scrapeOf(`sum(count_over_time({app="idle"}[5m])) or vector(0)`), "", asShop), 200, "\nerrors 0\n")
+
+		// Another query of this user would get an empty result.
+		stranger := f.users.Add("stranger", "read orders/*")
+		f.wantText(f.do(scrapeOf(cartLines), "", asShop, stranger), 403, "loki/shop/")
+	})
+}
+
+func TestScrapeRefusesMistakes(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	query := "&query=" + url.QueryEscape(cartLines)
+	for parameters, want := range map[string]string{
+		query:                             "name is missing",
+		"name=checkout-errors" + query:    "ASCII letters",
+		"name=a%0Ab" + query:              "ASCII letters",
+		"name=up" + query:                 "its own series",
+		"name=a&name=b" + query:           "more than once",
+		"name=a&time=1" + query:           "unknown name",
+		"name=a&r=most" + query:           "most",
+		"name=a":                          "query is missing",
+		`name=a&query={app="cart"}`:       "count its events",
+		"name=a&query=count_over_time(x)": "has an error at",
+	} {
+		f.wantText(f.do(scrapeRoute+"?"+parameters, ""), 400, want)
+	}
+}
+
+func TestIncompleteScrapeFails(t *testing.T) {
+	inBubble(t, func(t *testing.T, f *front, _ *pipeListener) {
+		f.api.env.Queries = taking(20 * time.Second)
+		began := time.Now()
+		f.want(f.do(scrapeOf(cartLines), "", scrape.TimeoutHeader+": 10"), 504)
+		if took := time.Since(began); took >= 10*time.Second {
+			t.Errorf("the error came after %s", took)
+		}
+		f.api.env.Queries = scriptedEngine(func(context.Context, engine.Options) error { return &quorum.UnavailableError{} })
+		f.want(f.do(scrapeOf(cartLines), ""), 503)
+	})
+}
