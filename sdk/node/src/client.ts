@@ -199,6 +199,27 @@ export class Client {
   }
 
   /**
+   * Stops a group's deliveries, and replaces an earlier pause. Within seconds, the workers finish their batches
+   * and stand by. Retention does not wait for the group. Nodes before release 0.7 respond with 404.
+   */
+  pauseGroup(group: string, options: groups.PauseOptions = {}): Promise<groups.Group> {
+    return this.#call(options, (scope) => groups.pause(this.#cluster, scope, group, options));
+  }
+
+  /** Ends a group's pause, if it has one. */
+  unpauseGroup(group: string, options: CallOptions = {}): Promise<groups.Group> {
+    return this.#call(options, (scope) => groups.unpause(this.#cluster, scope, group, options));
+  }
+
+  /**
+   * Deletes a group and its cursors, which ends its workers. No event is deleted. It returns false if there was
+   * no such group, as after a retry whose first response was lost.
+   */
+  dropGroup(group: string, options: CallOptions = {}): Promise<boolean> {
+    return this.#call(options, (scope) => groups.drop(this.#cluster, scope, group, options));
+  }
+
+  /**
    * Runs a worker of a consumer group, until its signal aborts or the client is closed.
    *
    * For each part that the worker owns, the handler gets one batch after another. A batch is committed after the

@@ -1,10 +1,12 @@
 // Creates, shows and moves consumer groups. The worker is in consume/.
 import { groupRequest, type Stall } from "./consume/protocol.js";
+import { hasStatus } from "./core/errors.js";
 import { type CallOptions, checkInteger, checkName, checkOptions, checkText, invalid, optionalText } from "./core/input.js";
 import type { Scope } from "./core/scope.js";
 import { type Duration, durationMs, positionText, type Ticks, type Time } from "./core/time.js";
-import type { Cluster } from "./net/cluster.js";
+import type { Cluster, Request } from "./net/cluster.js";
 import { bodyWith } from "./net/exchange.js";
+import { isRejection } from "./net/retry.js";
 import { warner, type WarningOptions } from "./read/warnings.js";
 
 export interface CreateGroupOptions extends CallOptions, WarningOptions {
@@ -27,6 +29,11 @@ export interface CreateGroupOptions extends CallOptions, WarningOptions {
 export interface PartOptions extends CallOptions {
   /** From 1; by default all parts. */
   part?: number | undefined;
+}
+
+export interface PauseOptions extends CallOptions, WarningOptions {
+  /** Ends the pause after this time. By default it lasts until `unpauseGroup`. */
+  for?: Duration | undefined;
 }
 
 interface Progress {
@@ -64,6 +71,14 @@ export interface Group extends Progress {
   waiting?: { events: number; accuracy: "counted" | "estimated" | "at_least"; counted_at: string };
   /** Events have expired while the group was behind. */
   overtaken?: { at: string; before: string; confirmed: boolean; message: string };
+  /** The group delivers no events. `warning` says when retention can delete those that wait. */
+  pause?: { since: string; until?: string; warning?: string };
+  /** Only `showGroup` has it. `count` is missing if the number is unknown, and `advice` then says why. */
+  dead_letters?: {
+    streams: string[];
+    count?: { written: number; waiting: number; replayed: number; dismissed: number; accuracy: "counted" | "at_least"; oldest_age_seconds: number };
+    advice?: string;
+  };
   positions: GroupPosition[];
 }
 
@@ -102,12 +117,45 @@ export function show(cluster: Cluster, scope: Scope, group: string, options: Cal
 
 export function seek(cluster: Cluster, scope: Scope, now: Ticks, group: string, to: Time, options: PartOptions): Promise<Group> {
   const request = groupRequest("POST", group, "/seek", { to: positionText("to", to, now), part: partOf(options) });
-  return cluster.send(scope, { ...request, isWrite: true }, (response) => bodyWith<Group>("lag_seconds", response));
+  return change(cluster, scope, request);
 }
 
 export function resume(cluster: Cluster, scope: Scope, group: string, options: PartOptions): Promise<number[]> {
   const request = groupRequest("POST", group, "/resume", { part: partOf(options) });
   return cluster.send(scope, { ...request, isWrite: true }, (response) => bodyWith<{ parts: number[] }>("parts", response).parts);
+}
+
+export async function pause(cluster: Cluster, scope: Scope, group: string, options: PauseOptions): Promise<Group> {
+  checkOptions(options, ["for", "onWarning", "signal"]);
+  const warn = warner(options);
+  const seconds = options.for === undefined ? undefined : Math.ceil(durationMs("for", options.for) / 1000);
+  const paused = await change(cluster, scope, groupRequest("POST", group, "/pause", { seconds }));
+  if (paused.pause?.warning) {
+    warn(paused.pause.warning);
+  }
+  return paused;
+}
+
+export function unpause(cluster: Cluster, scope: Scope, group: string, options: CallOptions): Promise<Group> {
+  checkOptions(options, ["signal"]);
+  return change(cluster, scope, groupRequest("POST", group, "/unpause", {}));
+}
+
+export async function drop(cluster: Cluster, scope: Scope, group: string, options: CallOptions): Promise<boolean> {
+  checkOptions(options, ["signal"]);
+  try {
+    await change(cluster, scope, groupRequest("DELETE", group, ""));
+    return true;
+  } catch (error) {
+    if (isRejection(error) && hasStatus(error, 404)) {
+      return false;
+    }
+    throw error;
+  }
+}
+
+function change(cluster: Cluster, scope: Scope, request: Request): Promise<Group> {
+  return cluster.send(scope, { ...request, isWrite: true }, (response) => bodyWith<Group>("lag_seconds", response));
 }
 
 /** Refuses 0, which a node takes for all parts. */

@@ -30,7 +30,7 @@ export {
 export type { CallOptions, Level, WriteOptions } from "./core/input.js";
 export { parse, RawJson, stringify } from "./core/json.js";
 export type { Duration, Time } from "./core/time.js";
-export type { CreatedGroup, CreateGroupOptions, Group, GroupPosition, PartOptions } from "./groups.js";
+export type { CreatedGroup, CreateGroupOptions, Group, GroupPosition, PartOptions, PauseOptions } from "./groups.js";
 export type { DeleteOptions, GetOptions, PutOptions, Value, Written } from "./kv.js";
 export type { ConnectOptions } from "./net/config.js";
 export type { StoredEvent } from "./read/event.js";

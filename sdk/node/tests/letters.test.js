@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { letterId, letterKey } from "../dist/consume/letters.js";
-import { wishOf } from "../dist/consume/verdict.js";
+import { delayMsOf, wishOf } from "../dist/consume/verdict.js";
 import { Park, RetryLater } from "../dist/index.js";
 import { eventId, failOn, numbers, start } from "./group.js";
 import { range } from "./mock.js";
@@ -33,6 +33,23 @@ test("RetryLater writes no letter, and the attempts continue those of earlier ow
   down = false;
   await group.finish();
   assert.deepEqual([attempts.slice(0, 3), attempts.at(-1), group.letters], [[5, 6, 7], 1, []]);
+});
+
+test("RetryLater takes a duration, or a Retry-After header", () => {
+  const nowMs = Date.parse("2026-01-02T03:04:05Z");
+  const asked = [45_000, "45", "2m", "Fri, 02 Jan 2026 03:04:15 GMT", 0, "9d", null, undefined, "soon", "", -1, NaN];
+  const delays = asked.map((after) => delayMsOf(new Error("", { cause: new RetryLater("", { after }) }), nowMs));
+  assert.deepEqual(delays, [45_000, 45_000, 120_000, 10_000, 250, 3_600_000, ...Array(6).fill(undefined)]);
+});
+
+test("the handler's delay replaces the back-off, and a stop ends it", async (t) => {
+  let calls = 0;
+  const group = await start(t, () => (calls++, Promise.reject(new RetryLater("busy", { after: "1h" }))), parking);
+  await group.until(() => group.rows[0].stall !== undefined);
+  await afterSyncs(group, 20);
+  await group.stop();
+  assert.equal(calls, 1);
+  assert.match(group.errors[0], /will come again after 3600 s/);
 });
 
 test("Park sets only its event aside, without further attempts", async (t) => {

@@ -2,6 +2,7 @@
 
 import asyncio
 import builtins
+from datetime import timedelta
 
 import pytest
 from fake import Group, until
@@ -10,7 +11,7 @@ from workers import Recorder, fill, working
 from dunlindb import InvalidRequest, Park, RetryLater, _ids
 from dunlindb._consume.letters import key_of
 from dunlindb._consume.sizer import Wish
-from dunlindb._consume.verdicts import wish_of
+from dunlindb._consume.verdicts import delay_of, wish_of
 
 
 @pytest.fixture
@@ -53,6 +54,36 @@ async def test_retry_later_backs_off_and_parks_nothing(cluster, db, group):
         await asyncio.sleep(100)
     assert (calls, cluster.data("dead")) == ([(4, attempt) for attempt in range(1, 11)], [])
     assert group.parts[1]["stall"].items() >= {"reason": "retry_later", "error": "RetryLater: OSError('down')"}.items()
+
+
+@pytest.mark.parametrize(
+    ("after", "seconds"),
+    [
+        (45, 45),
+        ("45", 45),
+        ("2m", 120),
+        (timedelta(days=9), 3600),
+        (0, 0.25),
+        ("Wed, 21 Oct 2015 07:28:00 GMT", 0.25),
+        ("Fri, 01 Jan 2100 00:00:00 GMT", 3600),
+        *[(odd, None) for odd in (None, "soon", "", -1, float("nan"), object())],
+    ],
+)
+def test_the_delay_of_retry_later(after, seconds):
+    assert delay_of(RetryLater("busy", after=after)) == seconds
+
+
+async def test_the_delay_replaces_the_back_off(cluster, db, group):
+    await fill(db, 1)
+    calls = []
+
+    async def handle(batch):
+        calls.append(batch.attempt)
+        raise ValueError from RetryLater(after="45")
+
+    async with working(db, handle, attempts=1, dead_letter="dead"):
+        await asyncio.sleep(100)
+    assert (calls, cluster.data("dead")) == ([1, 2, 3], [])
 
 
 async def test_park_sets_one_event_aside_at_once(cluster, db, group):

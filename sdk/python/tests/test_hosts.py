@@ -77,6 +77,44 @@ def test_uvicorn(node, tmp_path, source, command):
     assert serve_and_stop(node, tmp_path, source + FRAMEWORK + main, command) == ["/0", "/1", "/2", "stopping"]
 
 
+# The first event comes before gunicorn's worker resets the signals. Requests log nothing.
+EARLY = """
+import contextlib
+dunlindb._producer._LINGER_SECONDS = 0.2
+logging.getLogger().addHandler(dunlindb.LogHandler("logs"))
+os.register_at_fork(after_in_child=lambda: logging.warning("forked"))
+class Silent:
+    async def send(self, *_): {send}
+@contextlib.asynccontextmanager
+async def lifespan(app):
+    yield {{"producer": Silent()}}
+    logging.warning("stopping")
+"""
+
+
+@pytest.mark.parametrize("send", ["pass", "logging.warning('request')"], ids=["silent", "logging"])
+def test_gunicorn_with_uvicorns_worker(node, tmp_path, monkeypatch, send):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.delenv("XDG_RUNTIME_DIR", raising=False)
+    command = "-m gunicorn --preload -k uvicorn.workers.UvicornWorker --bind fd://{fd} app:app"
+    lines = serve_and_stop(node, tmp_path, EARLY.format(send=send) + FRAMEWORK, command)
+    assert [line for line in lines if line != "request"] == ["forked", "stopping"]
+
+
+def test_a_host_that_resets_sigterm(node):
+    program = """
+dunlindb._producer._LINGER_SECONDS = 0.2
+producer = db.producer()
+producer.send("s", 1)
+signal.signal(signal.SIGTERM, signal.SIG_DFL)
+producer.send("s", 2)
+os.kill(os.getpid(), signal.SIGTERM)
+time.sleep(600)
+"""
+    outcome(start(node, program))
+    assert stored(node) == [1, 2]
+
+
 @pytest.mark.parametrize("method", ["fork", "forkserver", "spawn"])
 @pytest.mark.parametrize("joins", [True, False])
 def test_a_pool(node, tmp_path, method, joins):

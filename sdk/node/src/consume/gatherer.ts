@@ -1,5 +1,6 @@
 import { ConnectionError } from "../core/errors.js";
 import { Condition, type Scope } from "../core/scope.js";
+import { performance } from "../core/timers.js";
 import { SilenceError } from "../net/exchange.js";
 import type { EventLine } from "../read/event.js";
 import type { Watermark } from "../read/tail.js";

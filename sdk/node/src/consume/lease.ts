@@ -1,4 +1,5 @@
 import { Condition, Scope, startTimer } from "../core/scope.js";
+import { clearTimeout, performance } from "../core/timers.js";
 import { type Commit, findLetter, type Grant, type Letter, type Stall, withAppended, withBegun, withHandled } from "./protocol.js";
 
 export const revoked = new Error("the part was reassigned, or its cursor was moved");

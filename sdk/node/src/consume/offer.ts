@@ -1,6 +1,7 @@
 // One call of the handler, and what follows from its failure.
 import { messageOf } from "../core/errors.js";
 import { Scope, sleep } from "../core/scope.js";
+import { performance } from "../core/timers.js";
 import { type EventLine, StoredEvent } from "../read/event.js";
 import type { DeadLetterStream } from "./deadletter.js";
 import type { Lease, Passage } from "./lease.js";
@@ -8,7 +9,7 @@ import { type Facts, hopsMax, hopsOf, letterKey } from "./letters.js";
 import { cutError, findLetter, type Stall } from "./protocol.js";
 import type { Shared } from "./shared.js";
 import { Sizer } from "./sizer.js";
-import { wishOf } from "./verdict.js";
+import { delayMsOf, wishOf } from "./verdict.js";
 
 /** A handler is reported at the first sync after this time, and then every minute. */
 const slowAfterMs = 20_000;
@@ -56,6 +57,8 @@ export class Offers {
   readonly sizer: Sizer;
   /** How the part has got past the last batch, until a watermark commits that. */
   passage: Passage | undefined;
+  /** The delay that the handler has asked for at its last call. */
+  delayMs: number | undefined;
   #running: Attempt | undefined;
 
   constructor(
@@ -72,6 +75,7 @@ export class Offers {
    * @param stepped a watermark follows the events, as a dead letter needs
    */
   async offer(events: EventLine[], stepped: boolean): Promise<boolean> {
+    this.delayMs = undefined;
     const crashes = this.#crashesOn(events);
     if (this.sizer.isLethal(crashes) && (await this.#passLethalEvent(new Attempt(events), crashes, stepped))) {
       return true;
@@ -191,7 +195,9 @@ export class Offers {
       return await this.#passBadEvent(attempt, error, this.sizer.failures, stepped);
     }
     const next = { retry: "will come again", halve: `will come again in batches of ${this.sizer.size}`, split: "will be split to find the bad event" };
-    return this.#stall(attempt, wish === "later" ? "retry_later" : "failing", next[verdict], error);
+    this.delayMs = delayMsOf(error, Date.now());
+    const when = this.delayMs === undefined ? "" : ` after ${Math.round(this.delayMs) / 1000} s`;
+    return this.#stall(attempt, wish === "later" ? "retry_later" : "failing", next[verdict] + when, error);
   }
 
   /**

@@ -1,4 +1,4 @@
-import { InputError } from "../core/errors.js";
+import { DunlinError, InputError, isError } from "../core/errors.js";
 import { checkCallback, checkGroup, checkInteger, checkName, checkOptions, invalid, optionalText } from "../core/input.js";
 import { type Duration, durationMs } from "../core/time.js";
 import type { StoredEvent } from "../read/event.js";
@@ -69,7 +69,14 @@ export function checkDeadLetter(value: unknown): string {
 }
 
 export function logErrors(group: string): (error: Error) => void {
-  return (error) => console.error(`dunlindb: group ${group}: ${error.message}`);
+  return (error) => console.error(`dunlindb: group ${group}: ${error.message}${framesOf(error.cause)}`);
+}
+
+/** Returns where a handler has thrown an error. The stack of the client's own error would tell its user nothing. */
+function framesOf(cause: unknown): string {
+  const stack = isError(cause) && !(cause instanceof DunlinError) ? (cause.stack ?? "") : "";
+  const start = stack.indexOf("\n    at ");
+  return start < 0 ? "" : stack.slice(start);
 }
 
 function periodSeconds(period: Duration): number {

@@ -48,6 +48,8 @@ export interface SyncResponse {
   protocol?: number;
   /** All nodes keep budgets and crashes. Older nodes refuse `budget`, `recovered` and `trial`. */
   tracks_failures?: boolean;
+  /** All nodes take the request's `dead_letter`. */
+  counts_dead_letters?: boolean;
   warnings?: string[];
 }
 

@@ -1,6 +1,6 @@
-import { setImmediate } from "node:timers/promises";
 import { messageOf } from "../core/errors.js";
 import { Scope, sleep } from "../core/scope.js";
+import { performance, setImmediate } from "../core/timers.js";
 import { backoffMs, pauseMs, retryAfterMs } from "../net/retry.js";
 import type { EventLine } from "../read/event.js";
 import { tailOnce } from "../read/tail.js";
@@ -108,7 +108,7 @@ export class PartReader {
         // The turn is kept up to the watermark, so that a stop need not wait for the batches of other parts.
         this.shared.turns.release(lease);
       }
-      await setImmediate(); // a handler that never waits must not starve the syncs
+      await new Promise((resolve) => setImmediate(resolve)); // a handler that never waits must not starve the syncs
     }
     return undefined;
   }
@@ -136,7 +136,7 @@ export class PartReader {
         continue;
       }
       const { handlerPauseMs, handlerPauseMaxMs } = shared.cluster.config;
-      await sleep(lease.wanted, backoffMs(handlerPauseMs, handlerPauseMaxMs, offers.sizer.retries));
+      await sleep(lease.wanted, offers.delayMs ?? backoffMs(handlerPauseMs, handlerPauseMaxMs, offers.sizer.retries));
       // Without steps, a new tail would repeat all events since the last watermark. That is done only once
       // the cluster has been upgraded, since a dead letter needs steps.
       const reread = shared.reports && (!stepped || performance.now() - readMs >= rereadAfterMs);

@@ -1,6 +1,7 @@
 // The errors by which a handler says what its failure means. The file does no I/O.
 import { shareClasses } from "../core/copies.js";
 import { aggregated, isError, messageOf } from "../core/errors.js";
+import { durationMs } from "../core/time.js";
 import type { Wish } from "./sizer.js";
 
 /**
@@ -9,9 +10,16 @@ import type { Wish } from "./sizer.js";
  */
 export class RetryLater extends Error {
   override name = "RetryLater";
+  /**
+   * How long the worker waits, from 0.25 s to an hour, in place of its back-off: a duration, or the text of a
+   * Retry-After header. A number is milliseconds, and the text `"120"` is seconds. Any other value leaves the
+   * back-off. If the part passes to another worker meanwhile, that worker does not wait.
+   */
+  readonly after: number | string | null | undefined;
 
-  constructor(message?: string, options?: { cause?: unknown }) {
+  constructor(message?: string, options?: { cause?: unknown; after?: number | string | null | undefined }) {
     super(message ?? messageOf(options?.cause ?? "retry later"), options);
+    this.after = options?.after;
   }
 }
 
@@ -29,7 +37,10 @@ export class Park extends Error {
 
 shareClasses({ RetryLater, Park });
 
-export function wishOf(thrown: unknown): Wish {
+const delayMinMs = 250;
+const delayMaxMs = 3_600_000;
+
+function chainOf(thrown: unknown): unknown[] {
   // The loop also visits what it adds to the set, and a cycle adds nothing.
   const chain = new Set([thrown]);
   for (const link of chain) {
@@ -37,8 +48,35 @@ export function wishOf(thrown: unknown): Wish {
       [link.cause, ...aggregated(link)].forEach((inner) => chain.add(inner));
     }
   }
-  if ([...chain].some((link) => link instanceof RetryLater)) {
+  return [...chain];
+}
+
+export function wishOf(thrown: unknown): Wish {
+  const chain = chainOf(thrown);
+  if (chain.some((link) => link instanceof RetryLater)) {
     return "later";
   }
-  return [...chain].some((link) => link instanceof Park) ? "park" : undefined;
+  return chain.some((link) => link instanceof Park) ? "park" : undefined;
+}
+
+/** Returns the longest delay that a failure asks for. */
+export function delayMsOf(thrown: unknown, nowMs: number): number | undefined {
+  const asked = chainOf(thrown).map((link) => (link instanceof RetryLater ? afterMs(link.after, nowMs) : NaN));
+  const delays = asked.filter((ms) => !Number.isNaN(ms));
+  return delays.length === 0 ? undefined : Math.min(Math.max(...delays, delayMinMs), delayMaxMs);
+}
+
+/** Never throws: a downstream's odd header must not turn the verdict into a failure that counts. */
+function afterMs(after: unknown, nowMs: number): number {
+  if (typeof after === "string" && /^\s*\d+(\.\d+)?\s*$/.test(after)) {
+    return Number(after) * 1000;
+  }
+  if (typeof after === "string" && after.endsWith(" GMT")) {
+    return Date.parse(after) - nowMs;
+  }
+  try {
+    return after === 0 ? 0 : durationMs("after", after);
+  } catch {
+    return NaN;
+  }
 }

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { DunlinError, messageOf, notify } from "../core/errors.js";
 import { Condition, Scope } from "../core/scope.js";
+import { performance } from "../core/timers.js";
 import type { Request } from "../net/cluster.js";
 import { isRejection } from "../net/retry.js";
 import { type Connection, DeadLetterStream } from "./deadletter.js";
@@ -29,6 +30,8 @@ export class Worker {
   /** A reader has ended or has an urgent commit, or the worker is to stop. */
   #syncDue = false;
   #seq = 0;
+  /** A response has had `counts_dead_letters`. */
+  #namesStream = false;
   #syncTimeoutMs: number;
   #last: SyncResponse | undefined;
 
@@ -134,6 +137,7 @@ export class Worker {
       ...fields,
       valid_seconds: reports ? this.#last?.valid_seconds : undefined,
       budget: hasBudget ? { letters: settings.deadLetterLimit, period_seconds: settings.deadLetterPeriodSeconds } : undefined,
+      dead_letter: this.#namesStream ? (settings.deadLetter ?? "") : undefined,
     };
     let sentMs = 0;
     const request: Request = {
@@ -154,6 +158,7 @@ export class Worker {
     this.#shared.reports ||= (response.protocol ?? 0) >= protocolWithReports;
     const tracked = response.tracks_failures === true;
     this.#shared.tracked ||= tracked;
+    this.#namesStream ||= response.counts_dead_letters === true;
     for (const warning of response.warnings ?? []) {
       if (!this.#last?.warnings?.includes(warning)) {
         this.#shared.report(new Error(warning));

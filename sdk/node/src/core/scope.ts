@@ -1,6 +1,7 @@
 // Cancellation and waiting. Every timer here ends with its scope, so none outlives the call that needs it.
 import { AbortError, messageOf } from "./errors.js";
 import { invalid } from "./input.js";
+import { clearTimeout, setTimeout } from "./timers.js";
 
 /** setTimeout would run a longer delay at once. */
 export function startTimer(ms: number, callback: () => void): NodeJS.Timeout {

@@ -1,5 +1,6 @@
 import { types } from "node:util";
 import { checkText, invalid } from "./input.js";
+import { performance } from "./timers.js";
 
 /** Milliseconds, or a text such as `"500ms"`, `"90s"`, `"1h30m"` or `"7d"`. */
 export type Duration = number | string;

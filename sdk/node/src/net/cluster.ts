@@ -4,6 +4,7 @@ import type http from "node:http";
 import { amend, asDunlinError, ConnectionError, DunlinError, messageOf, problemError, ResponseError } from "../core/errors.js";
 import { Scope, sleep } from "../core/scope.js";
 import type { Ticks } from "../core/time.js";
+import { performance } from "../core/timers.js";
 import { ClusterClock, type Instant, parseClock } from "./clock.js";
 import { addressOf, type Config } from "./config.js";
 import { Exchange, refusal, type Response, SilenceError } from "./exchange.js";

@@ -6,6 +6,7 @@ import type { TLSSocket } from "node:tls";
 import { ConnectionError, DunlinError, messageOf, type Problem, problemError } from "../core/errors.js";
 import { fieldsOf } from "../core/json.js";
 import { Scope, startTimer } from "../core/scope.js";
+import { clearTimeout, performance, setImmediate } from "../core/timers.js";
 import { addressOf, defaultPort } from "./config.js";
 import type { Trust } from "./trust.js";
 

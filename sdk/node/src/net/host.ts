@@ -3,6 +3,7 @@ import dns, { type LookupAddress } from "node:dns";
 import http from "node:http";
 import { isIP, type LookupFunction } from "node:net";
 import { Condition, Scope } from "../core/scope.js";
+import { performance, setImmediate } from "../core/timers.js";
 import type { Peer } from "./exchange.js";
 import { basePort, findHttpPort } from "./ports.js";
 import { TlsAgent, type Trust } from "./trust.js";

@@ -2,12 +2,12 @@
 //
 // A shared request decides only the items that it finds, or finds missing. Each other item then gets a request
 // of its own. So errors and retries are those of a single read, and nodes that lack the route still work.
-import { performance } from "node:perf_hooks";
 import { hasStatus, ResponseError, UnavailableError } from "../core/errors.js";
 import { checkId } from "../core/ids.js";
 import { checkName, invalid } from "../core/input.js";
 import { members } from "../core/json.js";
 import { Scope } from "../core/scope.js";
+import { performance } from "../core/timers.js";
 import { type Value, versionOf } from "../kv.js";
 import type { Cluster, Request } from "../net/cluster.js";
 import type { Response } from "../net/exchange.js";

@@ -3,6 +3,7 @@ import { type CallOptions, checkOptions, checkText, headerText, type Level, leve
 import { reasonOf } from "../core/oldtext.js";
 import type { Scope } from "../core/scope.js";
 import { type Duration, durationMs, endOfTime, formatTime, type Ticks, type Time } from "../core/time.js";
+import { performance } from "../core/timers.js";
 import { type Cluster, encodeForm, ndjson, type Request } from "../net/cluster.js";
 import { SilenceError } from "../net/exchange.js";
 import type { StoredEvent } from "./event.js";

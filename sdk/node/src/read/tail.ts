@@ -2,6 +2,7 @@ import { asDunlinError, type DunlinError, InputError, notify } from "../core/err
 import { type CallOptions, checkCallback, checkName, checkOptions, type Level, levelText, optionalText } from "../core/input.js";
 import { type Scope, sleep } from "../core/scope.js";
 import { formatTime, positionText, type Ticks, ticksPerMs, type Time } from "../core/time.js";
+import { performance } from "../core/timers.js";
 import type { Cluster, Request } from "../net/cluster.js";
 import type { Node } from "../net/host.js";
 import { isForeign, isRetryable, pauseMs, retryAfterMs } from "../net/retry.js";

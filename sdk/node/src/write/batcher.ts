@@ -1,5 +1,6 @@
 // Decides which events share a request. It never waits for a batch to fill: events wait for the end of
 // the event loop's turn, and then only while all permits are taken.
+import { clearTimeout, setImmediate, setTimeout } from "../core/timers.js";
 import type { Pending } from "./pending.js";
 
 export interface BatchLimits {

@@ -2,6 +2,7 @@ import { BufferFullError, ConnectionError, type DunlinError, type Failure, Input
 import { type CallOptions, checkCallback, checkInteger, checkOptions, levelText, type WriteOptions } from "../core/input.js";
 import { Scope } from "../core/scope.js";
 import { type Duration, durationMs } from "../core/time.js";
+import { clearTimeout, performance, setTimeout } from "../core/timers.js";
 import { isRateLimit } from "../net/retry.js";
 import { orderedLimits } from "./batcher.js";
 import { type Encoded, type Encoder, eventOptionNames, type EventOptions } from "./encode.js";

@@ -114,6 +114,9 @@ class Client:
     show_group = _blocking(AsyncClient.show_group)
     seek_group = _blocking(AsyncClient.seek_group)
     resume_group = _blocking(AsyncClient.resume_group)
+    pause_group = _blocking(AsyncClient.pause_group)
+    unpause_group = _blocking(AsyncClient.unpause_group)
+    drop_group = _blocking(AsyncClient.drop_group)
     close = _blocking(AsyncClient.close)
 
     @_documented_as(AsyncClient.append_many)

@@ -77,9 +77,11 @@ def guard_again() -> None:
 def note_event() -> None:
     """Follows each event that a buffer accepts."""
     is_new = _process.guarded_as is not multiprocessing.current_process()
-    if is_new or (_process.needs_main_thread and threading.current_thread() is threading.main_thread()):
+    may_install_now = _process.needs_main_thread and threading.current_thread() is threading.main_thread()
+    if is_new or may_install_now or sigterm.was_replaced():
         guard()
-    if _process.exiting and _process.exiting is threading.current_thread():  # in a later function of atexit
+    is_after_last_flush = _process.exiting and _process.exiting is threading.current_thread()  # in a later atexit
+    if is_after_last_flush or sigterm.is_too_late():
         _wait_and_give_up([outbox for outbox in _outboxes() if _can_send(outbox)])
 
 

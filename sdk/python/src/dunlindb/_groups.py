@@ -9,7 +9,7 @@ from time import time_ns
 from typing import Any
 
 from . import _codec, _times
-from ._errors import InvalidRequest, json_object, malformed
+from ._errors import InvalidRequest, NotFound, is_rejection, json_object, malformed
 from ._names import Name, check_group, check_name, optional_name
 from ._session import Request, Session, log
 from ._times import Bound, Duration
@@ -42,6 +42,16 @@ class Group:
     positions: list[GroupPosition]
     fields: dict[str, Any] = field(repr=False)
     """The node's whole response, as openapi.yaml describes it. After `create_group`, it has "created"."""
+
+    @property
+    def paused(self) -> bool:
+        return "pause" in self.fields
+
+    @property
+    def dead_letters(self) -> int | None:
+        """The dead letters that wait, or at least so many; None if that is unknown. Only `show_group` counts them."""
+        waiting: int | None = self.fields.get("dead_letters", {}).get("count", {}).get("waiting")
+        return waiting
 
 
 def group_request(method: str, group: Name, route: str, body: Mapping[str, object] | None) -> Request:
@@ -133,6 +143,39 @@ class GroupCalls:
         """
         request = group_request("POST", group, "/resume", {"part": _from_one(part, "part")})
         return list((await self._call_group(request, "parts", deadline))["parts"])
+
+    async def pause_group(
+        self, group: Name, duration: Duration | None = None, *, deadline: Duration | None = None
+    ) -> Group:
+        """Stops a group's deliveries for some time, or until `unpause_group`. It replaces an earlier pause.
+
+        Within seconds, the workers finish their batches and stand by. Retention does not wait for the group.
+
+        Raises:
+            NotFound: The group does not exist, or the node runs a release before 0.7.
+        """
+        body = {"seconds": None if duration is None else math.ceil(_times.seconds(duration, "duration"))}
+        paused = _to_group(await self._call_group(group_request("POST", group, "/pause", body), "name", deadline))
+        if warning := paused.fields.get("pause", {}).get("warning"):
+            log.warning("group %s: %s", paused.name, warning)
+        return paused
+
+    async def unpause_group(self, group: Name, *, deadline: Duration | None = None) -> Group:
+        """Ends a group's pause, if it has one."""
+        return _to_group(await self._call_group(group_request("POST", group, "/unpause", {}), "name", deadline))
+
+    async def drop_group(self, group: Name, *, deadline: Duration | None = None) -> bool:
+        """Deletes a consumer group and its cursors, which ends its workers. No event is deleted.
+
+        Returns false if there was no such group, as after a retry whose first response was lost.
+        """
+        try:
+            await self._call_group(group_request("DELETE", group, "", None), "name", deadline)
+        except NotFound as error:
+            if is_rejection(error):
+                return False
+            raise
+        return True
 
     async def _call_group(self, request: Request, expected: str, deadline: Duration | None) -> dict[str, Any]:
         request.writes = request.method != "GET"

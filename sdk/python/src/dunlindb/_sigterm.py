@@ -20,6 +20,8 @@ _POSTPONE_SECONDS = 0.001
 _POSTPONE_MAX_SECONDS = 0.5  # a log handler that writes to a full pipe never releases its lock
 _WATCH_SECONDS = 0.1
 _MAIN_THREAD_SECONDS = 1.0  # how long the watcher leaves the signal to the main thread
+# signal.getsignal looks its result up in an enum, which costs more than the event that asks for it.
+_raw_handler = getattr(signal, "_signal", signal).getsignal
 
 
 class Guard:
@@ -30,7 +32,9 @@ class Guard:
         self._can_flush = can_flush
         self._terminating = False
         self._signalled_at: float | None = None
+        self._known_handler: object = None  # as the last `install` has left it
         self._server: Any = None
+        self._awaits_shutdown = False  # of the server, whose flush is still to come
         self._wakeup: tuple[socket.socket, socket.socket] | None = None
         self._forking: set[int] = set()  # the threads for which `_before_fork` has blocked the signal
         if hasattr(os, "register_at_fork"):
@@ -39,8 +43,23 @@ class Guard:
     def is_installed(self) -> bool:
         return signal.getsignal(signal.SIGTERM) is self
 
+    def was_replaced(self) -> bool:
+        """Returns whether somebody has set another handler since `install`, as a server does in each worker."""
+        return _raw_handler(signal.SIGTERM) is not self._known_handler
+
+    def is_too_late(self) -> bool:
+        """Returns whether uvicorn is about to raise the signal again, with no flush before that."""
+        is_current = getattr(self._known_handler, "__self__", None) is self._server
+        return is_current and not self._awaits_shutdown and _was_terminated(self._server)
+
     def install(self) -> bool:
         """Returns false if the signal needs a handler, which this thread may not install."""
+        try:
+            return self._install()
+        finally:
+            self._known_handler = _raw_handler(signal.SIGTERM)
+
+    def _install(self) -> bool:
         handler = signal.getsignal(signal.SIGTERM)
         if handler != signal.SIG_DFL or _is_caught_in_c():
             self._follow_uvicorn(getattr(handler, "__self__", None))
@@ -81,11 +100,13 @@ class Guard:
         if not is_uvicorn or server is self._server:
             return
         self._server = server
+        self._awaits_shutdown = not _was_terminated(server)  # otherwise the shutdown may already be running
         shutdown = server.shutdown
 
         async def shutdown_and_flush(*args: Any, **kwargs: Any) -> None:
             await shutdown(*args, **kwargs)
             await asyncio.to_thread(self._flush)  # the producers of this loop need the loop
+            self._awaits_shutdown = False
 
         server.shutdown = shutdown_and_flush
 
@@ -146,6 +167,10 @@ class Guard:
             self._wakeup = None
         self._unblock()
         self._forking.clear()
+
+
+def _was_terminated(server: Any) -> bool:
+    return signal.SIGTERM in getattr(server, "_captured_signals", ())
 
 
 def _is_caught_in_c() -> bool:

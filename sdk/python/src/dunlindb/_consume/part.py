@@ -17,7 +17,7 @@ from .gather import Gatherer, Piece
 from .options import Batch
 from .progress import Passed, Progress
 from .sizer import Sizer, Verdict, Wish
-from .verdicts import wish_of
+from .verdicts import delay_of, wish_of
 
 if TYPE_CHECKING:
     from .worker import Worker
@@ -64,6 +64,7 @@ class PartReader:
         self._giving_up = False
         self._lost: str | None = None
         self._running: Attempt | None = None
+        self._delay: float | None = None  # that the handler has asked for at its last call
 
     def commit(self) -> dict[str, Any]:
         return self.progress.next_commit(reports=self._worker.reports, release=self.ended)
@@ -189,7 +190,7 @@ class PartReader:
             if await self._offer(events[:size], stepped=stepped):
                 events = events[size:]
                 continue
-            await self._pause(backoff(self._sizer.retries, _HANDLER_PAUSE_MIN, _HANDLER_PAUSE_MAX))
+            await self._pause(self._delay or backoff(self._sizer.retries, _HANDLER_PAUSE_MIN, _HANDLER_PAUSE_MAX))
             # Without steps, a new tail would repeat all events since the last watermark. That is done only
             # once the cluster has been upgraded, since a dead letter needs steps.
             reread = self._worker.reports and (not stepped or now() - read_at >= _REREAD_SECONDS)
@@ -200,6 +201,7 @@ class PartReader:
 
     async def _offer(self, events: list[Event], *, stepped: bool) -> bool:
         """Calls the handler at most once, and returns whether the part may go past the events."""
+        self._delay = None
         crashes = self._crashes_on(events)
         if self._sizer.is_lethal(crashes) and await self._pass_lethal_event(Attempt(events), crashes, stepped=stepped):
             return True
@@ -290,6 +292,9 @@ class PartReader:
             Verdict.HALVE: f"will come again in batches of {self._sizer.size}",
             Verdict.SPLIT: "will be split to find the bad event",
         }[verdict]
+        self._delay = delay_of(error)
+        if self._delay:
+            sequel += f" after {self._delay:.4g} s"
         self._note_stall(attempt, "retry_later" if wish is Wish.LATER else "failing", sequel, error)
         return False
 

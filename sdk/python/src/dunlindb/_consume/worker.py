@@ -44,6 +44,7 @@ class Worker:
         self._sync_timeout = session.config.timeout
         self._valid_seconds: float | None = None
         self._warnings: list[str] = []
+        self._names_stream = False  # the nodes count dead letters
         self._readers: dict[int, PartReader] = {}
         self._reader_tasks: set[asyncio.Task[None]] = set()
         self._crash: BaseException | None = None  # of a reader
@@ -171,6 +172,8 @@ class Worker:
         options = self.options
         if self.tracked and options.dead_letter:
             body["budget"] = {"letters": options.dead_letter_limit, "period_seconds": options.dead_letter_period}
+        if self._names_stream:
+            body["dead_letter"] = options.dead_letter or ""
         request = group_request("POST", options.group, "/sync", body)
         request.outlasts_gateways = self._seq > 1  # a wrong address should fail at once
         request.timeout = self._sync_timeout
@@ -186,6 +189,7 @@ class Worker:
         self.reports = self.reports or group.get("protocol", 0) >= _PROTOCOL_REPORTS
         tracked = group.get("tracks_failures", False)
         self.tracked = self.tracked or tracked
+        self._names_stream = self._names_stream or group.get("counts_dead_letters", False)
         if self.reports:
             self._valid_seconds = group["valid_seconds"]
         # A node that hangs must leave time to renew the lease at another node.
