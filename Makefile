@@ -208,7 +208,7 @@ drivers: ## use CQL with the Go, Python, Node and Java drivers and cqlsh while n
 
 .PHONY: clients
 clients: ## test the Python, Node and Go clients while nodes die: ONLY=regexp picks scenarios; QUICK=1 needs no nodes; BENCH=1 measures
-	$(if $(BENCH),,$(LAZY_GC)) ONLY='$(ONLY)' scripts/clients.sh $(if $(BENCH),bench,$(if $(QUICK),quick,$(if $(ONLY),scenarios,quick scenarios)))
+	$(if $(BENCH),,$(LAZY_GC)) ONLY='$(ONLY)' scripts/clients.sh $(if $(BENCH),bench,$(if $(QUICK),quick,$(if $(ONLY),scenarios,quick examples scenarios)))
 
 .PHONY: gocql
 gocql: ## gocql's own cluster tests: PROTOCOL=v5 has LZ4 and three nodes, v4 and v3 no compression and one node

@@ -3,6 +3,7 @@
 #
 #   quick       the packages' own tests, which need no cluster
 #   scenarios   TestClients in internal/test/e2e; ONLY=regexp picks some of its scenarios
+#   examples    the tests of examples/shop, and those of docs/reference/test-a-worker.md
 #   bench       TestClientCost, which measures the nodes' CPU for an event of each client
 #
 # "install DIR python|python-git|node" only installs one package as the last two steps do: into DIR,
@@ -77,8 +78,35 @@ run_test() {
   go test -count=1 -vet=off -v -timeout 30m ./internal/test/e2e -run "$2" -args -clients "$work" "${@:3}"
 }
 
+# block LANGUAGE prints the page's code in a language.
+block() {
+  awk -v fence='```'"$1" '$0 == "```" { inside = 0 } inside; $0 == fence { inside = 1 }' docs/reference/test-a-worker.md
+}
+
+examples() {
+  local dir=$work/examples
+  export DUNLINTEST_BINARY=$work/dunlin PYTHONDONTWRITEBYTECODE=1
+  go build -ldflags -w -o "$DUNLINTEST_BINARY" ./cmd/dunlin
+  block go >"$work/billing_test.go"
+  go test -count=1 -v "$work/billing_test.go"
+
+  install "$dir" python
+  "$dir/python/bin/pip" install -r examples/shop/requirements.txt
+  "$dir/python/bin/pytest" -q -p no:cacheprovider examples/shop
+  block python >"$dir/test_billing.py"
+  env -C "$dir" python/bin/pytest -q -p no:cacheprovider test_billing.py
+
+  scripts/dist/clients.sh "$dir/built" node
+  mkdir "$dir/shop"
+  cp examples/shop/{*.js,package.json,package-lock.json} "$dir/shop"
+  npm install --prefix "$dir/shop" "$dir"/built/dunlindb-*.tgz
+  npm test --silent --prefix "$dir/shop"
+  block js >"$dir/shop/billing.mjs"
+  node --test --test-reporter=spec "$dir/shop/billing.mjs"
+}
+
 usage() {
-  echo "usage: scripts/clients.sh quick|scenarios|bench..., or install DIR python|python-git|node, or vectors python|node" >&2
+  echo "usage: scripts/clients.sh quick|scenarios|examples|bench..., or install DIR python|python-git|node, or vectors python|node" >&2
   exit 2
 }
 
@@ -98,6 +126,7 @@ for step; do
   case $step in
     quick) quick ;;
     scenarios) run_test "python python-git node" "^TestClients$/(${ONLY:-})" ;;
+    examples) examples ;;
     bench) run_test "python node" '^TestClientCost$' -clients-rounds 5 ;;
     *) usage ;;
   esac

@@ -1,0 +1,1 @@
+pytest_plugins = ["dunlindb.pytest_plugin"]
