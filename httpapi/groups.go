@@ -49,7 +49,7 @@ func (c *groupCall) get() (any, error) {
 	}
 	g := c.store.Show(c.r.Context(), row)
 	// A worker can name any stream, so the right to use the group does not cover the letters' texts.
-	g.DeadLetters.Newest = slices.DeleteFunc(g.DeadLetters.Newest, func(l client.DeadLetter) bool { return !c.mayRead(l.DeadLetterStream) })
+	g.DeadLetters.Newest = slices.DeleteFunc(g.DeadLetters.Newest, func(l client.DeadLetter) bool { return c.checkRead(l.DeadLetterStream) != nil })
 	return g, nil
 }
 
@@ -137,16 +137,23 @@ func (c *groupCall) set() (any, error) {
 	if err := c.checkStreamNames("dead_letter_streams", change.DeadLetterStreams...); err != nil {
 		return nil, err
 	}
+	for _, stream := range change.DeadLetterStreams {
+		if err := c.checkRead(stream); err != nil {
+			return nil, err
+		}
+	}
 	return c.update(func(state *group.State, at group.Stamp) (any, error) {
 		if err := c.admitChange(state); err != nil {
 			return nil, err
 		}
 		before := state.Config.Users
+		letterStreams := state.LetterStreams
 		if err := state.Set(change, at); err != nil {
 			return nil, err
 		}
 		response := c.describe(state, at)
 		response.Warnings = append(group.UserWarnings(change.Users, c.w.api.env.Logins.HasUser), state.RemovalWarnings(before)...)
+		response.Warnings = append(response.Warnings, state.LetterWarnings(letterStreams)...)
 		return response, nil
 	})
 }
@@ -163,6 +170,7 @@ func (c *groupCall) drop() (any, error) {
 		last := row.Describe(at.Now)
 		if row.Unreadable == nil {
 			c.notePosition(last, 0)
+			last.Warnings = row.State.DropWarnings(c.name)
 		}
 		return nil, last, nil
 	})
@@ -250,8 +258,8 @@ func (c *groupCall) sync() (any, error) {
 	if err := c.readJSON(&request); err != nil {
 		return nil, err
 	}
-	// A stream that cannot exist would fail each count. The worker learns of it from its first letter.
-	if name := request.DeadLetter; name != nil && c.checkStreamNames("dead_letter", *name) != nil {
+	// The group records no stream that the worker cannot use. The worker learns of it from its first letter.
+	if name := request.DeadLetter; name != nil && !c.mayAppend(*name) {
 		request.DeadLetter = new("")
 	}
 	return c.update(func(state *group.State, at group.Stamp) (any, error) {

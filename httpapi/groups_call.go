@@ -121,9 +121,20 @@ func (c *groupCall) administers() bool {
 	return c.user == nil || c.user.May(&administer)
 }
 
-func (c *groupCall) mayRead(stream string) bool {
+func (c *groupCall) checkRead(stream string) error {
 	read := access.Grant{Right: access.Read, On: access.Stream(stream)}
-	return (c.user == nil || c.user.May(&read)) && c.w.tenant.CheckPrefix(stream, groupStreams) == nil
+	if c.user != nil && !c.user.May(&read) {
+		return c.user.Deny(read)
+	}
+	return c.w.tenant.CheckPrefix(stream, groupStreams)
+}
+
+func (c *groupCall) mayAppend(stream string) bool {
+	write := access.Grant{Right: access.Append, On: access.Stream(stream)}
+	if c.user != nil && !c.user.May(&write) {
+		return false
+	}
+	return c.checkStreamNames("", stream) == nil && c.w.tenant.CheckAppend([]byte(stream)) == nil
 }
 
 func (c *groupCall) checkStreamNames(field string, names ...string) error {

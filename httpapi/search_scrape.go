@@ -14,7 +14,7 @@ import (
 )
 
 // This file has what sets a scrape apart from another instant query. Nobody reads a scrape's warnings,
-// and a number that is too low silences an alert. So what other queries warn of fails a scrape.
+// and a number that is too low silences an alert. So a scrape fails if it cannot read all events of its range.
 
 const scrapeRoute = "GET /v1/query/metrics"
 

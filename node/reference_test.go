@@ -264,8 +264,8 @@ var metricInText = regexp.MustCompile(`\bdunlin_[a-z0-9_*]+`)
 // unknownMetrics returns the names in a page that match no metric. A name may contain *.
 func unknownMetrics(page string, metrics []metricInfo) (unknown []string) {
 	for _, pattern := range metricInText.FindAllString(page, -1) {
-		if strings.Contains(pattern, "_linux_") {
-			continue // the name of a release artifact
+		if strings.Contains(pattern, "_linux_") || pattern == "dunlin_node" {
+			continue // the name of a release artifact, or of the fixture for pytest
 		}
 		matches := func(m metricInfo) bool {
 			names := []string{m.name}

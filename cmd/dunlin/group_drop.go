@@ -49,6 +49,7 @@ func (d *groupDrop) run(cmd *cobra.Command, c *client.Client, name string) error
 	if err != nil {
 		return err
 	}
+	groupprint.Warnings(cmd.ErrOrStderr(), dropped)
 	return d.output.print(cmd, dropped, func(out io.Writer) error { return groupprint.Dropped(out, dropped) })
 }
 

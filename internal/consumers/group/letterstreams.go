@@ -1,6 +1,7 @@
 package group
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -75,6 +76,9 @@ func (s *State) noteStream(name *string, at Stamp) {
 		return
 	}
 	isFirst := s.LetterStreams == nil
+	if isFirst && *name == "" { // such a worker says nothing of where an older group's letters are
+		return
+	}
 	if isFirst {
 		s.LetterStreams = new(LetterStreams)
 		if count := len(s.Recent); count > 0 {
@@ -119,6 +123,32 @@ func (s *State) FoundUnnamed(letter Letter, stream string) {
 		l.Streams[i].Used = true
 		l.Unnamed = nil
 	}
+}
+
+// LetterWarnings names the streams that a change has removed, although they may have letters.
+func (s *State) LetterWarnings(before *LetterStreams) (warnings []string) {
+	if before == nil {
+		return nil
+	}
+	for _, stream := range before.Streams {
+		if stream.Used && s.LetterStreams.find(stream.Name) < 0 {
+			warnings = append(warnings, fmt.Sprintf("the dead letters in %q are no longer counted: to keep that stream, name it too", stream.Name))
+		}
+	}
+	return warnings
+}
+
+// DropWarnings says that a group's letters outlive it, and that a new group of its name has to be told of them.
+func (s *State) DropWarnings(name string) (warnings []string) {
+	if s.LetterStreams == nil {
+		return nil
+	}
+	for _, stream := range s.LetterStreams.Streams {
+		if stream.Used {
+			warnings = append(warnings, fmt.Sprintf(`any dead letters stay in %q. A new group %s counts them once a worker or "dunlin group set --dead-letter" names that stream`, stream.Name, name))
+		}
+	}
+	return warnings
 }
 
 // declaredStreams takes an operator's word that all dead letters are in some streams.

@@ -20,6 +20,16 @@ func (s *Store) countLetters(ctx context.Context, name string, streams *group.Le
 	if err != nil || streams == nil {
 		return nil
 	}
+	permits := s.counts.permits()
+	select {
+	case permits <- struct{}{}:
+		defer func() { <-permits }()
+	case <-time.After(2 * countTimeMax):
+		last, _ := s.letters.Last(name, streams)
+		return last
+	case <-ctx.Done():
+		return nil
+	}
 	return s.letters.Count(ctx, &deadletters.Census{
 		Source: s.Coordinator, Events: events, Group: name, Streams: streams, Now: s.Now(), Limit: countTimeMax, Lists: lists,
 	})
@@ -60,7 +70,8 @@ func (m *Monitor) stepLetters(ctx context.Context, groups []monitored) {
 			m.Store.recordFound(ctx, g.Name, result)
 		}
 	}
-	m.letterCredit -= time.Since(began)
+	// One read that timed out must not stop the counts of all groups for minutes.
+	m.letterCredit = max(m.letterCredit-time.Since(began), -countTimeMax)
 }
 
 // recordFound tells a group that its unnamed letter is in a known stream. After a failure, the next step tries again.

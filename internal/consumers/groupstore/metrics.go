@@ -19,6 +19,7 @@ var (
 
 	lettersDesc   = describe("dead_letters", "Dead letters in the group's dead-letter streams: waiting, replayed or dismissed. It is absent while unknown.", "state")
 	letterAgeDesc = describe("dead_letter_age_seconds", "Age of the oldest waiting dead letter; 0 if none waits. It is absent while unknown.")
+	unknownDesc   = describe("dead_letters_unknown", "1 if this node cannot tell whether dead letters wait, else 0.")
 	unnamedDesc   = describe("dead_letters_unnamed", "1 if a worker has written dead letters to a stream that the group does not know, else 0.")
 )
 
@@ -31,7 +32,7 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 func (m *Monitor) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		lagDesc, progressDesc, seekDesc, workersDesc, unownedDesc, waitingDesc, overtakenDesc,
-		pausedDesc, retentionDesc, lettersDesc, letterAgeDesc, unnamedDesc,
+		pausedDesc, retentionDesc, lettersDesc, letterAgeDesc, unknownDesc, unnamedDesc,
 	} {
 		to <- d
 	}
@@ -63,6 +64,7 @@ func (m *Monitor) Collect(to chan<- prometheus.Metric) {
 		if g.RetentionSeconds > 0 {
 			gauge(retentionDesc, float64(g.RetentionSeconds))
 		}
+		gauge(unknownDesc, oneIf(g.DeadLetters.Count == nil))
 		gauge(unnamedDesc, oneIf(g.DeadLetters.Unnamed))
 		if count := g.DeadLetters.Count; count != nil {
 			gauge(lettersDesc, float64(count.Waiting), "waiting")

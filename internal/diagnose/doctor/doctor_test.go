@@ -155,9 +155,16 @@ func (f fact) applyToCluster(s *Snapshot) bool {
 		s.Groups[len(s.Groups)-1].StalledParts = f.number(1)
 	case "group-paused": // that group
 		s.Groups[len(s.Groups)-1].Pause = new(client.GroupPause)
-	case "group-letters": // WAITING AGE RETENTION, or "unnamed", of that group
+	case "group-letters": // WAITING AGE RETENTION, "unnamed" or "unread", of that group
 		letters := &client.GroupDeadLetters{Unnamed: f.words[1] == "unnamed"}
-		if !letters.Unnamed {
+		switch f.words[1] {
+		case "unnamed":
+			letters.Streams = []string{"old/failed"}
+			letters.Advice = "A worker has set events aside without naming its stream."
+		case "unread":
+			letters.Streams = []string{"failed"}
+			letters.Advice = "This node has not been able to read the dead-letter streams lately."
+		default:
 			letters.Count = &client.DeadLetterCount{Waiting: int64(f.number(1)), OldestAgeSeconds: f.duration(2).Seconds(), RetentionSeconds: int64(f.duration(3).Seconds())}
 		}
 		s.Groups[len(s.Groups)-1].DeadLetters = letters
@@ -305,6 +312,8 @@ func (f fact) applyToNode(s *Snapshot) bool {
 		r.Retention.OverLimit = map[uint32]string{schema.EventsTable: f.rest(2)}
 	case "limit-stopped":
 		r.Retention.LimitStopped = true
+	case "lost-writes": // AGE
+		r.LostWrites = &LostWrites{Count: 2, Age: f.duration(2)}
 	case "crashed": // AGE CAUSE
 		r.Crash = &Crash{Age: f.duration(2), Cause: f.rest(3), File: r.DataDir + "/crash.log"}
 	case "panicked": // AGE COUNT CAUSE

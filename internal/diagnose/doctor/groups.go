@@ -86,11 +86,17 @@ func (e *exam) checkDeadLetters(g *client.Group) {
 		return
 	}
 	name := Quote(g.Name)
-	if letters.Unnamed {
+	if letters.Unnamed || letters.Count == nil {
 		f := groupNote(g.Name)
 		f.Summary = fmt.Sprintf("Consumer group %q has an unknown number of dead letters", g.Name)
-		f.Detail = "A worker has set events aside without naming its dead-letter stream, as those before release 0.7 do."
-		f.Fixes = []client.Fix{{Description: "Name the stream", Command: "dunlin group set " + name + " --dead-letter STREAM"}}
+		f.Detail = letters.Advice
+		if letters.Unnamed || len(letters.Streams) == 0 {
+			command := "dunlin group set " + name
+			for _, stream := range letters.Streams { // the command replaces the list
+				command += " --dead-letter " + Quote(stream)
+			}
+			f.Fixes = []client.Fix{{Description: "Name the stream", Command: command + " --dead-letter STREAM"}}
+		}
 		e.add(f)
 	}
 	count := letters.Count

@@ -66,6 +66,9 @@ test("a letter over the budget stalls its part, and the event's success is repor
   await group.until(() => group.rows[0].stall?.reason === "dead_letter_limit");
   assert.deepEqual([group.rows[0].after, group.syncs.at(-1).budget], ["1", { letters: 3, period_seconds: 120 }]);
   bad.pop();
+  // A worker repeats a commit whose response its stop has cut off.
+  await group.until(() => commits(group).some(({ recovered }) => recovered));
+  await afterSyncs(group, 1);
   await group.finish();
   const [recovery, ...repeats] = commits(group).filter(({ recovered }) => recovered);
   assert.deepEqual([recovery.recovered, recovery.dead_letters, repeats, group.letters], [keyOf(1), undefined, [], []]);

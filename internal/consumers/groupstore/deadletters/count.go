@@ -20,6 +20,9 @@ import (
 	"github.com/dunlindb/dunlin/schema"
 )
 
+// readTimeout keeps replicas that hang from holding up a request that shows a group.
+const readTimeout = 2 * time.Second
+
 // Source is *coordinator.Coordinator.
 type Source interface {
 	Read(context.Context, *coordinator.ReadRequest) (*coordinator.ReadResult, error)
@@ -79,7 +82,7 @@ func (c *Census) read(ctx context.Context, t *tally, deadline time.Time, result 
 	}
 	request := coordinator.ReadRequest{
 		Table: c.Events, Partition: rows.StreamPartition([]byte(t.stream)), Reverse: true,
-		Options: coordinator.ReadOptions{Level: quorum.Quorum},
+		Options: coordinator.ReadOptions{Level: quorum.Quorum, Timeout: readTimeout},
 	}
 	for {
 		page, err := c.Source.Read(ctx, &request)
@@ -129,7 +132,7 @@ func (r *Result) add(t *tally, retention time.Duration) {
 	}
 }
 
-const declareAdvice = `Name the stream with "dunlin group set %s --dead-letter STREAM".`
+const declareAdvice = `Name all its streams with "dunlin group set %s --dead-letter STREAM".`
 
 // Describe returns what users see of a group's letters. result is nil if there is no recent count.
 // It never says that no letter waits unless it knows that.
@@ -140,11 +143,13 @@ func Describe(name string, streams *group.LetterStreams, result *Result, now tim
 		d.Advice = fmt.Sprintf("No worker has said where its dead letters go, which needs workers and nodes of release 0.7. "+declareAdvice, name)
 		return d
 	case result == nil:
+		d.Unnamed = streams.Unnamed != nil
 		d.Advice = "This node has not been able to read the dead-letter streams lately."
 		return d
 	}
 	var advice []string
-	d.Unnamed = result.Unnamed != nil && result.UnnamedIn == ""
+	// The result may be older than the row, and have found an earlier letter.
+	d.Unnamed = streams.Unnamed != nil && (result.UnnamedIn == "" || result.Unnamed.Key != streams.Unnamed.Key)
 	if d.Unnamed {
 		advice = append(advice, fmt.Sprintf("A worker has set events aside without naming its stream, as those before release 0.7 do. "+declareAdvice, name))
 	}

@@ -59,6 +59,7 @@ func TestTallyMatchesRecordsInAnyOrder(t *testing.T) {
 func TestOnlyACompleteCountSaysThatNoLetterWaits(t *testing.T) {
 	known := &group.LetterStreams{Streams: []group.LetterStream{{Name: "failed"}}}
 	unnamed := &group.Letter{Key: "k"}
+	doubtful := &group.LetterStreams{Streams: known.Streams, Unnamed: unnamed}
 	some := client.DeadLetterCount{Waiting: 2}
 	for name, c := range map[string]struct {
 		streams          *group.LetterStreams
@@ -67,9 +68,11 @@ func TestOnlyACompleteCountSaysThatNoLetterWaits(t *testing.T) {
 	}{
 		"an older group":              {nil, nil, "", "group set g --dead-letter"},
 		"a failed read":               {known, nil, "", "not been able to read"},
-		"an unnamed letter":           {known, &Result{Unnamed: unnamed}, "", "group set g --dead-letter"},
-		"an unnamed letter and more":  {known, &Result{Unnamed: unnamed, Count: some}, client.WaitingAtLeast, "without naming"},
-		"an unnamed letter was found": {known, &Result{Unnamed: unnamed, UnnamedIn: "failed"}, client.WaitingCounted, ""},
+		"an unnamed letter":           {doubtful, &Result{Unnamed: unnamed}, "", "group set g --dead-letter"},
+		"an unnamed letter and more":  {doubtful, &Result{Unnamed: unnamed, Count: some}, client.WaitingAtLeast, "without naming"},
+		"an unnamed letter was found": {doubtful, &Result{Unnamed: unnamed, UnnamedIn: "failed"}, client.WaitingCounted, ""},
+		"a letter after the count":    {doubtful, &Result{}, "", "without naming"},
+		"another letter was found":    {doubtful, &Result{Unnamed: &group.Letter{Key: "j"}, UnnamedIn: "failed"}, "", "without naming"},
 		"a long stream":               {known, &Result{Unfinished: true}, "", "Only the newest"},
 		"a long stream with letters":  {known, &Result{Unfinished: true, Count: some}, client.WaitingAtLeast, "Only the newest"},
 		"no letters":                  {known, &Result{}, client.WaitingCounted, ""},

@@ -34,6 +34,7 @@ class _Process:
         self.guarded_as: object = None  # the current process of multiprocessing, which changes while a child starts
         self.needs_main_thread = False
         self.has_finalizer = False
+        self.sigterm_deadline: float | None = None  # all waits between SIGTERM and the end share it
         self.exiting: threading.Thread | None = None  # has made the last flush
 
 
@@ -81,8 +82,10 @@ def note_event() -> None:
     if is_new or may_install_now or sigterm.was_replaced():
         guard()
     is_after_last_flush = _process.exiting and _process.exiting is threading.current_thread()  # in a later atexit
-    if is_after_last_flush or sigterm.is_too_late():
+    if is_after_last_flush:
         _wait_and_give_up([outbox for outbox in _outboxes() if _can_send(outbox)])
+    elif sigterm.is_too_late():
+        _wait_before_signal()
 
 
 def _outboxes() -> list[Outbox]:
@@ -129,11 +132,24 @@ def _can_flush() -> bool:
     return not any(map(is_owned, locks)) and not any(outbox.is_interrupted() for outbox in _outboxes())
 
 
+def _sigterm_seconds_left() -> float:
+    if _process.sigterm_deadline is None:
+        _process.sigterm_deadline = time.monotonic() + SIGTERM_SECONDS
+    return _process.sigterm_deadline - time.monotonic()
+
+
 def _at_sigterm() -> None:
     try:
-        _wait(SIGTERM_SECONDS)
+        _wait(_sigterm_seconds_left())
     finally:
         _report(_outboxes())
+
+
+def _wait_before_signal() -> None:
+    """Follows an event after which no flush will come. Other threads report their own later events."""
+    targets = [(outbox, outbox.accepted) for outbox in _outboxes() if _can_send(outbox)]
+    _wait(_sigterm_seconds_left())
+    _report([outbox for outbox, target in targets if outbox.settled < target])
 
 
 def _wait_and_give_up(outboxes: list[Outbox]) -> None:
