@@ -134,6 +134,10 @@ func (s *scanner) field(ev *Event, times *timeparse.Parser) error {
 	case "__error__":
 		return s.annotation("__error__", &s.hasError)
 	}
+	if rest, isArray := bytes.CutPrefix(s.text[s.at:], []byte("[")); isArray && bytes.HasPrefix(bytes.TrimSpace(rest), []byte("{")) {
+		return &FieldError{Field: string(name), Reason: "is not an event field; put it inside data, or post the body to " +
+			"/v1/ingest?stream=STREAM&records=FIELD&time=FIELD, which stores each element of that array"}
+	}
 	return unknownField(string(name))
 }
 

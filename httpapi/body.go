@@ -34,6 +34,8 @@ type unfolding struct {
 	// it is. It is not for bodies that may be any bytes.
 	sniff bool
 	text  bool // it is read as UTF-8, whatever it came in
+	// decoder, unless nil, gets the reader of that text.
+	decoder **textfile.Reader
 }
 
 // bodyReader returns a request's body, decompressed as it is read: a small body
@@ -68,7 +70,11 @@ func (a *API) unfold(w *answer, r *http.Request, from io.ReadCloser, coding stri
 		body = lazily(body, func(body io.Reader) (io.Reader, error) { return sniffed(body, unpack) })
 	}
 	if u.text {
-		body = textfile.NewBodyReader(body, declaredCharset(r.Header))
+		text := textfile.NewBodyReader(body, declaredCharset(r.Header))
+		if u.decoder != nil {
+			*u.decoder = text
+		}
+		body = text
 	}
 	return typedBody{struct {
 		io.Reader
@@ -161,6 +167,8 @@ func bodyError(err error) error {
 	switch {
 	case errors.As(err, &bad), errors.As(err, &full), errors.As(err, new(*problem.MediaTypeError)):
 		return err
+	case errors.As(err, new(*textfile.NotTextError)):
+		return problem.BadInput("body", "cannot be read: "+strings.Join(strings.Fields(strings.ReplaceAll(err.Error(), "FILE\n", "FILE;")), " "))
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return problem.BadInput("body", "did not arrive in time")
 	case errors.Is(err, io.ErrUnexpectedEOF):

@@ -2,12 +2,15 @@ package httpapi
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/input/textfile"
+	"github.com/dunlindb/dunlin/internal/input/timeparse"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -29,8 +32,11 @@ func (a *API) postEvents(w *answer, r *http.Request) error {
 
 // ingest stores the lines of a body.
 func (a *API) ingest(w *answer, r *http.Request) error {
-	q, err := a.request(r, "w", "sloppy", "receipt", "ack", "key", "sender", "time_format", "tz")
+	q, err := a.request(r, "w", "sloppy", "receipt", "ack", "key", "sender", "time_format", "tz", "year")
 	if err != nil {
+		return err
+	}
+	if err := q.followTimes(); err != nil {
 		return err
 	}
 	form, err := answerForm(&q, r.Header)
@@ -51,11 +57,40 @@ func (a *API) serveText(w *answer, r *http.Request, q *request, free int64, bulk
 	if err := a.prepareBulk(w, r, q, &bulk); err != nil {
 		return err
 	}
-	body, err := a.bodyReader(w, r, r.Body, unfolding{free: free, sniff: true, text: true})
+	var text *textfile.Reader
+	body, err := a.bodyReader(w, r, r.Body, unfolding{free: free, sniff: true, text: true, decoder: &text})
 	if err != nil {
 		return err
 	}
+	bulk.ClosingWarnings = func() []string { return textWarnings(text.Zeros(), q.times.Sequence) }
 	return a.serveBulk(w, r, body, bulk)
+}
+
+// followTimes lets each time of a body say what later ones leave out.
+func (q *request) followTimes() error {
+	q.times.Sequence = new(timeparse.Sequence)
+	text, given := q.query["year"]
+	if !given {
+		return nil
+	}
+	year, err := timeparse.ParseYear(text)
+	if err != nil {
+		return problem.BadInput("year", err.Error())
+	}
+	q.times.Sequence.Year = year
+	return nil
+}
+
+// textWarnings says where a body was not read as its sender may expect. times may be nil.
+func textWarnings(zeros int64, times *timeparse.Sequence) (warnings []string) {
+	if zeros > 0 {
+		warnings = append(warnings, fmt.Sprintf("NUL bytes before a line were skipped: %d", zeros))
+	}
+	if times != nil && times.Years().Reordered {
+		warnings = append(warnings, "each time without a year got the latest year that is not in the future, which has changed their order: "+
+			"year=YEAR gives the year of the first time, and keeps the order")
+	}
+	return warnings
 }
 
 // prepareBulk adds to a request what is the same for all, before any of its body is read.

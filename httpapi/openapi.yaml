@@ -127,6 +127,7 @@ paths:
         - {$ref: "#/components/parameters/sender"}
         - {$ref: "#/components/parameters/time_format"}
         - {$ref: "#/components/parameters/tz"}
+        - {$ref: "#/components/parameters/year"}
         - {$ref: "#/components/parameters/clock"}
         - {$ref: "#/components/parameters/timestamp"}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -578,6 +579,7 @@ paths:
         - {$ref: "#/components/parameters/sender"}
         - {$ref: "#/components/parameters/time_format"}
         - {$ref: "#/components/parameters/tz"}
+        - {$ref: "#/components/parameters/year"}
         - {$ref: "#/components/parameters/clock"}
         - {$ref: "#/components/parameters/timestamp"}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -685,6 +687,7 @@ paths:
         - {name: time, in: query, description: "the field that holds the event time; events without it get their arrival time, and are counted in `time_missing`", schema: {type: string}}
         - {$ref: "#/components/parameters/time_format"}
         - {$ref: "#/components/parameters/tz"}
+        - {$ref: "#/components/parameters/year"}
         - {name: type, in: query, description: "the field that holds the event type; events without it are counted in `type_missing`", schema: {type: string}}
         - name: records
           in: query
@@ -1638,6 +1641,7 @@ components:
         Another numeric form: `ticks`, `filetime`, `spreadsheet`, `julian`, `digits` (20260314). The order of day and month: `dmy`, `mdy`.
         Or a strftime, Java or Go layout: `%d.%m.%Y %H:%M`, `dd.MM.yyyy HH:mm`, `02.01.2006 15:04`.
       schema: {type: string}
+    year: {name: year, in: query, description: "for NDJSON and /v1/ingest: the year of the body's first time without one. Later times stay in sequence; default: each gets the latest year that is not in the future", schema: {type: integer, minimum: 1970, maximum: 2199}}
     tz: {name: tz, in: query, description: "the time zone for times without one, such as Europe/Berlin or -05:00; default: UTC", schema: {type: string}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 100}}
     cursor: {name: cursor, in: query, description: "`next` from the previous page", schema: {type: string}}

@@ -58,8 +58,11 @@ func forSender(r *http.Request, p client.Problem, err error) client.Problem {
 
 // postIngest takes any JSON.
 func (a *API) postIngest(w *answer, r *http.Request) error {
-	q, err := a.shipperRequest(r, "stream", "stream_field", "time", "time_format", "tz", "type", "key", "records", "sender", "w", "sloppy")
+	q, err := a.shipperRequest(r, "stream", "stream_field", "time", "time_format", "tz", "year", "type", "key", "records", "sender", "w", "sloppy")
 	if err != nil {
+		return err
+	}
+	if err := q.followTimes(); err != nil {
 		return err
 	}
 	fields := rows.Fields{Stream: q.query["stream"], StreamFrom: q.query["stream_field"], Time: q.query["time"], Type: q.query["type"], Times: q.times}
@@ -90,6 +93,9 @@ func (a *API) postIngest(w *answer, r *http.Request) error {
 	bulk.SuggestArray = true
 	if fields.Time == "" && (q.query["time_format"] != "" || q.query["tz"] != "") {
 		bulk.Warnings = []string{"time_format and tz have no effect without time=FIELD: the events have their arrival time"}
+	}
+	if fields.Time == "" && q.query["year"] != "" {
+		bulk.Warnings = append(bulk.Warnings, "year has no effect without time=FIELD: the events have their arrival time")
 	}
 	w.applyIdempotencyKey(&q, r, &bulk, keyNeedsTimeField)
 	return a.serveText(w, r, &q, unfoldShipped, bulk)

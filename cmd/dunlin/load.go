@@ -1,10 +1,12 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
@@ -12,12 +14,18 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/eventfile"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/input/timeparse"
 )
 
 const inputHelp = `The input may be UTF-8 or UTF-16, and compressed with gzip or zstd. A line is refused
 if it is not a valid event, or if it has the id of an earlier line but different
 content. The other lines are stored, and the exit code is 1. Invalid bytes, and values
-such as NaN, are replaced and counted.`
+such as NaN, are replaced and counted. NUL bytes before a line are skipped and counted.
+
+Times without a year stay in their order, and end by the file's last change; --year
+overrules that. The order of day and month is learned from the other dates. A pipe is
+stored as it arrives, so only its earlier lines count.`
 
 // loadFlags are what "event append" and "event load" have in common.
 type loadFlags struct {
@@ -26,6 +34,7 @@ type loadFlags struct {
 	output   outputFlag
 	encoding encodingFlag
 	times    timeFlags
+	year     string
 
 	conditions conditionFlags // only of "event append"
 }
@@ -36,6 +45,7 @@ func (f *loadFlags) add(cmd *cobra.Command) {
 	f.output.add(cmd, "table", "json")
 	f.encoding.add(cmd)
 	f.times.add(cmd)
+	cmd.Flags().StringVar(&f.year, "year", "", "`YEAR` of the first time that has none; later times follow it")
 }
 
 func newEventAppend() *cobra.Command {
@@ -52,10 +62,13 @@ arrives. --format describes the input:
   json     the same, but data is stored without whitespace
   lines    plain text: each line becomes the data of an event
 
-Lines are stored at the present time. With --time-format, each gets the first time in
-its text, and "auto" finds the usual spellings. A line without a time, as in a stack
-trace, gets that of the line before. If the first time begins its line, times further
-inside lines are ignored.
+Lines are stored at the present time. With --time-format, --year or --key, each gets its
+own time, and "auto" finds the usual spellings. A time counts only where the log's lines
+have theirs, or in the time field of a line in JSON. Any other line, as in a stack trace,
+gets the time of the line before.
+
+With --key line, each event's id is derived from its time, line number and content. The
+file can then be appended again, also after it has grown, without doubling its lines.
 
 ` + inputHelp + `
 
@@ -64,7 +77,7 @@ not at all. The output has the stream's new version, which is the id of its last
 ` + conditionHelp,
 		Example: `  echo '{"type":"login","data":{"user":"ada"}}' | dunlin event append sessions
   tail -f /var/log/syslog | dunlin event append syslog - --format lines --type line
-  dunlin event append web access.log --format lines --time-format auto --tz Europe/Berlin
+  dunlin event append web access.log --format lines --time-format auto --tz Europe/Berlin --key line
   dunlin event append orders orders.ndjson --w all
   echo '{"type":"opened","data":{}}' | dunlin event append account/7 --if-none-match`,
 		Args: cobra.RangeArgs(1, 2),
@@ -78,6 +91,7 @@ not at all. The output has the stream's new version, which is the id of its last
 	flags.conditions.addNoneMatch(cmd, "append only if the stream has no events")
 	cmd.Flags().StringVar(&o.Format, "format", eventfile.NDJSON, "input format: ndjson, json or lines")
 	cmd.Flags().StringVar(&o.Type, "type", "", "type for events that have none")
+	cmd.Flags().StringVar(&o.Key, "key", "", "make a repeated append idempotent: line, or the name of a field of data")
 	return cmd
 }
 
@@ -123,21 +137,20 @@ func (f *loadFlags) load(cmd *cobra.Command, args []string, o eventfile.Options)
 	if err != nil {
 		return &usageError{err}
 	}
-	o.Times, err = f.times.parser()
-	if err != nil {
+	if err := f.readOptions(cmd, &o); err != nil {
 		return err
 	}
-	o.FindTimes = f.times.format != ""
-	if o.Format == eventfile.Lines && !o.FindTimes && f.times.zone != "" {
-		fmt.Fprintln(cmd.ErrOrStderr(), "warning: --tz has no effect, and the lines get the present time: add --time-format auto to read their own")
-	}
-	o.Encoding = f.encoding.value
 	condition, err := f.conditions.condition(cmd, f.level)
 	if err != nil {
 		return err
 	}
 	if condition == nil { // else the ids must follow the stream's last one
 		o.NewID = c.NewID
+	} else if o.Key != "" {
+		return &usageError{errors.New("give --key or a condition, not both: a conditional append makes its own ids")}
+	}
+	if o.Stream != "" && o.Key == "line" {
+		o.FirstStored = func(ids []event.ID) int { return firstStored(cmd.Context(), c, o.Stream, ids) }
 	}
 	source, err := eventfile.New(in, o)
 	if err != nil {
@@ -147,7 +160,7 @@ func (f *loadFlags) load(cmd *cobra.Command, args []string, o eventfile.Options)
 		if err := f.appendIf(cmd, c, o.Stream, source, *condition); err != nil {
 			return wrap("event append", err)
 		}
-		f.remarkOnTimes(cmd.ErrOrStderr(), o.Format, source)
+		f.remark(cmd.ErrOrStderr(), o.Format, source)
 		return nil
 	}
 
@@ -158,22 +171,60 @@ func (f *loadFlags) load(cmd *cobra.Command, args []string, o eventfile.Options)
 	if p, ok := errors.AsType[*client.Problem](err); ok && p.Denied() {
 		err = fmt.Errorf("the rest is not stored: %w", err)
 	}
-	if result.Accepted > 0 {
-		f.remarkOnTimes(cmd.ErrOrStderr(), o.Format, source)
+	if result.Accepted > 0 || source.Counts().Wrapper != "" {
+		f.remark(cmd.ErrOrStderr(), o.Format, source)
 	}
 	if result.Failed > 0 && err == nil {
 		err = fmt.Errorf("%s refused", text.Count(result.Failed, "line was", "lines were"))
 	}
+	if err != nil && result.Accepted > 0 && o.Key == "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), "note: this input would be stored twice if it were sent again, apart from events with an id or a key. "+
+			"Send only what is missing. A command that has --key line from its first run can be repeated")
+	}
 	return errors.Join(printLoaded(cmd, result, source.Counts(), f.output), err)
 }
 
-// remarkOnTimes says where --time-format and --tz have found no time to read.
-func (f *loadFlags) remarkOnTimes(loud io.Writer, format string, source *eventfile.Source) {
-	if untimed := source.Counts().Untimed; untimed > 0 {
-		fmt.Fprintf(loud, "note: %s no time that fits --time-format where the other lines have theirs, and got the time of a neighboring line\n",
-			text.Count(untimed, "line has", "lines have"))
+// readOptions adds what the flags say of the input's encoding and times.
+func (f *loadFlags) readOptions(cmd *cobra.Command, o *eventfile.Options) (err error) {
+	o.Encoding = f.encoding.value
+	if o.Times, err = f.times.parser(); err != nil {
+		return err
 	}
-	if format != eventfile.Lines && !source.SawTime() && (f.times.format != "" || f.times.zone != "") {
+	if cmd.Flags().Changed("key") && o.Key == "" && o.Stream != "" { // as from a variable that is not set
+		return &usageError{errors.New("--key is empty: give line, or the name of a field of data")}
+	}
+	if cmd.Flags().Changed("year") {
+		if o.Year, err = timeparse.ParseYear(f.year); err != nil {
+			return &usageError{fmt.Errorf("--year %w", err)}
+		}
+	}
+	o.FindTimes = f.times.format != "" || o.Year != 0 || o.Key != ""
+	if o.Format == eventfile.Lines && !o.FindTimes && f.times.zone != "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning: --tz has no effect, and the lines get the present time: add --time-format auto to read their own")
+	}
+	return nil
+}
+
+// firstStored returns the index of the first id that a stream has, or -1. A user who may only append
+// gets -1 too: the file alone then decides its years, which the command prints.
+func firstStored(ctx context.Context, c *client.Client, stream string, ids []event.ID) int {
+	var refs []client.EventRef
+	for _, id := range ids {
+		refs = append(refs, client.EventRef{Stream: stream, ID: id.String()})
+	}
+	found, _ := c.ReadEvents(ctx, refs, "")
+	return slices.IndexFunc(found, func(ev *client.Event) bool { return ev != nil })
+}
+
+// remark says where the input was not read as the user may expect.
+func (f *loadFlags) remark(loud io.Writer, format string, source *eventfile.Source) {
+	for _, remark := range source.Remarks() {
+		fmt.Fprintln(loud, remark)
+	}
+	if f.year != "" && source.Counts().Years.Times == 0 {
+		fmt.Fprintln(loud, "warning: --year had no effect, because no time lacks its year")
+	}
+	if format != eventfile.Lines && !source.Counts().HasTime && (f.times.format != "" || f.times.zone != "") {
 		fmt.Fprintln(loud, `warning: --time-format and --tz had no effect, because no event has the field "time" beside "data". `+
 			"To read a time inside the data, post it to /v1/ingest?time=FIELD")
 	}
@@ -203,8 +254,9 @@ func printLoaded(cmd *cobra.Command, result client.LoadResult, counts eventfile.
 		Repaired  int       `json:"repaired,omitempty"`
 		Repeated  int       `json:"repeated,omitempty"`
 		Unchecked int       `json:"unchecked,omitempty"`
+		Zeros     int64     `json:"skipped_nul_bytes,omitempty"`
 		Errors    []refused `json:"errors"`
-	}{result.Accepted, result.Failed, counts.Repaired, counts.Repeated, counts.Unchecked, []refused{}}
+	}{result.Accepted, result.Failed, counts.Repaired, counts.Repeated, counts.Unchecked, counts.Zeros, []refused{}}
 	for _, e := range result.Errors {
 		report.Errors = append(report.Errors, refused{e.Line, e.Problem.Detail})
 	}

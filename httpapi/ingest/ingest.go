@@ -113,6 +113,8 @@ type Request struct {
 	SuggestArray bool
 	// Warnings go into the summary, or else into the first line of the response that is no error.
 	Warnings []string
+	// ClosingWarnings, which may be nil, returns more warnings for the summary, once the body has been read.
+	ClosingWarnings func() []string
 	// MayDoubleWarning is one more warning, if a stored event would be stored again by a retry.
 	MayDoubleWarning string
 	// Times reads the times of events in Dunlin's own form.

@@ -70,8 +70,12 @@ func (b *bulk) suggestArray(r Record, l *line) {
 
 // warnings are those of the summary. The body must have been read.
 func (b *bulk) warnings() []string {
-	if b.envelopes == nil || b.envelopes.Found || b.lines == 0 {
-		return b.request.Warnings
+	warnings := b.request.Warnings
+	if b.envelopes != nil && !b.envelopes.Found && b.lines > 0 {
+		warnings = append(warnings, "records had no effect, because no object has an array of that name: each object was taken as one record")
 	}
-	return append(b.request.Warnings, "records had no effect, because no object has an array of that name: each object was taken as one record")
+	if b.request.ClosingWarnings != nil {
+		warnings = append(warnings, b.request.ClosingWarnings()...)
+	}
+	return warnings
 }

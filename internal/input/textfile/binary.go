@@ -8,6 +8,14 @@ import (
 // KindBinary is the kind of input that is not text and has no known signature.
 const KindBinary = "binary data"
 
+// journald's export format has a line for each field, and binary values.
+const (
+	kindJournalExport = "a systemd journal in its export format"
+	journalAdvice     = "print the journal as JSON. For the first command, install systemd-journal-remote:\n" +
+		"  /lib/systemd/systemd-journal-remote -o /tmp/export.journal FILE\n" +
+		"  journalctl --file /tmp/export.journal -o json --all | curl --data-binary @- 'http://NODE:7480/v1/ingest?stream=STREAM&time=__REALTIME_TIMESTAMP'"
+)
+
 // NotTextError is input that holds no text.
 type NotTextError struct {
 	Kind string // such as "a zip archive"
@@ -36,6 +44,8 @@ var signatures = []struct {
 	{257, "ustar\x00", "a tar archive", "unpack it with tar -xOf"},
 	{257, "ustar  \x00", "a tar archive", "unpack it with tar -xOf"},
 	{0, "LPKSHHRH", "a systemd journal", "print it with journalctl --file"},
+	{0, "__CURSOR=", kindJournalExport, journalAdvice},
+	{0, "__REALTIME_TIMESTAMP=", kindJournalExport, journalAdvice},
 	{0, "ElfFile\x00", "a Windows event log", "print it with wevtutil qe"},
 	{0, "SQLite format 3\x00", "an SQLite database", ""},
 	{0, "PAR1\x15", "a Parquet file", ""},
@@ -57,7 +67,7 @@ func kindByMagic(head []byte) string {
 // legacy encodings are invalid in UTF-8; only binary data is rich in both, or in zeros.
 func looksBinary(head []byte) bool {
 	const sampleBytes = 4096
-	head = head[:min(len(head), sampleBytes)]
+	head, hasHole := withoutHoles(head[:min(len(head), sampleBytes)])
 	var zeros, controls, invalid int
 	for rest := head; len(rest) > 0 && utf8.FullRune(rest); {
 		r, size := utf8.DecodeRune(rest)
@@ -73,5 +83,5 @@ func looksBinary(head []byte) bool {
 		}
 	}
 	rich := func(n, oneIn int) bool { return n > 2 && n*oneIn > len(head) }
-	return rich(zeros, 10) || rich(controls, 50) && rich(invalid, 50)
+	return rich(zeros, 10) || (rich(controls, 50) && (hasHole || rich(invalid, 50)))
 }

@@ -1,6 +1,6 @@
 // Package textfile reads text as people save it: with a byte order mark, in UTF-16,
 // compressed by gzip or zstd, with lines that end in CRLF or CR. What comes out is
-// UTF-8 with LF, in the same lines.
+// UTF-8 with LF, in the same lines, without the NUL bytes before a line.
 //
 // The content decides, never a file's name. A reader waits for no more input than
 // the next line needs, so it can follow a live pipe. Bytes that are invalid in
@@ -16,6 +16,7 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+	"sync/atomic"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/htmlindex"
@@ -38,6 +39,11 @@ const (
 
 // Reader decodes a text. It reads nothing until its first Read.
 type Reader struct {
+	// HolesEndLines, if set before the first Read, makes a long run of NUL bytes inside a line end that line.
+	// It changes the numbers of later lines.
+	HolesEndLines bool
+
+	zeros      atomic.Int64
 	source     io.Reader
 	named      encoding.Encoding
 	body       bool      // see NewBodyReader
@@ -54,9 +60,9 @@ func NewReader(source io.Reader, enc encoding.Encoding) *Reader {
 	return &Reader{source: source, named: enc}
 }
 
-// NewBodyReader is NewReader for the body of a request. It only changes the encoding
-// and lines that end in a lone CR. It does not unpack, since a server has limits of
-// its own for that, and refuses nothing. CRLF stays, since ids are made from lines.
+// NewBodyReader is NewReader for the body of a request. It only changes the encoding,
+// NUL bytes, and lines that end in a lone CR. It does not unpack, since a server has limits of
+// its own for that, and refuses only an exported journal. CRLF stays, since ids are made from lines.
 func NewBodyReader(source io.Reader, enc encoding.Encoding) *Reader {
 	return &Reader{source: source, named: enc, body: true}
 }
@@ -82,12 +88,18 @@ func (r *Reader) Read(p []byte) (int, error) {
 // U+FFFD in the text stands for bytes that are invalid in the source's encoding.
 func (r *Reader) Transcoded() bool { return r.transcoded }
 
+// Zeros returns how many NUL bytes were skipped. It may be called during a Read.
+func (r *Reader) Zeros() int64 { return r.zeros.Load() }
+
 // open stacks the decoders that the source needs.
 func (r *Reader) open() (io.Reader, error) {
 	if r.body {
 		const bodyBufferBytes = 4 << 10 // most bodies are small, and there are many
 		in := r.decode(buffered(r.source, bodyBufferBytes))
-		return &lineEnds{in: in, keepCRLF: true}, nil
+		if first := head(in); bytes.HasPrefix(first, []byte("__")) && kindByMagic(first) == kindJournalExport {
+			return nil, &NotTextError{Kind: kindJournalExport}
+		}
+		return &holes{in: &lineEnds{in: in, keepCRLF: true}, skipped: &r.zeros}, nil
 	}
 	in := buffered(r.source, bufferBytes)
 	for range nestingMax {
@@ -101,14 +113,19 @@ func (r *Reader) open() (io.Reader, error) {
 		return nil, &NotTextError{Kind: kind}
 	}
 	in = r.decode(in)
-	if r.named == nil && looksBinary(head(in)) {
+	if kindByMagic(head(in)) == kindJournalExport { // in another encoding
+		return nil, &NotTextError{Kind: kindJournalExport}
+	}
+	isAllZeros := r.Zeros() > 0 && len(head(in)) == 0
+	if r.named == nil && (isAllZeros || looksBinary(head(in))) {
 		return nil, &NotTextError{Kind: KindBinary}
 	}
-	return &lineEnds{in: in}, nil
+	return &holes{in: &lineEnds{in: in}, skipped: &r.zeros, endLines: r.HolesEndLines}, nil
 }
 
 // decode returns the input in UTF-8, without its byte order mark.
 func (r *Reader) decode(in *bufio.Reader) *bufio.Reader {
+	r.zeros.Add(skipLeadingHole(in))
 	enc, bom := charset.Detect(head(in))
 	if bom == 0 && r.named != nil {
 		enc = r.named

@@ -12,6 +12,8 @@
 //   - No year (syslog): the latest one that puts the time at most two days ahead.
 //   - A leap second is the last instant of its minute.
 //
+// The times of one input can say more together: see Sequence.
+//
 // Zones are named as in the IANA database. The package does not embed that
 // database, because the Go client depends on it: a binary imports time/tzdata.
 package timeparse

@@ -15,8 +15,10 @@ type fields struct {
 	hour, minute, second, nanos int
 
 	hasYear      bool
-	orderUnknown bool // day and month could be each other
-	meridiem     byte // 'a', 'p', or 0 on a 24-hour clock
+	orderUnknown bool      // day and month could be each other
+	inDigits     bool      // day and month are numbers before the year, in no order that the user has named
+	shows        dateOrder // the only order in which such a date is one
+	meridiem     byte      // 'a', 'p', or 0 on a 24-hour clock
 
 	hasOffset bool
 	offset    int    // seconds east of UTC
@@ -53,10 +55,10 @@ func (f *fields) wall() time.Time {
 	return time.Date(f.year, time.Month(f.month), f.day, hour, f.minute, f.second, f.nanos, time.UTC)
 }
 
-// chooseYear gives fields without a year the latest one that is not in the future.
-func (f *fields) chooseYear(now time.Time) {
+// chooseYear gives fields without a year the latest one in which they are not after a limit.
+func (f *fields) chooseYear(limit time.Time) {
 	const leapGapMax = 8 // years from one 29 February to the next
-	limit := now.UTC().Add(yearlessAhead)
+	limit = limit.UTC()
 	for f.year = limit.Year(); f.year > limit.Year()-leapGapMax; f.year-- {
 		if f.valid() && !f.wall().After(limit) {
 			return
@@ -66,8 +68,17 @@ func (f *fields) chooseYear(now time.Time) {
 
 // resolve turns fields, which the user wrote as text, into an instant.
 func (p *Parser) resolve(f *fields, text string) (time.Time, error) {
-	if !f.hasYear {
-		f.chooseYear(p.now())
+	if p.Sequence != nil {
+		p.Sequence.settleOrder(f)
+	}
+	switch {
+	case f.orderUnknown:
+		return time.Time{}, fmt.Errorf("%w: %s may have the day or the month first; give %[3]sdmy or %[3]smdy", ErrAmbiguousOrder, quote(text), p.formatOption())
+	case f.hasYear:
+	case p.Sequence != nil:
+		p.Sequence.chooseYear(f, p.now())
+	default:
+		f.chooseYear(p.now().Add(yearlessAhead))
 	}
 	if !f.valid() {
 		return time.Time{}, fmt.Errorf("is no time: %s is not on the calendar or the clock", quote(text))

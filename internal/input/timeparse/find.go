@@ -2,44 +2,111 @@ package timeparse
 
 import (
 	"errors"
-	"fmt"
+	"iter"
 	"regexp"
 	"strings"
 	"time"
 )
 
-// ErrNotFound is the error of Find for a line without a time.
-var ErrNotFound = errors.New("has no time")
+// errNotFound says that no time begins at a place in a line.
+var errNotFound = errors.New("has no time")
 
 // Kubernetes' klog begins a line with a level, a month and a day, as in "I0301 10:00:00.000000".
 var klogHeader = regexp.MustCompile(`^[IWEF]\d{4} \d\d:\d\d:\d\d\.\d{6} `)
 
 const klogLayout = "%m%d %H:%M:%S"
 
-// Find reads the first time in a line of a log, and returns the offset at which that time begins.
-// It looks for the parser's layout, or for a number of the parser's form that is a time from 2000
-// to 2100. Otherwise it looks for any spelling that has a date and a clock.
-//
-// Call it for the lines of one log, in order: the first time shows whether a zone follows the clock.
-//
-// An error other than ErrNotFound is about a time that was found at that offset, as for Parse.
-func (p *Parser) Find(line string) (t time.Time, offset int, err error) {
-	if p.layout == "" && p.form == detect && klogHeader.MatchString(line) {
-		klog := *p
-		klog.layout = klogLayout
-		t, err := klog.leadingTime(line[1:])
-		return t, 0, err
-	}
-	for i := range len(line) {
-		if !beginsToken(line, i) {
-			continue
+// Stamp is a time in a line of a log.
+type Stamp struct {
+	Offset int
+	// Shape is the same for times that are spelled alike, such as "9-9-9a9" for 2026-01-02T03:04:05Z.
+	Shape string
+	Time  time.Time
+	Err   error // as for Parse
+
+	reader Parser // has read this time
+}
+
+// Stamps returns the times in a line of a log. It looks for the parser's layout, or for a number of the
+// parser's form that is a time from 2000 to 2100. Otherwise it looks for any spelling that has a date and a clock.
+// It does not change the parser: see Accept.
+func (p *Parser) Stamps(line string) iter.Seq[Stamp] {
+	return func(yield func(Stamp) bool) {
+		reader := p.fork()
+		if p.layout == "" && p.form == detect && klogHeader.MatchString(line) {
+			reader.layout = klogLayout
+			t, _, err := reader.leadingTime(line[1:])
+			reader.layout = ""
+			yield(Stamp{Shape: klogLayout, Time: t, Err: err, reader: reader})
+			return
 		}
-		t, err := p.leadingTime(line[i:])
-		if err != ErrNotFound {
-			return t, i, err
+		for i := 0; i < len(line); i++ {
+			if !beginsToken(line, i) {
+				continue
+			}
+			t, written, err := reader.leadingTime(line[i:])
+			if err == errNotFound {
+				continue
+			}
+			if !yield(Stamp{Offset: i, Shape: shapeOf(written), Time: t, Err: err, reader: reader}) {
+				return
+			}
+			reader = p.fork()
+			i += len(written) - 1
 		}
 	}
-	return time.Time{}, 0, ErrNotFound
+}
+
+// StampOf reads the value of a field that may have a line's time. A number counts only if it is a recent time,
+// since a field such as "time" may also have a duration.
+func (p *Parser) StampOf(value string) (Stamp, bool) {
+	s := Stamp{reader: p.fork()}
+	s.Time, s.Err = s.reader.Parse(value)
+	if s.Err != nil {
+		return s, errors.Is(s.Err, ErrAmbiguousOrder)
+	}
+	_, isNumber := splitDecimal(value)
+	return s, !isNumber || isRecent(s.Time)
+}
+
+// Accept takes a stamp of the latest line as that line's own time, from which the parser learns. For example,
+// a log's first time shows whether a zone follows the clock.
+func (p *Parser) Accept(s Stamp) {
+	sequence := p.Sequence
+	*p = s.reader
+	if sequence != nil {
+		*sequence = *p.Sequence
+		p.Sequence = sequence
+	}
+}
+
+// fork returns a parser that learns by itself.
+func (p *Parser) fork() Parser {
+	fork := *p
+	if p.Sequence != nil {
+		fork.Sequence = new(*p.Sequence)
+	}
+	return fork
+}
+
+// shapeOf leaves out all that follows the hour, since fractions and zones vary within a log.
+func shapeOf(written string) string {
+	var shape []byte
+	for i := 0; i < len(written) && written[i] != ':'; i++ {
+		c := written[i]
+		switch {
+		case isDigit(c):
+			c = '9'
+		case isLetter(c):
+			c = 'a'
+		case c == '.':
+			continue // it may begin a fraction
+		}
+		if len(shape) == 0 || shape[len(shape)-1] != c {
+			shape = append(shape, c)
+		}
+	}
+	return string(shape)
 }
 
 // beginsToken reports whether a byte is neither white space, nor inside a number or a word.
@@ -55,8 +122,8 @@ func beginsToken(line string, i int) bool {
 	return true
 }
 
-// leadingTime reads the time that a text begins with.
-func (p *Parser) leadingTime(text string) (time.Time, error) {
+// leadingTime reads the time that a text begins with, and returns it as it is written.
+func (p *Parser) leadingTime(text string) (t time.Time, written string, err error) {
 	s := scanner{rest: text}
 	var f fields
 	var found bool
@@ -81,19 +148,17 @@ func (p *Parser) leadingTime(text string) (time.Time, error) {
 	if isCtime {
 		s.optionalYear(&f)
 	}
-	written := text[:len(text)-len(s.rest)]
-	if f.orderUnknown {
-		return time.Time{}, p.unknownOrder(written)
-	}
-	t, err := p.resolve(&f, written)
+	written = text[:len(text)-len(s.rest)]
+	t, err = p.resolve(&f, written)
 	if err != nil {
-		return time.Time{}, err
+		return time.Time{}, written, err
 	}
 	if !f.hasOffset && f.zoneName == "" {
 		t = p.inRepeatedHour(t)
 	}
 	p.lastFound = t
-	return checkRange(t, written)
+	t, err = checkRange(t, written)
+	return t, written, err
 }
 
 // inRepeatedHour moves a time to the second run of the hour that the clocks repeat in autumn, if the
@@ -111,20 +176,22 @@ func (p *Parser) inRepeatedHour(t time.Time) time.Time {
 
 // leadingNumber reads a number of the parser's form. A line has many numbers, such as a process id
 // or a port, so only a recent time counts.
-func (p *Parser) leadingNumber(text string) (time.Time, error) {
+func (p *Parser) leadingNumber(text string) (t time.Time, written string, err error) {
 	end := digitRun(text)
 	if p.form == detect || end == 0 || p.form == dateDigits && end < len("yyyyMMdd") {
-		return time.Time{}, ErrNotFound
+		return time.Time{}, "", errNotFound
 	}
 	if fraction, ok := strings.CutPrefix(text[end:], "."); ok && digitRun(fraction) > 0 {
 		end += 1 + digitRun(fraction)
 	}
-	t, err := p.Parse(text[:end])
-	if err != nil || t.Unix() < recentFromUnix || t.Unix() >= recentEndUnix {
-		return time.Time{}, ErrNotFound
+	t, err = p.Parse(text[:end])
+	if err != nil || !isRecent(t) {
+		return time.Time{}, "", errNotFound
 	}
-	return t, nil
+	return t, text[:end], nil
 }
+
+func isRecent(t time.Time) bool { return t.Unix() >= recentFromUnix && t.Unix() < recentEndUnix }
 
 // dateAndClock reads a date and the clock after it. Without a colon, only a T tells a clock from
 // any other number.
@@ -203,8 +270,4 @@ func (s *scanner) atOffset(spaced bool) bool {
 	}
 	after := ahead.rest[2:]
 	return !spaced || ahead.rest[0] == '0' || strings.HasPrefix(after, ":") || strings.HasPrefix(after, " [")
-}
-
-func (p *Parser) unknownOrder(text string) error {
-	return fmt.Errorf("is ambiguous: %s may have the day or the month first; give %[2]sdmy or %[2]smdy", quote(text), p.formatOption())
 }

@@ -17,7 +17,7 @@ const (
 )
 
 // Parser reads times. The zero value detects the format and takes UTC where a
-// time has no zone. A Parser is safe for concurrent use.
+// time has no zone. A Parser without a Sequence is safe for concurrent use.
 type Parser struct {
 	// Flags makes errors name the options as a command line has them.
 	Flags bool
@@ -25,6 +25,8 @@ type Parser struct {
 	Exact bool
 	// Now is the clock for times without a year; nil means time.Now.
 	Now func() time.Time
+	// Sequence, unless nil, learns from each time what later ones leave out.
+	Sequence *Sequence
 
 	zone   *time.Location // nil: UTC, and not named by the user
 	format string         // as the user gave it
@@ -34,7 +36,7 @@ type Parser struct {
 
 	isBound bool // see parseBound
 
-	// What Find knows of the lines so far.
+	// What Stamps knows of the lines so far.
 	logHasZones, logHasNoZones bool
 	lastFound                  time.Time
 }

@@ -34,9 +34,6 @@ func (p *Parser) text(text string) (time.Time, error) {
 	if !plainDate && !s.afterDate(&f) {
 		return time.Time{}, p.unreadable(text)
 	}
-	if f.orderUnknown {
-		return time.Time{}, p.unknownOrder(text)
-	}
 	return p.resolve(&f, text)
 }
 
@@ -113,12 +110,18 @@ func (s *scanner) yearLastDate(f *fields, order dateOrder, hasWeekday bool) bool
 			return false
 		}
 	}
+	f.inDigits = !named && order == unknownOrder
 	switch {
-	case named || order == dayFirst:
-	case order == monthFirst || f.month > 12:
-		f.day, f.month = f.month, f.day
+	case !f.inDigits:
+	case f.month > 12:
+		f.shows = monthFirst
+	case f.day > 12:
+		f.shows = dayFirst
 	default:
-		f.orderUnknown = f.day <= 12 && f.day != f.month
+		f.orderUnknown = f.day != f.month
+	}
+	if !named && (order == monthFirst || f.shows == monthFirst) {
+		f.day, f.month = f.month, f.day
 	}
 	return true
 }

@@ -25,6 +25,10 @@ func (s *Source) plainEvent(record loosejson.Record) ([]byte, error) {
 
 // plainText returns a line as it stands, blank or indented, in UTF-8.
 func (s *Source) plainText(record loosejson.Record) ([]byte, error) {
+	if record.Line == 1 {
+		advice := wrapperAdvice(record.Text)
+		s.count(func(c *Counts) { c.Wrapper = advice })
+	}
 	if record.Long {
 		return nil, tooLong(record)
 	}
@@ -66,12 +70,23 @@ func (s *Source) replacedByDecoder(text []byte) bool {
 // jsonEvent reads an event, and gives it an id unless it has one or a key.
 func (s *Source) jsonEvent(text []byte) ([]byte, error) {
 	var ev event.Event
+	before := *s.o.Times.Sequence
 	repaired, err := s.scan(text, &ev)
 	if err != nil {
 		return nil, err
 	}
+	if s.o.Key == "line" && before.Years().Times == 0 {
+		idAt := func(at time.Time) event.ID { return lineID(at, text, s.line, s.onLine) }
+		if year := s.storedYear(ev.Time, idAt); year != 0 {
+			before.Year = year
+			*s.o.Times.Sequence = before
+			if _, err := s.scan(text, &ev); err != nil {
+				return nil, err
+			}
+		}
+	}
 	if ev.HasTime {
-		s.sawTime.Store(true)
+		s.count(func(c *Counts) { c.HasTime = true })
 	}
 	if s.o.Format == JSON || bytes.IndexByte(ev.Data, '\n') >= 0 {
 		var compact bytes.Buffer

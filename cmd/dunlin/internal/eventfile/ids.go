@@ -78,7 +78,7 @@ func (s *Source) claimID(ev *event.Event) error {
 	earlier, found := s.ids.find(name)
 	switch {
 	case found && earlier.content == entry.content:
-		s.repeated.Add(1)
+		s.count(func(c *Counts) { c.Repeated++ })
 	case found && ev.HasID:
 		return fmt.Errorf("has the id of line %d but other content, and only one of them could be kept: give each its own id, or none", earlier.line)
 	case found:
@@ -86,7 +86,7 @@ func (s *Source) claimID(ev *event.Event) error {
 			"choose a key that tells them apart, such as --key line", ev.Key, earlier.line)
 	default:
 		if !id.Time().After(s.ids.forgottenUntil) {
-			s.unchecked.Add(1)
+			s.count(func(c *Counts) { c.Unchecked++ })
 		}
 		s.ids.add(name, id.Time(), entry)
 	}

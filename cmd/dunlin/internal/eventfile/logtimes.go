@@ -4,21 +4,34 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
+	"iter"
+	"slices"
 	"time"
-	"unicode"
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
 )
 
+const (
+	// A step between two lines is reported if it is longer than these.
+	stepForwardMax = 31 * 24 * time.Hour
+	stepBackMax    = 24 * time.Hour
+	// threadDisorder is how far a line in another format may lie before the line that precedes it.
+	threadDisorder = time.Minute
+	// After so many lines, a position is the log's, however it looks.
+	establishedLines = 10
+	// stampsMax limits the work on a line that is full of dates.
+	stampsMax = 16
+)
+
 // logTimes gives each line of a log a time. A line without one continues the line before it, as a
 // stack trace does, and gets that line's time. The lines before the first time wait for that time.
 type logTimes struct {
 	last time.Time // zero until a line has had a time
-	// words is the fewest words that have stood before a line's time, such as 1 for "INFO 2026-…".
-	words int
+	// usual is where the log's lines have their times, as so many lines have shown.
+	usual position
+	shown int
 
 	waiting []logLine
 	bytes   int // of the lines that have waited
@@ -27,33 +40,61 @@ type logTimes struct {
 type logLine struct {
 	number int
 	data   []byte
+	hash   uint32 // of the text, with a key
 }
 
-// find returns the time that a line has of its own. Another time may be part of a message, such as the
-// second line of an SQL statement. Such a time is further inside its line than the log's times are.
-func (l *logTimes) find(p *timeparse.Parser, line string) (time.Time, error) {
-	at, offset, err := p.Find(line)
-	words := wordsIn(line[:offset])
-	indented := strings.HasPrefix(line, " ") || strings.HasPrefix(line, "\t")
-	inBrackets := strings.HasSuffix(line[:offset], " [") // an access line, which nginx mixes with its error log
+// find returns the time that a line has of its own. Other dates are part of a message.
+//
+// A time is the line's own if it stands where the log's times do. The first time sets that position, and
+// one that looks more like a header replaces it, as when a file begins inside a stack trace. A header in
+// another position counts only if its time fits the line before: nginx mixes two formats in one log, but
+// a row that a message quotes may begin with a date too.
+func (l *logTimes) find(p *timeparse.Parser, line []byte) (stamp timeparse.Stamp, found bool) {
+	var best candidate
+	for c := range candidates(p, line) {
+		if l.usual.rank != noRank && c.matches(l.usual) && c.rank >= best.rank {
+			l.shown++
+			p.Accept(c.Stamp)
+			return c.Stamp, true
+		}
+		if c.rank > best.rank {
+			best = c
+		}
+	}
+	isProvisional := l.usual.rank < inHeader && l.shown < establishedLines
 	switch {
-	case l.last.IsZero():
-	case words > l.words && (indented || l.words == 0 && !inBrackets):
-		return time.Time{}, timeparse.ErrNotFound
-	default:
-		words = min(words, l.words)
+	case best.rank > l.usual.rank && isProvisional:
+		l.usual = best.position
+		l.shown = 1
+	case best.rank < inHeader:
+		return stamp, false
+	case !best.isAccess && !l.fits(best.Stamp):
+		return stamp, false
 	}
-	if err == nil {
-		l.words = words
-	}
-	return at, err
+	p.Accept(best.Stamp)
+	return best.Stamp, true
 }
 
-func wordsIn(text string) (count int) {
-	for range strings.FieldsFuncSeq(text, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }) {
-		count++
+func (l *logTimes) fits(s timeparse.Stamp) bool {
+	step := s.Time.Sub(l.last)
+	return s.Err == nil && step > -threadDisorder && step < stepForwardMax
+}
+
+// candidates returns the times in a line. If a line in JSON has a field for its time, no other date counts.
+func candidates(p *timeparse.Parser, line []byte) iter.Seq[candidate] {
+	if fields := jsonTimes(p, line); fields != nil {
+		return slices.Values(fields)
 	}
-	return count
+	return func(yield func(candidate) bool) {
+		text := string(line)
+		count := 0
+		for stamp := range p.Stamps(text) {
+			count++
+			if !yield(candidate{stamp, positionOf(text[:stamp.Offset], stamp.Shape)}) || count == stampsMax {
+				return
+			}
+		}
+	}
 }
 
 // nextLogLine is Next for lines with times.
@@ -66,6 +107,9 @@ func (s *Source) nextLogLine() ([]byte, error) {
 	first := s.log.waiting[0]
 	s.log.waiting = s.log.waiting[1:]
 	s.line = first.number
+	if s.o.Key != "" {
+		return s.encode(&event.Event{ID: event.LineID(s.log.last, uint32(s.line), first.hash), HasID: true, Data: first.data}), nil
+	}
 	return s.textEvent(first.data, s.log.last), nil
 }
 
@@ -80,23 +124,62 @@ func (s *Source) readLogLine() error {
 	if err != nil {
 		return &client.BadLine{Line: s.line, Reason: err.Error()}
 	}
-	at, err := l.find(&s.o.Times, string(text))
-	switch {
-	case err == nil:
-		l.last = at
-	case errors.Is(err, timeparse.ErrNotFound):
-		s.untimed.Add(1)
-	case l.last.IsZero():
-		return &UnreadableError{Reason: fmt.Sprintf("the time of line %d %v", s.line, err)}
-	default:
-		return &client.BadLine{Line: s.line, Reason: "its time " + err.Error()}
+	line := logLine{number: s.line, data: event.AppendString(nil, text)}
+	if s.o.Key != "" {
+		line.hash = event.LineHash(text)
 	}
-	l.waiting = append(l.waiting, logLine{number: s.line, data: event.AppendString(nil, text)})
+	stamp, found := s.findTime(text, line)
+	switch {
+	case !found:
+		s.count(func(c *Counts) { c.Untimed++ })
+	case stamp.Err == nil:
+		s.noteStep(stamp.Time)
+		l.last = stamp.Time
+	case l.last.IsZero():
+		return unreadableTime(s.line, stamp.Err)
+	default:
+		return &client.BadLine{Line: s.line, Reason: "its time " + stamp.Err.Error()}
+	}
+	l.waiting = append(l.waiting, line)
 	l.bytes += len(text)
 	if l.last.IsZero() && (len(l.waiting) == openingMax || l.bytes > recordMax) {
 		return l.noTimes()
 	}
 	return nil
+}
+
+func unreadableTime(line int, err error) error {
+	return &UnreadableError{Reason: fmt.Sprintf("the time of line %d %v", line, err)}
+}
+
+// findTime finds a line's time. If that is the first time without a year, the years follow an earlier append of the line.
+func (s *Source) findTime(text []byte, line logLine) (timeparse.Stamp, bool) {
+	times := &s.o.Times
+	before := *times.Sequence
+	stamp, found := s.log.find(times, text)
+	if found && before.Years().Times == 0 {
+		idAt := func(at time.Time) event.ID { return event.LineID(at, uint32(line.number), line.hash) }
+		if year := s.storedYear(stamp.Time, idAt); year != 0 {
+			before.Year = year
+			*times.Sequence = before
+			return s.log.find(times, text)
+		}
+	}
+	return stamp, found
+}
+
+// noteStep counts a large step between the times of two lines.
+func (s *Source) noteStep(to time.Time) {
+	from := s.log.last
+	if step := to.Sub(from); from.IsZero() || (step < stepForwardMax && step > -stepBackMax) {
+		return
+	}
+	s.count(func(c *Counts) {
+		if c.Jumps == 0 {
+			c.FirstJump = Jump{Line: s.line, From: from, To: to}
+		}
+		c.Jumps++
+	})
 }
 
 // endOfLog accounts for the lines that still wait when the input ends with err.
@@ -113,6 +196,6 @@ func (s *Source) endOfLog(err error) error {
 func (l *logTimes) noTimes() error {
 	first := l.waiting[0]
 	return &UnreadableError{Reason: fmt.Sprintf("no time up to line %d fits --time-format, and line %d is %.120s. Give the layout of its time, "+
-		"such as '%%d/%%b/%%Y:%%H:%%M:%%S %%z', or omit the flag to store the lines at the present time",
+		"such as '%%d/%%b/%%Y:%%H:%%M:%%S %%z', or omit --time-format and --key to store the lines at the present time",
 		l.waiting[len(l.waiting)-1].number, first.number, first.data)}
 }

@@ -4,9 +4,14 @@ import (
 	"bytes"
 	"encoding/csv"
 	"encoding/json"
+	"fmt"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
+	"github.com/dunlindb/dunlin/internal/input/timeparse"
 )
 
 const (
@@ -33,6 +38,7 @@ type opening struct {
 	attempted int // look like an event, though they are none
 	objects   int // are JSON objects of another shape
 	sample    []string
+	wrapper   string // the advice for the first record, if it is an array of records inside an object
 }
 
 // refuse notes a record that is no event, and reports whether to give up on the input.
@@ -41,6 +47,9 @@ func (o *opening) refuse(text []byte) bool {
 		return false
 	}
 	o.records++
+	if o.records == 1 {
+		o.wrapper = wrapperAdvice(text)
+	}
 	if len(o.sample) < sampleRecords {
 		o.sample = append(o.sample, string(text[:min(len(text), sampleBytes)]))
 	}
@@ -62,7 +71,7 @@ func (o *opening) foreign() bool {
 		return false
 	}
 	text := o.records - o.objects - o.attempted
-	return text > o.records/2 || o.objects > max(o.records/2, 1)
+	return o.wrapper != "" || text > o.records/2 || o.objects > max(o.records/2, 1)
 }
 
 // diagnose says what foreign input is, and what takes it.
@@ -74,6 +83,8 @@ func (o *opening) diagnose() error {
 	first := strings.TrimSpace(o.sample[0])
 	var reason string
 	switch delimiter := tableDelimiter(o.sample); {
+	case o.wrapper != "":
+		reason = o.wrapper
 	case o.objects > o.records/2:
 		reason = `this is JSON, but its objects are not events such as {"stream":…,"time":…,"data":…}. ` +
 			"To store each object as the data of an event:\n  " + strings.Replace(ingest, "@-", "@FILE", 1)
@@ -86,6 +97,30 @@ func (o *opening) diagnose() error {
 		reason = "this is plain text, such as a log, not JSON. To store each line as an event:\n  " + asLines
 	}
 	return &UnreadableError{Reason: reason}
+}
+
+// wrapperAdvice returns how to store an object that wraps an array of records, as CloudTrail writes one.
+// It returns "" for any other text, of which it needs only the beginning.
+func wrapperAdvice(text []byte) string {
+	if !bytes.HasPrefix(text, []byte("{")) {
+		return ""
+	}
+	path, first, ok := loosejson.FirstArray(text)
+	if !ok {
+		return ""
+	}
+	// An object with a time of its own is a record that happens to contain an array.
+	var times timeparse.Parser
+	isEvent := path == "data" || strings.HasPrefix(path, "data.")
+	if isEvent || jsonTimes(&times, text) != nil {
+		return ""
+	}
+	query := "records=" + url.QueryEscape(path)
+	if fields := jsonTimes(&times, first); fields != nil {
+		query += "&time=" + url.QueryEscape(fields[0].key)
+	}
+	return fmt.Sprintf("this JSON has its records inside the array %q. To store each record as an event:\n"+
+		"  curl --data-binary @FILE 'http://NODE:7480/v1/ingest?stream=STREAM&%s'", path, query)
 }
 
 var columnName = regexp.MustCompile(`^[\pL_@#][\pL\pN_@#.()/%-]*( [\pL\pN_()/%-]+){0,3}$`)

@@ -10,8 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"golang.org/x/text/encoding"
@@ -44,9 +43,12 @@ type Options struct {
 	Key      string            // how ids are made: empty, "line", or the field of data that is the key
 	Encoding encoding.Encoding // nil: as is evident
 	Times    timeparse.Parser
+	Year     int // of the first time without a year; 0: as is evident
 	// FindTimes gives each event of the format Lines the time in its line, and not the present.
 	FindTimes bool
 	NewID     func(time.Time) event.ID // nil: without Key, events that have no id or key get none
+	// FirstStored, which may be nil, returns the index of the first id that the stream has, or -1.
+	FirstStored func([]event.ID) int
 }
 
 // Counts tell of records that were passed on, but not quite as the user may expect.
@@ -56,16 +58,32 @@ type Counts struct {
 	Repeated      int // equal an earlier one in id and content, so they are one event
 	Unchecked     int // could not be compared with all earlier ones that may have their id
 	Untimed       int // with FindTimes: lines without a time, which got a neighbour's
+	Jumps         int // with FindTimes: large steps between the times of two lines
+	FirstJump     Jump
+	Zeros         int64 // NUL bytes that were skipped
+	Years         timeparse.Years
+	HasTime       bool // an event in JSON has had the field "time"
+	// Unterminated says that the last line of text has no line end, so that its writer may still extend it.
+	Unterminated bool
+	// Wrapper is the advice for a first line of text that is an array of records inside an object.
+	Wrapper string
+}
+
+// Jump is a step in a log's times.
+type Jump struct {
+	Line     int
+	From, To time.Time
 }
 
 // Source reads events. Counts may be called while another goroutine is in Next.
 type Source struct {
-	o     Options
-	in    io.Reader
-	text  *textfile.Reader // nil until the first Next
-	split loosejson.Splitter
-	chunk []byte
-	err   error // why the text has ended
+	o      Options
+	in     io.Reader
+	text   *textfile.Reader // nil until the first Next
+	split  loosejson.Splitter
+	chunk  []byte
+	inLine bool  // the text so far ends inside a line
+	err    error // why the text has ended
 
 	line    int // where the last record began
 	onLine  int // records that began on that line before it
@@ -73,12 +91,13 @@ type Source struct {
 	ids     idTable
 	log     logTimes
 
-	repaired, firstRepaired, repeated, unchecked, untimed atomic.Int64
-	sawTime                                               atomic.Bool
+	mu     sync.Mutex // guards counts
+	counts Counts
 }
 
 // New returns a source that has not read anything yet. The error is an unknown format.
 func New(in io.Reader, o Options) (*Source, error) {
+	o.Times.Sequence = &timeparse.Sequence{Year: o.Year}
 	s := &Source{o: o, in: in, chunk: make([]byte, chunkBytes), ids: idTable{generationMax: loadGeneration}}
 	if o.Stream != "" {
 		s.ids.generationMax = appendGeneration
@@ -91,6 +110,9 @@ func New(in io.Reader, o Options) (*Source, error) {
 	default:
 		return nil, fmt.Errorf("--format is %q: give ndjson, json or lines", o.Format)
 	}
+	if o.Format == Lines && o.Key != "" && o.Key != "line" {
+		return nil, fmt.Errorf("--key is %q, but lines of text have no fields: give --key line", o.Key)
+	}
 	return s, nil
 }
 
@@ -99,22 +121,30 @@ func (s *Source) Line() int { return s.line }
 
 // Counts returns the counts so far.
 func (s *Source) Counts() Counts {
-	return Counts{
-		Repaired:      int(s.repaired.Load()),
-		FirstRepaired: int(s.firstRepaired.Load()),
-		Repeated:      int(s.repeated.Load()),
-		Unchecked:     int(s.unchecked.Load()),
-		Untimed:       int(s.untimed.Load()),
-	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.counts
 }
 
-// SawTime reports whether an event in JSON has had the field "time". It may be called like Counts.
-func (s *Source) SawTime() bool { return s.sawTime.Load() }
+func (s *Source) count(change func(*Counts)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change(&s.counts)
+}
 
 // Next returns the next event, as client.Load wants it. After a *client.BadLine it
 // goes on. It ends with io.EOF, with an *UnreadableError before any event, or with
 // the reason why the rest of the input cannot be read.
 func (s *Source) Next() ([]byte, error) {
+	line, err := s.next()
+	s.count(func(c *Counts) {
+		c.Zeros = s.text.Zeros()
+		c.Years = s.o.Times.Sequence.Years()
+	})
+	return line, err
+}
+
+func (s *Source) next() ([]byte, error) {
 	if s.o.Format == Lines && s.o.FindTimes {
 		return s.nextLogLine()
 	}
@@ -145,7 +175,8 @@ func (s *Source) Next() ([]byte, error) {
 func (s *Source) record() (loosejson.Record, error) {
 	if s.text == nil {
 		s.text = textfile.NewReader(s.in, s.o.Encoding)
-		s.err = verify(s.in)
+		s.text.HolesEndLines = s.o.Format == Lines
+		s.err = s.prepare()
 	}
 	for {
 		if record, ok := s.split.Next(); ok {
@@ -162,32 +193,14 @@ func (s *Source) record() (loosejson.Record, error) {
 		var n int
 		n, s.err = s.text.Read(s.chunk)
 		s.split.Feed(s.chunk[:n])
+		if n > 0 {
+			s.inLine = s.chunk[n-1] != '\n'
+		}
 		if s.err == io.EOF {
 			s.split.End()
+			s.count(func(c *Counts) { c.Unterminated = s.inLine && s.o.Format == Lines })
 		}
 	}
-}
-
-// verify refuses a damaged archive before any of it is stored, if it is a file and
-// can be read twice. Its checksum comes last, and until then damage looks like text.
-func verify(in io.Reader) error {
-	file, ok := in.(*os.File)
-	if !ok {
-		return nil
-	}
-	info, err := file.Stat()
-	if err != nil || !info.Mode().IsRegular() {
-		return nil
-	}
-	from, err := file.Seek(0, io.SeekCurrent)
-	if err != nil {
-		return err
-	}
-	err = textfile.Verify(io.NewSectionReader(file, from, info.Size()-from))
-	if broken, ok := errors.AsType[*textfile.ArchiveError](err); ok && !broken.Cut() {
-		return &UnreadableError{Reason: broken.Error()}
-	}
-	return nil // reading meets any other error again, after the lines before it
 }
 
 // end says why the input has ended.
@@ -213,7 +226,10 @@ func (s *Source) end(err error) error {
 }
 
 func (s *Source) countRepair() {
-	if s.repaired.Add(1) == 1 {
-		s.firstRepaired.Store(int64(s.line))
-	}
+	s.count(func(c *Counts) {
+		if c.Repaired == 0 {
+			c.FirstRepaired = s.line
+		}
+		c.Repaired++
+	})
 }

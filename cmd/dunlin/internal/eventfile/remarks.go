@@ -1,0 +1,42 @@
+package eventfile
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+)
+
+// Remarks says where the stored events may differ from what the user expects of the file.
+func (s *Source) Remarks() (remarks []string) {
+	c := s.Counts()
+	add := func(format string, args ...any) { remarks = append(remarks, fmt.Sprintf(format, args...)) }
+	if c.Wrapper != "" {
+		add("warning: each line is one event, but %s", c.Wrapper)
+	}
+	if c.Zeros > 0 {
+		add("note: skipped %s, such as copytruncate or a power cut leaves", text.Count(int(c.Zeros), "NUL byte", "NUL bytes"))
+	}
+	if c.Untimed > 0 {
+		add("note: %s no time that fits --time-format where the other lines have theirs, and got the time of a neighboring line",
+			text.Count(c.Untimed, "line has", "lines have"))
+	}
+	if y := c.Years; y.Times > 0 {
+		years := fmt.Sprintf("the year %d", y.Min)
+		if y.Max > y.Min {
+			years = fmt.Sprintf("the years %d to %d", y.Min, y.Max)
+		}
+		add("note: %s no year, and got %s. --year gives the year of the first one", text.Count(y.Times, "time has", "times have"), years)
+	}
+	if c.Years.Reordered {
+		add("warning: each of those times got the latest year that is not in the future, which has changed their order. --year keeps the order")
+	}
+	if j := c.FirstJump; c.Jumps > 0 {
+		add("warning: the times make %s, first on line %d, from %s to %s", text.Count(c.Jumps, "large jump", "large jumps"),
+			j.Line, j.From.Format(time.RFC3339), j.To.Format(time.RFC3339))
+	}
+	if c.Unterminated && s.o.Key != "" {
+		add("note: the last line has no line end. If it is incomplete, a later append stores the complete line beside it")
+	}
+	return remarks
+}
