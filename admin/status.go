@@ -104,6 +104,14 @@ type Member struct {
 	Disk          *Disk      `json:"disk,omitempty"`
 	HintsHeld     *HintCount `json:"hints_held,omitempty"`    // by it, for others
 	HintsPending  *HintCount `json:"hints_pending,omitempty"` // for it, on the members that report
+	// LostSyncedWrites is absent unless it has come back without synced writes that it had acknowledged.
+	LostSyncedWrites *LostSyncedWrites `json:"lost_synced_writes,omitempty"`
+}
+
+// LostSyncedWrites counts the starts at which a member's disk had lost synced writes.
+type LostSyncedWrites struct {
+	Count      int64   `json:"count"`
+	AgeSeconds float64 `json:"age_seconds"` // of the last one
 }
 
 // Disk is a member's data and volume. TotalBytes is 0 if the volume is unknown.
@@ -196,6 +204,26 @@ type Repair struct {
 	Purge            Purge         `json:"purge"`
 	Quarantined      []Quarantined `json:"quarantined,omitempty"`
 	Scrub            Scrub         `json:"scrub"`
+	// Requested is absent until POST /v1/repair has been called since the node's start.
+	Requested *RequestedRepair `json:"requested,omitempty"`
+}
+
+// RequestedRepair is what is left of the comparisons that POST /v1/repair has started. They are complete
+// when Starting is false, and no peer has ranges left.
+type RequestedRepair struct {
+	// First is the time of the first request since the node's start. A restart forgets all requests.
+	First    time.Time    `json:"first"`
+	Starting bool         `json:"starting,omitempty"` // Peers does not show the latest request yet
+	Peers    []RepairPeer `json:"peers"`
+}
+
+// RepairPeer is a node that shares ranges with this one.
+type RepairPeer struct {
+	Node       string `json:"node"`
+	Address    string `json:"address"`
+	Alive      bool   `json:"alive"`
+	RangesLeft int    `json:"ranges_left"`        // by keyspace
+	Failures   int    `json:"failures,omitempty"` // of requests, in a row
 }
 
 // Quarantined is a range of which something cannot be read: it takes writes, and refuses reads of

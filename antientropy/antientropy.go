@@ -164,6 +164,7 @@ type AntiEntropy struct {
 	urged     []Scope                    // that Run has not taken up
 	parked    map[pair]*intake           // between two pulls of a peer
 	ticket    uint64                     // the last that one was given; those of an earlier start are others
+	requests  requests
 	come      come
 	pulled    map[uint32]amount // by table
 }
@@ -228,6 +229,9 @@ func (a *AntiEntropy) Urge(s Scope) {
 		}
 	}
 	a.mu.Lock()
+	if s.Full {
+		a.requests.add(time.Now())
+	}
 	a.urged = append(a.urged, s)
 	if len(a.urged) > token.Ranges { // nobody takes them up: all is urgent
 		a.urged = []Scope{{Full: slices.ContainsFunc(a.urged, func(s Scope) bool { return s.Full })}}

@@ -92,6 +92,7 @@ func (a *AntiEntropy) takeUp(plan *schedule, v *schema.View) {
 	a.mu.Lock()
 	scopes := a.urged
 	a.urged = nil
+	requests := a.requests.made
 	a.mu.Unlock()
 	for _, scope := range scopes {
 		placement := ""
@@ -102,6 +103,7 @@ func (a *AntiEntropy) takeUp(plan *schedule, v *schema.View) {
 		}
 		plan.urge(time.Now(), scope, placement)
 	}
+	a.publishProgress(plan, requests)
 }
 
 // do works on a task, and returns what it tells the schedule.
@@ -122,8 +124,8 @@ func (a *AntiEntropy) do(ctx context.Context, plan *schedule, v *schema.View, t 
 			alike := make([]message.Likeness, len(outcomes))
 			for i, r := range t.roots {
 				alike[i] = outcomes[i].Likeness
-				if _, full := t.peer.full[r]; full && summed[r] && alike[i] == message.Alike {
-					alike[i] = message.Unsettled // a session reads what the sums stand for
+				if _, full := t.peer.full[r]; full && (summed[r] || t.precedesRequest()) && alike[i] == message.Alike {
+					alike[i] = message.Unsettled // a session reads what the sums stand for, or what has come since
 				}
 			}
 			plan.compared(now, t.peer, t.roots, alike)

@@ -52,6 +52,7 @@ type peer struct {
 	deferred map[shared]int
 	urgent   map[shared]struct{}
 	full     map[shared]struct{} // of those: Scope.Full
+	requests int                 // counts additions to full
 	open     int                 // sessions
 
 	hinted       map[shared]time.Time // Scope.Hinted, and when
@@ -64,12 +65,16 @@ func newPeer(id ring.NodeID) *peer {
 
 // task is something to do with a peer: compare the roots of all ranges, or make one equal.
 type task struct {
-	peer   *peer
-	roots  []shared // nil: it is a session
-	of     shared
-	urgent bool
-	full   bool // Scope.Full
+	peer     *peer
+	roots    []shared // nil: it is a session
+	of       shared
+	urgent   bool
+	full     bool // Scope.Full
+	requests int  // of the peer, when the task began
 }
+
+// precedesRequest reports whether a full comparison was asked for while the task ran.
+func (t task) precedesRequest() bool { return t.requests != t.peer.requests }
 
 // again is when roots are compared again of which some are urgent and not equal yet, and
 // soon when the peer knew another version of the catalog.
@@ -176,6 +181,7 @@ func (s *schedule) urge(now time.Time, scope Scope, placement string) {
 			p.urgent[r] = struct{}{}
 			if scope.Full {
 				p.full[r] = struct{}{}
+				p.requests++
 			}
 			p.due = time.Time{}
 		}
@@ -194,7 +200,7 @@ func (s *schedule) next(now time.Time) (t task, ok bool) {
 			}
 			if ranges := p.compares(now, s.cfg.Round); ranges != nil {
 				p.asking = true
-				return task{peer: p, roots: ranges, urgent: urgent}, true
+				return task{peer: p, roots: ranges, urgent: urgent, requests: p.requests}, true
 			}
 			if t, ok := s.session(p, urgent, now); ok {
 				return t, true
@@ -241,7 +247,7 @@ func (s *schedule) session(p *peer, urgent bool, now time.Time) (t task, ok bool
 	if at < 0 {
 		return task{}, false
 	}
-	t = task{peer: p, of: p.queue[at], urgent: urgent}
+	t = task{peer: p, of: p.queue[at], urgent: urgent, requests: p.requests}
 	_, t.full = p.full[t.of]
 	p.queue = slices.Delete(p.queue, at, at+1)
 	s.open[t.of.id] = struct{}{}
@@ -354,7 +360,8 @@ func (s *schedule) ended(now time.Time, t task, err error) {
 	// What was asked for during a session that reads less has to wait for the next.
 	_, urgent := t.peer.urgent[t.of]
 	_, full := t.peer.full[t.of]
-	if err == nil && (t.urgent || !urgent) && (t.full || !full) {
+	isFull := t.full && !t.precedesRequest()
+	if err == nil && (t.urgent || !urgent) && (isFull || !full) {
 		s.equal(t.peer, t.of)
 	}
 	if came(err) {

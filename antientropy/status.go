@@ -22,6 +22,7 @@ type Status struct {
 	// Remaining estimates when the round is complete, at its pace up to now; 0 if
 	// nothing was verified yet.
 	Remaining time.Duration
+	Requested Requested
 	Purge     purge.Status
 	// Waiting is when the oldest deletion was made, or data expired, that is still stored;
 	// zero if there is none.
@@ -114,6 +115,7 @@ func (a *AntiEntropy) Status() Status {
 	}
 	by, all := a.counts(v)
 	s := Status{Purge: a.purge.Status(), Verified: all.Round, Ranges: all.Ranges, LostRanges: int(a.lost.Load())}
+	s.Requested = a.requested()
 	s.PossiblyLostRanges = int(a.atRisk.Load())
 	s.Round, s.Started = a.ledger.Round()
 	if all.Round > 0 {

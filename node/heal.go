@@ -271,6 +271,7 @@ func (n *Node) Repair() admin.Repair {
 	r := admin.Repair{
 		Quarantined: n.quarantined(), Scrub: n.scrubbed(), Enabled: true, Round: s.Round, Verified: s.Verified, Ranges: s.Ranges, RemainingSeconds: s.Remaining.Seconds(),
 	}
+	r.Requested = requestedRepair(n.View(), s.Requested)
 	if !s.Started.IsZero() {
 		r.Started = &s.Started
 	}
@@ -293,6 +294,21 @@ func (n *Node) Repair() admin.Repair {
 		})
 	}
 	return r
+}
+
+func requestedRepair(v *schema.View, r antientropy.Requested) *admin.RequestedRepair {
+	if r.First.IsZero() {
+		return nil
+	}
+	requested := &admin.RequestedRepair{First: r.First, Starting: r.Starting, Peers: []admin.RepairPeer{}}
+	for _, p := range r.Peers {
+		peer := admin.RepairPeer{Node: p.ID.String(), Alive: p.Alive, RangesLeft: p.Left, Failures: p.Failures}
+		if m, isMember := v.Ring.Index(p.ID); isMember {
+			peer.Address = v.Ring.Member(m).Internode
+		}
+		requested.Peers = append(requested.Peers, peer)
+	}
+	return requested
 }
 
 // Horizon is up to when deletions and expired data of a range may be gone here, in Unix

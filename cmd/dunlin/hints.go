@@ -67,6 +67,7 @@ func drainHints(ctx context.Context, out io.Writer, c *client.Admin, wait bool) 
 		}
 		if hints != last {
 			fmt.Fprintf(out, "%s left, %s\n", text.Count(int(hints), "hint", "hints"), text.Bytes(uint64(bytes)))
+			printDeadTargets(out, h)
 			last = hints
 		}
 		if hints == 0 || !wait {
@@ -78,6 +79,14 @@ func drainHints(ctx context.Context, out io.Writer, c *client.Admin, wait bool) 
 		}
 		if err := conc.Sleep(ctx, drainEvery); err != nil {
 			return fmt.Errorf("%w; %d hints are left", err, hints)
+		}
+	}
+}
+
+func printDeadTargets(out io.Writer, h admin.Hints) {
+	for _, t := range h.Targets {
+		if waiting := t.Plain.Hints + t.Counted.Hints; waiting > 0 && !t.Alive {
+			fmt.Fprintf(out, "  %d of them wait for node %s, which is down\n", waiting, text.Short(t.Node))
 		}
 	}
 }

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -13,6 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/repairnow"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 )
 
@@ -38,23 +37,6 @@ func newRepairStatusCommand() *cobra.Command {
 	}, (*client.Admin).Repair, printRepair)
 }
 
-func newRepairNowCommand() *cobra.Command {
-	var table string
-	cmd := showAnswer(&cobra.Command{
-		Use:     "now",
-		Short:   "Compare one node's data with its peers now",
-		Example: "  dunlin repair now\n  dunlin repair now --table dunlin.events",
-	}, func(c *client.Admin, ctx context.Context) (json.RawMessage, error) {
-		name, err := resolveName(ctx, c, table)
-		if err != nil {
-			return nil, err
-		}
-		return c.RepairNow(ctx, name)
-	}, printRepair)
-	cmd.Flags().StringVar(&table, "table", "", "compare only the keyspace of this `KEYSPACE.TABLE` (default: all keyspaces)")
-	return cmd
-}
-
 func printRepair(out io.Writer, r admin.Repair) error {
 	if !r.Enabled {
 		_, err := fmt.Fprintln(out, "anti-entropy is disabled on this node (antientropy.enabled)")
@@ -69,6 +51,13 @@ func printRepair(out io.Writer, r admin.Repair) error {
 	}
 	fmt.Fprintf(out, "complete rounds: %d; this round: %d of %d ranges (by keyspace and peer) verified, remaining: %s\n\n",
 		r.Round, r.Verified, r.Ranges, left)
+	if left := repairnow.Left(r); left > 0 {
+		fmt.Fprintf(out, "\"repair now\" has %s left to compare\n\n", text.Count(left, "range", "ranges"))
+	}
+	return printRepairDetails(out, r)
+}
+
+func printRepairDetails(out io.Writer, r admin.Repair) error {
 	printPurge(out, r.Purge)
 	printDamage(out, r)
 	var rows [][]string
