@@ -124,6 +124,9 @@ func (s *Server) addReports(ctx context.Context, status *Status) {
 		if len(m.Report.Repair.Quarantined) > 0 {
 			status.Warnings = append(status.Warnings, fmt.Sprintf(`node %s cannot read some of its rows: run "dunlin doctor"`, units.ShortID(row.ID)))
 		}
+		if lost := m.Report.LostWrites; lost != nil {
+			row.LostSyncedWrites = &LostSyncedWrites{Count: lost.Count, AgeSeconds: lost.Age.Seconds()}
+		}
 		row.HintsHeld = &HintCount{}
 		for _, h := range m.Report.Hints {
 			row.HintsHeld.Hints += h.Count

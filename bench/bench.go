@@ -172,18 +172,19 @@ func (r *run) report(ctx context.Context, progress Progress) {
 
 // worker is one client: it has at most one request in flight.
 type worker struct {
-	run    *run
-	rand   *rand.Rand
-	data   [][]byte
-	reads  recording
-	writes recording
-	errors map[string]int64
-	turn   int
+	run     *run
+	rand    *rand.Rand
+	data    [][]byte
+	reads   recording
+	writes  recording
+	errors  map[string]int64
+	reasons map[string]string // the first error of each kind
+	turn    int
 }
 
 func newWorker(r *run, number int) *worker {
 	w := &worker{
-		run: r, turn: number, errors: map[string]int64{},
+		run: r, turn: number, errors: map[string]int64{}, reasons: map[string]string{},
 		rand:  rand.New(rand.NewPCG(r.cfg.Seed, uint64(number))),
 		reads: newRecording(), writes: newRecording(),
 	}
@@ -244,7 +245,11 @@ func (w *worker) record(ctx context.Context, into *recording, due time.Time, eve
 	w.run.done.Add(1)
 	if err != nil { // quick refusals would make a failing cluster look fast
 		into.failed++
-		w.errors[w.run.target.Kind(err)]++
+		kind := w.run.target.Kind(err)
+		if w.errors[kind] == 0 {
+			w.reasons[kind] = err.Error()
+		}
+		w.errors[kind]++
 		return
 	}
 	into.add(time.Since(due), events)

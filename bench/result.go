@@ -35,16 +35,18 @@ func (r *recording) merge(other recording) {
 
 // Result is what a run measured.
 type Result struct {
-	Mode     Mode             `json:"mode"`
-	Clients  int              `json:"clients"`
-	Batch    int              `json:"batch"`
-	Rate     float64          `json:"rate,omitempty"`
-	Seconds  float64          `json:"seconds"`
-	Writes   *Operations      `json:"writes,omitempty"`
-	Reads    *Operations      `json:"reads,omitempty"`
-	CPU      *CPU             `json:"server_cpu,omitempty"`
-	Errors   map[string]int64 `json:"errors"`
-	OpenLoop bool             `json:"open_loop"`
+	Mode    Mode             `json:"mode"`
+	Clients int              `json:"clients"`
+	Batch   int              `json:"batch"`
+	Rate    float64          `json:"rate,omitempty"`
+	Seconds float64          `json:"seconds"`
+	Writes  *Operations      `json:"writes,omitempty"`
+	Reads   *Operations      `json:"reads,omitempty"`
+	CPU     *CPU             `json:"server_cpu,omitempty"`
+	Errors  map[string]int64 `json:"errors"`
+	// Reasons has the text of one error of each kind in Errors.
+	Reasons  map[string]string `json:"reasons,omitempty"`
+	OpenLoop bool              `json:"open_loop"`
 }
 
 // CPU is what all servers took during the run, in user and system mode. What they have yet to
@@ -89,7 +91,7 @@ func (r *run) result(workers []*worker, length, cpu time.Duration) Result {
 	took := length.Seconds()
 	res := Result{
 		Mode: r.cfg.Mode, Clients: r.cfg.Clients, Batch: r.cfg.Batch, Rate: r.cfg.Rate,
-		Seconds: took, Errors: map[string]int64{}, OpenLoop: r.cfg.Rate > 0,
+		Seconds: took, Errors: map[string]int64{}, Reasons: map[string]string{}, OpenLoop: r.cfg.Rate > 0,
 	}
 	reads, writes := newRecording(), newRecording()
 	for _, w := range workers {
@@ -97,6 +99,7 @@ func (r *run) result(workers []*worker, length, cpu time.Duration) Result {
 		writes.merge(w.writes)
 		for kind, n := range w.errors {
 			res.Errors[kind] += n
+			res.Reasons[kind] = w.reasons[kind]
 		}
 	}
 	if r.cfg.Mode == Write || r.cfg.Mode == Mixed {
@@ -155,7 +158,7 @@ func (r Result) Print(out io.Writer) error {
 		fmt.Fprintf(out, "CPU of all nodes: %.1f s, %.0f µs per operation, %.1f µs per event\n", c.Seconds, c.PerOperation, c.PerEvent)
 	}
 	for _, kind := range slices.Sorted(maps.Keys(r.Errors)) {
-		fmt.Fprintf(out, "  %d × %s\n", r.Errors[kind], kind)
+		fmt.Fprintf(out, "  %d × %s, such as %.400q\n", r.Errors[kind], kind, r.Reasons[kind])
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func (c *Config) setBudget(text string) (err error) {
 	return nil
 }
 
-// LogMemory logs the memory budget and the reason for it, and warns if the machine has less.
+// LogMemory logs the memory budget and the reason for it, and warns unless the machine has twice as much.
 func (c Config) LogMemory(log *slog.Logger) {
 	log = log.With("budget", units.FormatSize(c.Node.Storage.MemoryBudget))
 	if heaps := os.Getenv("MALLOC_ARENA_MAX"); heaps != "" { // each retains memory outside the budget
@@ -68,6 +68,9 @@ func (c Config) LogMemory(log *slog.Logger) {
 	case err == nil && c.Node.Storage.MemoryBudget > available:
 		log.Warn("memory.budget is more than the machine or cgroup has, so the node may be killed under load: lower it, for example to 50%",
 			"available", units.FormatSize(available>>20<<20))
+	case err == nil && c.Node.Storage.MemoryBudget > available/2:
+		log.Warn("memory.budget is more than half of what the machine or cgroup has. The budget is no hard limit, so the node may be killed under load: "+
+			"lower the budget, or raise the limit to twice the budget", "available", units.FormatSize(available>>20<<20))
 	case c.budgetReason != "":
 		log.Info("memory.budget is automatic: set it to 25% on a dedicated machine, or to a size where several nodes share one", "reason", c.budgetReason)
 	default:

@@ -11,7 +11,9 @@ import (
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/copyguard"
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/transport"
 	"github.com/dunlindb/dunlin/wire"
@@ -22,9 +24,29 @@ func (n *Node) openAdmission() (err error) {
 	n.admission, err = copyguard.Open(copyguard.Env{
 		Key: n.key, Meta: n.engine.Meta(), Catalog: n.catalog, Transport: n.transport, Seeds: n.seeds(),
 		Fence: n.replica.Fence, Horizon: n.highestHorizon, Reachable: liveness{n}.Reachable,
-		CountBoot: n.engine.CountBoot, Logger: n.log,
+		CountBoot: n.engine.CountBoot, Recovered: n.engine.LogPosition().Recovered(), Now: n.env.Physical, Logger: n.log,
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	metric.MustSet(n.env.Registry, "dunlin_node_").GaugeFunc("last_lost_synced_writes_timestamp_seconds",
+		"Unix time of this node's last start without synced writes that it had acknowledged; 0 if there was none.", func() float64 {
+			if lost := n.admission.LostWrites(); lost.Count > 0 {
+				return float64(lost.Last.Unix())
+			}
+			return 0
+		})
+	return nil
+}
+
+// syncedPosition makes transport.Env.Synced.
+func syncedPosition(c *catalog.Catalog, position *storage.LogPosition) func() uint64 {
+	return func() uint64 {
+		if v := c.View(); v == nil || v.Features < schema.FeatureSyncedPositions {
+			return 0
+		}
+		return position.Synced()
+	}
 }
 
 func (n *Node) highestHorizon() (highest int64) {

@@ -255,7 +255,8 @@ func (n *Node) openTransport(handler transport.Handler) error {
 		Self: n.catalog.Self(), Listener: listener, Dial: n.env.Network.Dial, Handshake: handshake, Handler: handler,
 		Member: n.catalog.MemberOf, Admit: n.admit, Transient: transientRefusal, Screen: n.screen, Hello: n.hello, Clock: n.clock, Machine: n.env.Physical,
 		Wall: n.wall.Now, CatalogVersion: n.catalog.Version, OnPeerVersion: n.catalog.Learn, Compresses: n.compresses,
-		Rand: n.env.random(3), Logger: n.log, Registerer: n.env.Registry, Panics: n.panics,
+		Synced: syncedPosition(n.catalog, n.engine.LogPosition()),
+		Rand:   n.env.random(3), Logger: n.log, Registerer: n.env.Registry, Panics: n.panics,
 	})
 	return err
 }

@@ -23,9 +23,10 @@ func (n *Node) newReporter() *report.Reporter {
 		Disk: reportedDisk{n.engine, n.figures.volume}, DiskSpeed: n.diskWatch.State,
 		Stored: n.rowBytes, Quarantined: n.quarantined, Abstains: n.replica.Abstains, Retention: n.retentionReport,
 		Samples: n.staleness, Traffic: n.metrics.traffic, Groups: n.consumers.Groups, Moved: n.catalog.Moved, Cursor: n.engine.Cursor,
-		Rejects:  n.rejects,
-		Labels:   diskwatch.NewFigure[doctor.Label](n.diskWatch, n.panics),
-		Settings: n.cfg.sharedSettings(), EventsWindow: n.cfg.EventsWindow,
+		Rejects:    n.rejects,
+		LostWrites: n.admission.LostWrites,
+		Labels:     diskwatch.NewFigure[doctor.Label](n.diskWatch, n.panics),
+		Settings:   n.cfg.sharedSettings(), EventsWindow: n.cfg.EventsWindow,
 	}
 	if n.hints != nil {
 		env.Hints = n.hints.Status

@@ -92,6 +92,8 @@ const (
 	// FeatureGroupPauses is the first level after release 0.6. It lets a consumer group's row keep a pause,
 	// and the names of its dead-letter streams.
 	FeatureGroupPauses FeatureLevel = 9
+	// FeatureSyncedPositions lets responses say how far their node has synced its rows. It is the same level.
+	FeatureSyncedPositions = FeatureGroupPauses
 )
 
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,

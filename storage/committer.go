@@ -339,6 +339,9 @@ func (c *committer) answer() {
 		if done.batch != nil {
 			if done.applied {
 				err = c.engine.settle(done.batch, done.synced)
+				if err == nil && done.synced {
+					c.engine.position.advance(endOf(done.batch))
+				}
 				c.engine.metrics.commitSeconds.Observe(time.Since(done.begun).Seconds())
 			}
 			_ = done.batch.Close() // after SyncWait; closing only returns it to its pool

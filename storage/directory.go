@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -45,4 +46,14 @@ func syncDir(fs FS, dir string) error {
 		return err
 	}
 	return errors.Join(d.Sync(), d.Close())
+}
+
+// explainPermission adds the remedy to an error of access. A container's volume often belongs to root.
+func explainPermission(err error, dir string) error {
+	uid, gid := os.Getuid(), os.Getgid()
+	if !errors.Is(err, os.ErrPermission) || uid < 0 {
+		return err
+	}
+	return fmt.Errorf("%w. This process runs as uid %d: give it the data directory, as root with \"mkdir -p %[3]s && chown -R %[2]d:%[4]d %[3]s\", "+
+		"or in Kubernetes with \"fsGroup: %[4]d\"", err, uid, dir, gid)
 }

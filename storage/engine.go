@@ -71,6 +71,7 @@ type Engine struct {
 	committers        []*committer
 	syncer            *syncer
 	witness           witness
+	position          LogPosition
 	pressure          pressureGuard
 	disk              diskGuard
 	reclaimer         *reclaimer
@@ -102,7 +103,8 @@ type Identity struct {
 // ErrInUse, *FormatError and *PartialError, each one clear line, and others.
 func Open(cfg Config, env Env) (*Engine, error) { return open(cfg, env, false) }
 
-func open(cfg Config, env Env, tentative bool) (*Engine, error) {
+func open(cfg Config, env Env, tentative bool) (_ *Engine, err error) {
+	defer func() { err = explainPermission(err, cfg.Dir) }()
 	if err := errors.Join(cfg.Validate(), env.validate()); err != nil {
 		return nil, err
 	}
@@ -208,6 +210,7 @@ func (e *Engine) openStores() error {
 			}
 		}
 	}
+	e.position.open(e.rows, len(e.replay.Damaged) > 0)
 	if err := errors.Join(e.restoreOwnKeys(), e.bulkKeys.load(e.rows), e.openRuns(rowOptions)); err != nil {
 		return err
 	}

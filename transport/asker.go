@@ -33,6 +33,8 @@ type asker struct {
 	work  []work // by slot index of the peer
 	open  int
 	ended bool // answers are dropped
+
+	toldSynced uint64 // belongs to send
 }
 
 // pinnedFactor times Config.QueueBytes bounds the frames that a peer's unanswered
@@ -349,6 +351,9 @@ func (s *asker) send() error {
 			runtime.Gosched()
 			s.mu.Lock()
 			f, ok := s.queue.Take(s.t.now())
+			if ok {
+				s.addSynced(&f)
+			}
 			settled := s.open == 0
 			s.mu.Unlock()
 			if !ok {

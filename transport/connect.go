@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/diagnose/oldtext"
@@ -157,7 +159,7 @@ func (l *line) serve(parent context.Context, c *conn, theirs wire.Hello) error {
 			c.cancel(err)
 		}
 	}()
-	err := endOf(c.ctx, l.receive(c, theirs.Version))
+	err := endOf(c.ctx, l.receive(c, theirs))
 	c.cancel(err)
 	<-sent
 	l.disconnected(err)
@@ -200,8 +202,8 @@ func (l *line) send(c *conn) error {
 }
 
 // receive handles answers until the connection ends.
-func (l *line) receive(c *conn, version uint64) error {
-	d := answerDecoder{line: l, version: version}
+func (l *line) receive(c *conn, theirs wire.Hello) error {
+	d := answerDecoder{line: l, version: theirs.Version, start: theirs.Start}
 	for {
 		frame, err := c.readExpanded(int(l.limits.AnswerBytes)+frameSlack, l.t.answersRoom)
 		if errors.Is(err, compress.ErrDamaged) {
@@ -248,7 +250,8 @@ func peerIsStopping(err error) bool {
 // answerDecoder turns frames of answers into outcomes; it keeps its buffers.
 type answerDecoder struct {
 	line     *line
-	version  uint64 // catalog version last heard
+	version  uint64    // catalog version last heard
+	start    uuid.UUID // of the peer
 	items    []wire.Item
 	ids      []uint32
 	outcomes []outcome
@@ -291,6 +294,8 @@ func (d *answerDecoder) item(it *wire.Item) (err error) {
 		if v, err = wire.DecodeVerdict(it.Arg, it.Payload); err == nil {
 			d.outcomes, err = d.line.answered(d.ids, 0, v, nil, d.outcomes)
 		}
+	case wire.KindSynced:
+		d.line.to.synced.note(d.start, it)
 	case wire.KindEnd:
 		return endedBy(*it)
 	default:

@@ -29,6 +29,8 @@ type peer struct {
 	mu        sync.Mutex // guards addresses
 	addresses []string   // where it may be; it is dialled at the first
 
+	synced syncedStarts
+
 	writeTurn, readTurn atomic.Uint32 // for pickLane
 
 	// Moving averages over the lines for data, ns. Of two samples at once, one may be lost.

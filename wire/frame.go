@@ -48,13 +48,18 @@ const (
 	KindCallAnswer Kind = 20
 	KindScanAnswer Kind = 21
 	KindEnd        Kind = 31 // the answering end closes the connection; argument: 1 if its node stops; payload: why
+	// KindSynced follows responses from feature level 9 on. Its id and argument are the high and the low
+	// half of the position up to which the sender has synced its rows.
+	KindSynced Kind = 32
 )
 
 // IsRequest reports whether a kind travels from the node that asks.
 func (k Kind) IsRequest() bool { return k >= KindApply && k <= KindScan || k == KindGiveUp }
 
 // IsAnswer reports whether a kind travels to the node that asks.
-func (k Kind) IsAnswer() bool { return k >= KindAcks && k <= KindScanAnswer || k == KindEnd }
+func (k Kind) IsAnswer() bool {
+	return (k >= KindAcks && k <= KindScanAnswer) || k == KindEnd || k == KindSynced
+}
 
 // Header is what every frame says of its sender.
 type Header struct {

@@ -134,6 +134,17 @@ func (q *Queue) Take(now int64) (f Frame, ok bool) {
 	return f, true
 }
 
+// AddSynced adds an item of KindSynced to a frame that Take has returned, and reports whether that had room.
+func (q *Queue) AddSynced(f *Frame, position uint64) bool {
+	if f.Tail != nil || f.Items == itemsMax {
+		return false
+	}
+	q.grow(f, ItemSize)
+	*f.Buf = AppendItem(*f.Buf, KindSynced, uint32(position>>32), uint32(position), 0)
+	f.Items++
+	return true
+}
+
 // Clear drops everything.
 func (q *Queue) Clear() {
 	q.items -= len(q.acks)

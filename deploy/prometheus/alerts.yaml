@@ -719,6 +719,17 @@ groups:
           description: "{{ $labels.instance }} crashed in the last hour. The trace is crash.log in its data directory."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinnodecrashed
 
+      - alert: DunlinLostSyncedWrites
+        expr: |
+          (time() - (dunlin_node_last_lost_synced_writes_timestamp_seconds > 0) < 3600)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        labels:
+          severity: warning
+        annotations:
+          summary: A node's disk has lost synced writes.
+          description: "{{ $labels.instance }} came back in the last hour without writes that it had synced and acknowledged."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinlostsyncedwrites
+
       # Nodes of release 0.3 count only the panics of CQL.
       - alert: DunlinPanic
         expr: |

@@ -1076,6 +1076,25 @@ tests:
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlincatalogconflict
       - {alertname: DunlinCatalogConflict, eval_time: 11m}
 
+  - name: DunlinLostSyncedWrites
+    interval: 1m
+    input_series:
+      - *a-n1
+      - *b-n1
+      - {series: 'dunlin_node_last_lost_synced_writes_timestamp_seconds{namespace="a",instance="n1"}', values: 0x4 290x80}
+      - {series: 'dunlin_node_last_lost_synced_writes_timestamp_seconds{namespace="b",instance="n1"}', values: 0x85}
+    alert_rule_test:
+      - {alertname: DunlinLostSyncedWrites, eval_time: 4m}
+      - alertname: DunlinLostSyncedWrites
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
+            exp_annotations:
+              summary: A node's disk has lost synced writes.
+              description: "n1 came back in the last hour without writes that it had synced and acknowledged."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinlostsyncedwrites
+      - {alertname: DunlinLostSyncedWrites, eval_time: 66m}
+
   - name: DunlinNodeCrashed
     interval: 1m
     input_series:

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -32,6 +33,9 @@ type Env struct {
 	Reachable func(ring.NodeID) bool
 	// CountBoot makes the boot number of this start durable.
 	CountBoot func() error
+	// Recovered is storage.LogPosition.Recovered.
+	Recovered uint64
+	Now       func() time.Time
 	Logger    *slog.Logger
 }
 
@@ -45,8 +49,9 @@ type Guard struct {
 	saving   chan struct{} // one slot: an older state never overwrites a newer one
 
 	// Owned by Admit, and then by Run.
-	confirmed bool // some peer has been connected
-	turn      int  // index of the next peer that is told of a step
+	confirmed    bool // some peer has been connected
+	reportedLoss bool // see checkSynced
+	turn         int  // index of the next peer that is told of a step
 
 	mu        sync.Mutex // guards the fields below
 	state     state

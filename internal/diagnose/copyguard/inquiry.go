@@ -158,6 +158,7 @@ func (g *Guard) weighWitness(e *evidence, m ring.Member, r response) bool {
 		e.undecided = true
 	default:
 		e.accepted++
+		e.synced = append(e.synced, heardBy{m.ID, t.Synced})
 		g.met(m.ID)
 	}
 	return true

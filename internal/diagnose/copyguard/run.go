@@ -52,6 +52,9 @@ func (g *Guard) Admit(ctx context.Context) error {
 			return err
 		}
 	}
+	for _, heard := range e.synced {
+		g.checkSynced(heard.peer, heard.synced)
+	}
 	g.admitted.Store(true)
 	return nil
 }
@@ -205,8 +208,14 @@ func (g *Guard) step(ctx context.Context, connected []ring.NodeID) {
 		return g.env.Transport.ControlTo(ctx, id, CallStep, body)
 	}
 	for _, r := range members.Ask(ctx, members.Poll{Timeout: stepTimeout}, witnesses, send) {
-		if _, err := r.Get(); err != nil {
+		response, err := r.Get()
+		if err != nil {
 			g.env.Logger.Debug("could not send this node's start history to a peer", "peer", r.Member, "error", err)
+		}
+		// A node may have started before its network did.
+		var heard transport.Synced
+		if json.Unmarshal(response, &heard) == nil {
+			g.checkSynced(r.Member, heard)
 		}
 	}
 }

@@ -29,7 +29,8 @@ type state struct {
 	// a node that is given no ranges may miss the version of the catalog that has its first fence.
 	Joined hlc.Timestamp `json:"joined,omitempty"`
 	// Refused keeps an older copy from serving at a later start, when no peer can be reached.
-	Refused *refusal `json:"refused,omitempty"`
+	Refused    *refusal   `json:"refused,omitempty"`
+	LostWrites LostWrites `json:"lost_writes,omitzero"`
 }
 
 type refusal struct {

@@ -41,6 +41,8 @@ type evidence struct {
 	forked   []string // signed steps that are not in its history
 	claims   []string // objections without a signature: the fence, or a boot number
 
+	synced []heardBy // of the peers that have no objection
+
 	// undecided: the original may be running, but has not responded yet.
 	undecided bool
 }

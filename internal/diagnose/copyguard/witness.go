@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/transport"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -21,7 +22,7 @@ import (
 const (
 	// CallInquire asks a member what it holds against the caller: credentials → testimony.
 	CallInquire = "admission.inquire"
-	// CallStep tells a peer of the caller's latest step: stepRequest → nothing.
+	// CallStep tells a peer of the caller's latest step: stepRequest → transport.Synced, or nothing before release 0.7.
 	CallStep = "admission.step"
 )
 
@@ -55,6 +56,8 @@ type testimony struct {
 	Admitted bool        `json:"admitted"`
 	// Seen is the latest step that the witness has seen of the caller's node.
 	Seen Mark `json:"seen,omitzero"`
+	// Synced is what the witness has heard of the caller's earlier start.
+	Synced transport.Synced `json:"synced,omitzero"`
 	// Horizon is the GC horizon that the caller's fence must have reached.
 	Horizon int64 `json:"horizon,omitempty"`
 	// Objection is why the caller's boot number or store is refused.
@@ -179,7 +182,10 @@ func (g *Guard) Handle(ctx context.Context, from wire.Hello, kind string, body [
 		return nil, wire.Refuse("refused", "node %s is not a member of this cluster", from.Node)
 	}
 	if kind == CallStep {
-		return nil, g.handleStep(from, body)
+		if err := g.handleStep(from, body); err != nil {
+			return nil, err
+		}
+		return json.Marshal(g.env.Transport.SyncedBefore(m.ID, from.Start))
 	}
 	var c credentials
 	if err := json.Unmarshal(body, &c); err != nil || c.Node != m.ID {
@@ -211,6 +217,7 @@ func (g *Guard) testify(ctx context.Context, from wire.Hello, m ring.Member, c c
 		return t
 	}
 	t.Seen = g.seen(m.ID)
+	t.Synced = g.env.Transport.SyncedBefore(m.ID, c.Start)
 	t.Horizon = g.horizonFor(m)
 	refused := g.checkDirectory(m, c)
 	if boot, ok := errors.AsType[*document.RefusedError](g.env.Catalog.CheckIdentity(c.Identity)); ok {

@@ -45,6 +45,7 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e.checkMajority()
 	e.checkMembers()
 	e.checkCrashes()
+	e.checkLostWrites()
 	e.checkPanics()
 	e.checkShortages()
 	e.checkDatacenters()

@@ -37,6 +37,9 @@ type Report struct {
 	Crash  *Crash  `json:"crash,omitempty"`
 	Panics *Panics `json:"panics,omitempty"`
 
+	// LostWrites is nil if it has never lost synced writes. Release 0.6 does not send it.
+	LostWrites *LostWrites `json:"lost_writes,omitempty"`
+
 	// Rejections are what it has refused of shippers. Release 0.5 does not send them.
 	Rejections []rejects.Tally `json:"rejections,omitempty"`
 

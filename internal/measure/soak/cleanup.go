@@ -78,5 +78,8 @@ func (r *run) deleteStreams(ctx context.Context, done *atomic.Int64) error {
 }
 
 func (r *run) deleteKeys(ctx context.Context, done *atomic.Int64) error {
+	if err := r.patiently(ctx, func() error { return r.client.Delete(ctx, r.plan.name(), counterKey, r.plan.WriteLevel) }); err != nil {
+		return err
+	}
 	return r.forEachKey(ctx, done, func(ctx context.Context, k key) error { return r.writeKey(ctx, k, nil) })
 }

@@ -23,6 +23,7 @@ type cluster struct {
 	id             string
 	catalogVersion uint64
 	members        int
+	features       int // the cluster's level
 	replication    replication
 	events, values admin.Table
 	rules          []client.RetentionRule
@@ -72,7 +73,7 @@ func askNode(ctx context.Context, port Admin) (*cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{id: status.ClusterID, catalogVersion: status.CatalogVersion, members: len(status.Members)}
+	c := &cluster{id: status.ClusterID, catalogVersion: status.CatalogVersion, members: len(status.Members), features: status.FeatureLevel}
 	for _, table := range status.Tables {
 		switch table.Name {
 		case "dunlin.events":

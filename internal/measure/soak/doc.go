@@ -8,6 +8,8 @@
 //	file        during the load (load.go)    in the final check (verify.go)
 //	events.go   appends, and reads back      reads every stream
 //	keys.go     reads, then overwrites       reads every key
+//	counter.go  reads, then adds one         reads the counter
+//	disks.go    asks for lost syncs          asks again
 //	counts.go   counts the newest seconds    counts all seconds
 //	group.go    notes each delivery          waits for the remaining deliveries
 //

@@ -21,6 +21,7 @@ const (
 	resurrected  defect = "resurrected"
 	undercounted defect = "undercounted"
 	overcounted  defect = "overcounted"
+	unsynced     defect = "unsynced" // a node's disk has lost synced writes
 )
 
 // mayBeLag reports whether a replica that is only behind can cause the defect.
@@ -30,16 +31,22 @@ func (d defect) mayBeLag() bool {
 
 // The names of the checks. The live checks run during the load.
 const (
-	checkEvents     = "events"
-	checkKeys       = "keys"
-	checkCounts     = "counts"
-	checkGroup      = "group"
-	checkLiveEvents = "live_events"
-	checkLiveKeys   = "live_keys"
-	checkLiveCounts = "live_counts"
+	checkEvents         = "events"
+	checkKeys           = "keys"
+	checkCounts         = "counts"
+	checkGroup          = "group"
+	checkConditions     = "conditions"
+	checkDisks          = "disks"
+	checkLiveConditions = "live_conditions"
+	checkLiveEvents     = "live_events"
+	checkLiveKeys       = "live_keys"
+	checkLiveCounts     = "live_counts"
 )
 
-var checkNames = []string{checkEvents, checkKeys, checkCounts, checkGroup, checkLiveEvents, checkLiveKeys, checkLiveCounts}
+var checkNames = []string{
+	checkEvents, checkKeys, checkCounts, checkConditions, checkGroup, checkDisks,
+	checkLiveEvents, checkLiveKeys, checkLiveCounts, checkLiveConditions,
+}
 
 const examplesMax = 10
 

@@ -25,6 +25,10 @@ type ledger struct {
 	// Next has each writer's first batch that is not known to be acknowledged.
 	Next []int64                 `json:"next"`
 	Keys [keyWriters]keyProgress `json:"keys"`
+	// Counter is the last count that a conditional write has acknowledged.
+	Counter int64 `json:"counter"`
+	// LostSyncs has each member's count of lost synced writes, as far as it was judged.
+	LostSyncs map[string]int64 `json:"lost_syncs"`
 	// Cutoffs has an event's number for each stream: retention may have deleted the events below it.
 	// The numbers never fall, because a cutoff that moves back brings no events back.
 	Cutoffs []int64 `json:"cutoffs"`
@@ -53,19 +57,32 @@ func newLedger(p plan) *ledger {
 	for writer := range p.Clients {
 		l.Next = append(l.Next, writer)
 	}
+	l.addMissingParts()
+	return l
+}
+
+// addMissingParts completes a new ledger, or one of an earlier release.
+func (l *ledger) addMissingParts() {
+	if l.LostSyncs == nil {
+		l.LostSyncs = map[string]int64{}
+	}
 	for _, name := range checkNames {
-		l.Checks[name] = &Findings{}
+		if l.Checks[name] == nil {
+			l.Checks[name] = &Findings{}
+		}
 	}
 	for _, s := range services {
-		l.Services[s.name] = &serviceStats{Latency: latency.New(), Errors: map[string]int64{}}
+		if l.Services[s.name] == nil {
+			l.Services[s.name] = &serviceStats{Latency: latency.New(), Errors: map[string]int64{}}
+		}
 	}
-	return l
 }
 
 // clone makes a copy that shares no memory with the ledger.
 func (l *ledger) clone() *ledger {
 	c := *l
 	c.Next = slices.Clone(l.Next)
+	c.LostSyncs = maps.Clone(l.LostSyncs)
 	c.Cutoffs = slices.Clone(l.Cutoffs)
 	c.Outages = slices.Clone(l.Outages)
 	c.Delivered = slices.Clone(l.Delivered)

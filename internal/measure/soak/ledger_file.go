@@ -38,8 +38,12 @@ func decodeLedger(content []byte) (*ledger, error) {
 	case checksum != crc32.ChecksumIEEE(body):
 		return nil, errors.New("the ledger is damaged, so its run cannot be checked: start a new run with another --ledger")
 	}
-	l := &ledger{}
-	return l, json.Unmarshal(body, l)
+	l := &ledger{Checks: map[string]*Findings{}, Services: map[string]*serviceStats{}}
+	if err := json.Unmarshal(body, l); err != nil {
+		return nil, err
+	}
+	l.addMissingParts()
+	return l, nil
 }
 
 func readLedger(path string) (*ledger, error) {

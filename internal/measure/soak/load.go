@@ -77,8 +77,8 @@ func (r *run) load(ctx context.Context) error {
 		return alongside(ctx,
 			func(ctx context.Context) error { return r.appendEvents(ctx, samples) },
 			func(ctx context.Context) error { return r.readSamples(ctx, samples) },
-			r.writeKeys, r.followCounts, r.consume, r.followWatermark,
-			r.watchCluster, r.keepCheckpoints, r.progress(r.loadProgress()),
+			r.writeKeys, r.raiseCounter, r.followCounts, r.consume, r.followWatermark,
+			r.watchCluster, r.watchDisks, r.keepCheckpoints, r.progress(r.loadProgress()),
 		)
 	})
 	r.origin = time.Time{}

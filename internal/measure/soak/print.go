@@ -102,6 +102,10 @@ func (r *Report) printVerdict(w io.Writer) {
 	case Pass:
 		fmt.Fprintln(w, "PASS: no acknowledged write is lost, doubled or changed, and no deleted key is back.")
 	case Loss:
+		if r.Checks[checkDisks].Verdict == Loss {
+			fmt.Fprintln(w, "LOSS: a node's disk has lost synced writes. Other replicas may hide that, until several nodes lose their power at once.")
+			return
+		}
 		fmt.Fprintln(w, "LOSS: the cluster contradicts the ledger.")
 	}
 }

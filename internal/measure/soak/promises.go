@@ -80,6 +80,7 @@ func promise(load Load, finalLevel string, c *cluster) (promises, error) {
 		{checkEvents, final, c.events.Sloppy},
 		{checkKeys, final, c.values.Sloppy},
 		{checkCounts, final, c.events.Sloppy},
+		{checkConditions, final, c.values.Sloppy},
 		{checkGroup, groupLevel, c.events.Sloppy},
 		{checkLiveEvents, read, c.events.Sloppy},
 		{checkLiveKeys, read, c.values.Sloppy},
@@ -97,7 +98,7 @@ func (p *promises) covers(check string) bool { return !slices.Contains(p.unpromi
 // tolerates reports whether old data is no loss in a check. The checks of stored data tolerate
 // nothing: at every level, an acknowledged write must arrive in the end.
 func (p *promises) tolerates(check string) bool {
-	ofStoredData := check == checkEvents || check == checkKeys || check == checkCounts
+	ofStoredData := check == checkEvents || check == checkKeys || check == checkCounts || check == checkConditions
 	return !ofStoredData && !p.covers(check)
 }
 

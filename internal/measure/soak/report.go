@@ -18,7 +18,7 @@ const (
 )
 
 // ErrLoss is the error of a report whose verdict is Loss.
-var ErrLoss = errors.New("the cluster has lost, doubled or changed acknowledged writes: keep the ledger, and the nodes' logs and data")
+var ErrLoss = errors.New("the cluster or a node's disk has lost, doubled or changed acknowledged writes: keep the ledger, and the nodes' logs and data")
 
 // Report is the result of a run, over all starts of the command. docs/reference/soak.md describes the fields.
 type Report struct {
@@ -111,6 +111,9 @@ func (r *run) report(ctx context.Context, failure error) *Report {
 		Checks:          r.checkReports(),
 		Caveats:         r.promises.caveats(),
 	}
+	if r.unchecked != "" {
+		report.Caveats = append(report.Caveats, r.unchecked)
+	}
 	if failure != nil {
 		report.Error = failure.Error()
 	}
@@ -155,7 +158,7 @@ func (l *ledger) serviceReports() map[string]ServiceReport {
 }
 
 func (r *run) checkReports() map[string]CheckReport {
-	ended := append([]string{checkLiveEvents, checkLiveKeys, checkLiveCounts}, r.completed...)
+	ended := append([]string{checkLiveEvents, checkLiveKeys, checkLiveCounts, checkLiveConditions}, r.completed...)
 	reports := map[string]CheckReport{}
 	for name, f := range r.ledger.Checks {
 		complete := slices.Contains(ended, name) && f.Checked > 0

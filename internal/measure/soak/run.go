@@ -50,6 +50,8 @@ type run struct {
 	savedKeys atomic.Pointer[[keyWriters]keyProgress]
 	// completed names the parts of the final check that have reached their end.
 	completed []string
+	// unchecked says which disks the final check could not judge.
+	unchecked string
 
 	mu        sync.Mutex // guards the fields below, while the run has several goroutines
 	ledger    *ledger

@@ -17,13 +17,14 @@ type service struct {
 }
 
 var (
-	appends    = service{"appends", 2 * time.Second}
-	keyWrites  = service{"key_writes", 2 * time.Second}
-	reads      = service{"reads", 2 * time.Second}
-	queries    = service{"queries", 10 * time.Second}
-	deliveries = service{"deliveries", 10 * time.Second}
+	appends           = service{"appends", 2 * time.Second}
+	keyWrites         = service{"key_writes", 2 * time.Second}
+	conditionalWrites = service{"conditional_writes", 10 * time.Second}
+	reads             = service{"reads", 2 * time.Second}
+	queries           = service{"queries", 10 * time.Second}
+	deliveries        = service{"deliveries", 10 * time.Second}
 
-	services = []service{appends, keyWrites, reads, queries, deliveries}
+	services = []service{appends, keyWrites, conditionalWrites, reads, queries, deliveries}
 )
 
 // outagesMax bounds the list of outages. The sums of each service include the later outages too.

@@ -21,7 +21,8 @@ func (r *run) verify(ctx context.Context) error {
 	r.cfg.Log.Printf("Checking %d events at r=%s.", r.ledger.acknowledged(), r.promises.finalLevel)
 	// A group that is stuck or gone must not keep a loss of stored data from being found.
 	groupErr := r.verifyGroup(ctx)
-	return errors.Join(groupErr, r.verifyStoredData(ctx))
+	storedErr := r.verifyStoredData(ctx)
+	return errors.Join(groupErr, storedErr, r.verifyDisks(ctx))
 }
 
 func (r *run) verifyGroup(ctx context.Context) error {
@@ -39,7 +40,7 @@ func (r *run) verifyStoredData(ctx context.Context) error {
 	for _, check := range []struct {
 		name   string
 		verify func(context.Context, *atomic.Int64) error
-	}{{checkEvents, r.verifyEvents}, {checkKeys, r.verifyKeys}, {checkCounts, r.verifyCounts}} {
+	}{{checkEvents, r.verifyEvents}, {checkKeys, r.verifyKeys}, {checkCounts, r.verifyCounts}, {checkConditions, r.verifyCounter}} {
 		if _, err := r.withProgress(ctx, "checking "+check.name, check.verify); err != nil {
 			return fmt.Errorf("check the %s: %w", check.name, err)
 		}

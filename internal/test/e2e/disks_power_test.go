@@ -83,6 +83,11 @@ func (p *powerTest) cutAndCheck(number int) {
 		await(p.t, diskPatience, "a write after "+after, func() bool { return w.round(p.t.Context()) == nil })
 		w.check(p.t, after)
 	}
+	for _, n := range p.nodes {
+		if metric(n, lostSyncsMetric) != 0 {
+			p.t.Errorf("%s blames its honest disk after %s", n.host, after)
+		}
+	}
 }
 
 func changesDisk(op sickfs.Op) bool {

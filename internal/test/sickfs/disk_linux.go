@@ -49,6 +49,7 @@ type Disk struct {
 	root     *inode
 	numbers  uint64
 	off      bool
+	lying    bool
 	fault    Fault
 	faultCtx context.Context
 	endFault context.CancelFunc
@@ -90,6 +91,13 @@ func (d *Disk) SetFault(f Fault) {
 	d.faultCtx, d.endFault = context.WithCancel(context.Background())
 }
 
+// Lie has the disk report syncs without making them, as one with a volatile cache does, until PowerOn.
+func (d *Disk) Lie() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.lying = true
+}
+
 // PowerOff fails every later operation with EIO. A fault may call it, so that the power fails just
 // before a certain operation.
 func (d *Disk) PowerOff() {
@@ -106,6 +114,7 @@ func (d *Disk) PowerOn(loss Loss, r *rand.Rand) error {
 	d.mu.Lock()
 	d.root.losePower(loss, r)
 	d.off = false
+	d.lying = false
 	d.mu.Unlock()
 	return d.mount()
 }

@@ -135,7 +135,9 @@ func (n *node) Allocate(_ context.Context, _ fs.FileHandle, _, _ uint64, mode ui
 
 func (n *node) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
 	return n.disk.do(n.op(Sync, ""), func() syscall.Errno {
-		n.inode.sync()
+		if !n.disk.lying {
+			n.inode.sync()
+		}
 		return 0
 	})
 }

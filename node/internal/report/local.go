@@ -37,6 +37,9 @@ func (r *Reporter) Local() *doctor.Report {
 		Rejections:   r.env.Rejects.Tallies(),
 		Settings:     r.env.Settings,
 	}
+	if lost := r.env.LostWrites(); lost.Count > 0 {
+		out.LostWrites = &doctor.LostWrites{Count: lost.Count, Age: max(r.env.Physical().Sub(lost.Last), 0)}
+	}
 	out.DiskSpeed = r.env.DiskSpeed()
 	out.Unreachable = slices.DeleteFunc(members.Of(v.Ring), r.env.Alive)
 	out.Clock = r.env.Clock()

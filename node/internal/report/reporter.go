@@ -11,6 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/hinted"
+	"github.com/dunlindb/dunlin/internal/diagnose/copyguard"
 	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/diagnose/rejects"
@@ -77,6 +78,7 @@ type Env struct {
 	Clock       func() doctor.Clock
 	Certificate func() *doctor.Certificate
 	LastCrash   func() *panics.Crash // it returns nil if there is none to report
+	LostWrites  func() copyguard.LostWrites
 	Disk        Disk
 	DiskSpeed   func() diskwatch.State
 	Stored      func() uint64

@@ -163,6 +163,7 @@ func (w *world) excuseDamage(m *machine, f disk.File) map[string]bool {
 	w.note("%s has %d values", f.Path, len(held))
 	first := !m.damaged
 	m.damaged = true
+	m.wasDamaged = true
 	m.troubles.flipped = append(m.troubles.flipped, f.Path)
 	m.troubles.scrub = scrubWatch{since: time.Now()}
 	flip := vitalFlip{path: f.Path, listsCommits: listsCommits(f)}

@@ -222,6 +222,13 @@ func (w *world) checkDoctor() {
 			return "the doctor does not respond"
 		}
 		for _, f := range diagnosis.Findings {
+			if f.Check == "lost-synced-writes" { // the simulated disks are honest
+				isDamaged := func(m *machine) bool { return m.wasDamaged && slices.Contains(f.Nodes, m.id) }
+				if slices.ContainsFunc(w.machines, isDamaged) {
+					continue
+				}
+				return "the doctor blames an intact disk: " + mustJSON(f)
+			}
 			if f.Severity != client.SeverityNote && !slices.Contains(history, f.Check) {
 				return "the doctor finds " + mustJSON(f)
 			}

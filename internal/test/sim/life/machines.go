@@ -43,12 +43,13 @@ type machine struct {
 	leaving   bool // its node is being decommissioned, and stops by itself when that is done
 	replaced  bool // its node is given up, and the successor has not joined yet
 
-	damaged bool        // a bit has flipped, or the disk was lost, since the last healing
-	hidden  bool        // a bit has flipped since the node's start, and its caches may hide that
-	vital   []vitalFlip // on its present disk
-	doubted []func()    // excuse the loss of rows, once the operator accepts that loss
-	started time.Time   // of the node
-	work    workCounter // of all its nodes
+	damaged    bool        // a bit has flipped, or the disk was lost, since the last healing
+	wasDamaged bool        // a bit has flipped at any time, perhaps at the end of a log
+	hidden     bool        // a bit has flipped since the node's start, and its caches may hide that
+	vital      []vitalFlip // on its present disk
+	doubted    []func()    // excuse the loss of rows, once the operator accepts that loss
+	started    time.Time   // of the node
+	work       workCounter // of all its nodes
 
 	mu       sync.Mutex // guards the fields below, which a starting or ending node uses
 	boot     int
