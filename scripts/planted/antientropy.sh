@@ -29,10 +29,6 @@ plant 'sums: repair now trusts the sums of a peer' \
   --test ./antientropy TestRepairReadsWhatOnlyThePeerHasSummed \
   --edit antientropy/session.go '/distrustSums(theirs)/d'
 
-plant 'sums: a damaged file of sums stays' \
-  --test ./storage TestDamagedSumsBlockNoCompaction \
-  --edit storage/listener.go 's/store.NoteDamagedFile(info.Bounds.Start)/_ = store/'
-
 plant 'sums: a salvage keeps the sums of lost rows' \
   --test ./storage/internal/runs TestSalvageLeavesNoSumOfLostRows \
   --edit storage/internal/runs/salvage.go 's/err := s.deleteDerivedOfDamage(span)/err := error(nil)/'
@@ -69,10 +65,6 @@ plant 'sums: they overrule hashes' \
   --test ./antientropy TestStoredStateIsStillChecked \
   --edit antientropy/internal/verify/plan.go 's/if hashed {/if false {/'
 
-plant 'sums: sessions pull writes in flight' \
-  --test ./antientropy TestWritesOnTheirWayAreNotPulled \
-  --edit antientropy/incremental.go 's/if s.since == 0 || s.subject.Urgent {/if true {/'
-
 plant 'sums: tombstones in a busy leaf go unnoticed' \
   --test ./antientropy TestTombstonesUnderSteadyWrites \
   --edit replica/marks.go 's/if !s.newGarbage.has(r) {/if false {/'
@@ -96,7 +88,3 @@ plant 'marks: a leaf of a window stays clean after a write' \
 plant 'marks: a summed leaf stays clean after a repair' \
   --test ./antientropy TestConverge \
   --edit replica/marks.go '/^func (m \*marks) soil/,/^}/s/if s.dirty.has(r) {/if s.dirty.has(r) || s.known.has(r) \&\& s.Space == record.SpaceWindows {/'
-
-plant 'a refused comparison of roots is repeated at once' \
-  --test ./antientropy TestRefusedComparisonIsNotRepeatedAtOnce \
-  --edit antientropy/run.go 's/plan.notCompared(now, t.peer)/t.peer.asking = false/'

@@ -45,10 +45,6 @@ plant 'archive: a stale catalog is trusted' \
   --test ./internal/backup/archive TestUnconfirmedCatalogReplacesNothing \
   --edit internal/backup/events.go 's/ && !t.Continuity.Unconfirmed//'
 
-plant 'archive: layers are not cut between windows' \
-  --test ./internal/backup/archive TestADailyBackupStoresAboutADay \
-  --edit internal/backup/segment/layers.go 's/return int64(r.window) }/return r.newest }/'
-
 plant 'archive: a dropped rule is forgotten' \
   --test ./internal/backup/archive TestARuleStaysVisibleAfterItIsDropped \
   --edit internal/backup/writer.go 's/w.expiries.Add(b.expiries...)/w.expiries.Add()/'

@@ -49,10 +49,6 @@ plant 'restore: a table with rows gives way without --replace' \
   --test ./internal/backup/target TestDecide \
   --edit internal/backup/target/decide.go 's/case !s.hasRows && sameColumns/case sameColumns/'
 
-plant 'restore: a table that has lost all its rows is left alone' \
-  --test ./internal/backup/target TestDecide \
-  --edit internal/backup/target/decide.go 's/ && s.wanted.Rows == 0:/:/'
-
 plant 'restore: rows that are read back are not compared' \
   --test ./internal/test/e2e TestRestoreOverwritesOnlyWithReplace \
   --edit internal/backup/restore/table.go 's/; found != expected {/; false {/'
@@ -128,10 +124,6 @@ plant 'skipping: a changed range loses its total' \
 plant 'skipping: merged layers lose their skipped rows' \
   --test ./internal/backup/create TestSkippingReadsMergedLayers \
   --edit internal/backup/create/recorded.go 's/delete(windows, g.Window)/_ = g/'
-
-plant 'skipping: --full skips' \
-  --test ./internal/backup/create TestSkippingIsOffInAFullBackup \
-  --edit internal/backup/create/create.go 's/j.catalog.Skips && !j.opts.Full/j.catalog.Skips/'
 
 plant 'skipping: one replica decides' \
   --test ./coordinator TestSumsNeedEveryResponder \

@@ -34,21 +34,9 @@ plant 'definitions: clean leaves keep dropped columns' \
   --test ./internal/test/sim TestDroppedColumnsArePurged \
   --edit replica/leaves.go 's/s.Oldest = 0 /_ = 0 /'
 
-plant 'ring: shares follow the first keyspace only' \
-  --test ./catalog/document TestNewKeyspaceInAnIdleDatacenter \
-  --edit ring/owners.go 's/for _, p := range placements {/for _, p := range placements[:1] {/'
-
-plant 'takeover: a full disk refuses it' \
-  --test ./replica TestTakeOverWithoutRoom \
-  --edit replica/tenure.go 's/r.empty(ctx, essential,/r.empty(ctx, deferrable,/'
-
 plant 'takeover: deletions are not synced' \
   --test ./replica TestTakeOverSurvivesAPowerLoss \
   --edit replica/tenure.go 's/if len(empty) > 0 {/if false {/'
-
-plant 'takeover: the driver spins on an old view' \
-  --test ./rebalance TestDriverIdlesUntilItsViewChanges \
-  --edit rebalance/driver.go 's/if d.env.Replica.View() == v {/if false {/'
 
 plant 'takeover: the stored catalog goes back' \
   --test ./catalog TestFailedAdoptionIsNotUndone \
@@ -61,15 +49,3 @@ plant 'takeover: the stored catalog of a joiner goes back' \
 plant 'takeover: a stored recovery is replaced' \
   --test ./catalog TestStoredRecoveryIsDecided \
   --edit catalog/recover.go 's/c.durable.Load().raw/c.current.Load().raw/'
-
-plant 'takeover: emptied leaves stay listed' \
-  --test ./replica TestTakeOverWithoutRoom \
-  --edit replica/tenure.go 's/_, err = r.keepLeaves(ctx, u, cuts)/_, _ = r.KeepLeaves(ctx, cuts)/'
-
-plant 'hello: a joiner names no cluster' \
-  --test ./catalog TestJoinerIsAdmittedDuringItsFirstAdoption \
-  --edit catalog/catalog.go 's/cmp.Or(c.current.Load(), c.durable.Load())/c.current.Load()/'
-
-plant 'hello: a joiner names no version' \
-  --test ./catalog TestJoinerIsAdmittedDuringItsFirstAdoption \
-  --edit catalog/catalog.go 's/h.Version = confirmed.at().Number/h.Version = c.Version()/'

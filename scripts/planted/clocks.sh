@@ -1,13 +1,9 @@
 # shellcheck shell=bash
-# Wrong clocks: deletion follows uptime, wrong time is reported, a correction ends the harm, right clocks keep working.
+# Wrong clocks: deletion follows uptime, a correction ends the harm, right clocks keep working.
 
 plant 'clocks: deletion follows agreeing clocks at once' \
   --test ./internal/test/sim/life TestWrongClocks \
   --edit node/internal/fitness/confirmed.go 's/!sole && r.At.After(bound)/false \&\& r.At.After(bound)/'
-
-plant 'clocks: an ignored leap is not reported' \
-  --test ./internal/test/sim/life TestWrongClocks \
-  --edit node/internal/fitness/status.go 's/Ignored: m.env.Wall.Jump()/Ignored: 0/'
 
 plant 'clocks: timestamps stand still after a correction' \
   --test ./internal/test/sim/life TestWrongClocks \

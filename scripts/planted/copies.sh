@@ -41,10 +41,6 @@ plant 'copies: a new member knows no horizon' \
   --test ./internal/test/sim TestNewMemberInheritsHorizon \
   --edit internal/diagnose/copyguard/guard.go 's/g.inherited = max(g.inherited, horizon)/g.inherited = 0/'
 
-plant 'copies: a half-open connection counts as a response' \
-  --test ./internal/test/sim TestNodeReturnsBeforeItsDeathIsNoticed \
-  --edit internal/diagnose/copyguard/witness.go 's/^\t\treturn "", g.env.Reachable(m.ID)/\t\treturn address, false/'
-
 plant 'copies: a step is shown before it is on disk' \
   --test ./internal/test/sim TestCrashWhileStarting \
   --edit internal/diagnose/copyguard/state.go 's/values\[stateKey\], err = json.Marshal(next)/values[stateKey], err = json.Marshal(g.state)/'

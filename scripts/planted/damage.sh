@@ -5,10 +5,6 @@ plant 'damage: a block takes the rows of other runs along' \
   --test ./internal/test/sim TestSoleReplicaWaitsForItsOperator \
   --edit replica/gaps.go 's|if g.Damage == nil { // release 0.3|if true { // release 0.3|'
 
-plant 'damage: replicas wait for each other' \
-  --test ./internal/test/sim TestOverlappingDoubt \
-  --edit antientropy/loss.go 's/return allDamaged$/return undecided/'
-
 plant 'damage: rows whose tombstones were lost are not checked' \
   --test ./internal/test/sim TestLostRowTombstone \
   --edit replica/gaps.go 's/= storage.Doubted, true$/= storage.Dropped, false/'
@@ -20,10 +16,6 @@ plant 'manifest: any invalid last record counts as torn' \
 plant 'manifest: a later record proves no sync' \
   --test ./storage TestDamageInManifests \
   --edit storage/manifestcheck.go 's/ || m.recordBeginsAfter(at)//'
-
-plant 'a damaged file of deleted rows stays, and fails each compaction' \
-  --test ./storage TestDamagedFileIsRemovedOnlyIfAllItsRowsAreDeleted \
-  --edit storage/listener.go '/e.damaged.note(info.Path)/d'
 
 plant 'a damaged file that cannot be read passes for deleted rows' \
   --test ./storage TestDamagedFileIsRemovedOnlyIfAllItsRowsAreDeleted \

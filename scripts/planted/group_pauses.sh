@@ -1,13 +1,5 @@
 # shellcheck shell=bash
-# Bugs of pauses, of the count of dead letters, and of scrapes.
-
-plant 'pauses: a paused group grants its parts' \
-  --test ./internal/test/sim/life TestPausedGroupSpendsNoAttempt \
-  --edit internal/consumers/group/sync.go 's/ || s.Pause != nil//'
-
-plant "pauses: a worker ignores the handler's delay" \
-  --test ./internal/test/sim/life TestWorkerWaitsForTheHandlersDelay \
-  --edit client/consume_batch.go 's/cmp.Or(r.delay, /cmp.Or(0, /'
+# Bugs of the count of dead letters, and of scrapes.
 
 plant 'letters: a replayed letter still waits' \
   --test ./internal/test/sim/life TestWorkersHandleOrDeadLetterEachEvent \

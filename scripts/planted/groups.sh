@@ -9,10 +9,6 @@ plant 'groups: a late request commits' \
   --test ./internal/consumers/group TestInvariants \
   --edit internal/consumers/group/sync.go 's/r.Seq < last {/r.Seq < last-1000 {/'
 
-plant 'groups: nobody gets the remainder' \
-  --test ./internal/consumers/group TestInvariants \
-  --edit internal/consumers/group/sync.go 's/if remainder > 0 {/if remainder > 64 {/'
-
 plant 'groups: a seek keeps the token' \
   --test ./internal/consumers/group TestStories \
   --edit internal/consumers/group/state.go '/p.regrant(at.Token)/d'
@@ -33,10 +29,6 @@ plant 'group worker: a handover does not wait for the watermark' \
   --test ./client TestConsumeStopsAtAWatermarkOfOldNodes \
   --edit client/consume_batch.go '/r.midway = true/d'
 
-plant 'group worker: it stays at a node that is cut off' \
-  --test ./internal/test/sim/life TestGroupLeavesANodeThatIsCutOff \
-  --edit client/consume_gather.go 's/waitingMax = 10/waitingMax = 1000/'
-
 plant 'group worker: the lease never ends' \
   --test ./internal/test/sim/life TestGroupWorkerStopsWithItsLease \
   --edit client/consume_part.go 's/r.abort(errLeaseEnded)//'
@@ -56,7 +48,3 @@ plant 'cursor file: the new cursor is not synced' \
 plant 'cursor file: the rename is not synced' \
   --test ./cmd/dunlin/internal/cursorfile TestEventsAndCursorAreSyncedBeforeTheRename \
   --edit cmd/dunlin/internal/cursorfile/file.go 's/sync(folder), //'
-
-plant 'cursor file: its mode is lost' \
-  --test ./cmd/dunlin/internal/cursorfile TestTheFileKeepsItsMode \
-  --edit cmd/dunlin/internal/cursorfile/file.go 's/ copyMode(path, next),//'

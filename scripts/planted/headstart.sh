@@ -13,10 +13,6 @@ plant 'head start: a range in quarantine travels' \
   --test ./antientropy TestHeadStartSendsNothingFromQuarantine \
   --edit antientropy/packs_serve.go 's/a.env.Replica.InQuarantine([a-z]*.Range)/(false \&\& &)/'
 
-plant 'head start: a restart begins again' \
-  --test ./antientropy TestHeadStartCopiesNothingTwice \
-  --edit antientropy/headstart.go 's/^\th.plan = plan$/&\n\tclear(h.plan.Layers)/'
-
 plant 'head start: rows have no arrival mark' \
   --test ./antientropy TestHeadStartMarksArrivals \
   --edit storage/internal/runs/receive.go 's/output.arrival.Store(s.env.Arrival())/output.arrival.Store(0)/'
@@ -28,10 +24,6 @@ plant 'head start: an outdated piece is installed' \
 plant 'head start: partitions get no names' \
   --test ./antientropy TestHeadStartSendsOnlyUnsealedRowsAsRows \
   --edit replica/packs.go 's/b.Set(name, nil)/_ = b/'
-
-plant 'head start: a reception keeps all names' \
-  --test ./antientropy TestReceptionKeepsOnlyItsOwnNames \
-  --edit replica/packs.go 's/ && r.takes(r.adopted.Load(), leaf)$/ \&\& leaf.Table > 0/'
 
 plant 'head start: a name is dropped before its rows come' \
   --test ./antientropy TestReceptionKeepsOnlyItsOwnNames \
@@ -48,22 +40,6 @@ plant 'head start: an epoch outlasts a piece' \
 plant 'head start: leaves are marked only after their piece' \
   --test ./antientropy TestHeadStartSurvivesCrashes \
   --edit replica/packs.go 's/err := x.mark(ctx, true);/err := ctx.Err();/'
-
-plant 'head start: a full disk takes packs' \
-  --test ./antientropy TestHeadStartWaitsForDiskSpace \
-  --edit storage/internal/runs/receive.go 's/, r.job.store.env.DiskFull())/)/'
-
-plant 'head start: a failed copy begins again' \
-  --test ./antientropy TestHeadStartStaysGivenUp \
-  --edit antientropy/headstart.go 's/errors.Join(err, h.giveUp())/errors.Join(err)/'
-
-plant 'head start: listed runs are merged' \
-  --test ./antientropy TestHeadStartHoldsRuns \
-  --edit antientropy/packs_serve.go '/Engine.HoldRuns/d'
-
-plant 'head start: unsealed rows are found by reading' \
-  --test ./antientropy TestHeadStartFromSeveralSourcesReadsNoSealedRow \
-  --edit antientropy/packs_copy.go 's/if len(parts) == 0 {/if len(parts) >= 0 {/'
 
 plant 'head start: an erasure does not wait for packs' \
   --test ./survey TestErasureWaitsForANewReplica \

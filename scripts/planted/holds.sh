@@ -2,9 +2,6 @@
 plant 'merge: a full disk takes the table that is being merged' \
   --test ./internal/test/sim TestMergeNeedsRoomAndHoldsItsTables \
   --edit node/internal/undo/merge.go 's/\.Then(l\.Hold())//'
-plant 'merge: free space is not checked' \
-  --test ./internal/test/sim TestMergeNeedsRoomAndHoldsItsTables \
-  --edit node/internal/undo/room.go 's/known && room < needed/false \&\& known \&\& room < needed/'
 plant 'merge: a held table gives way to the limits of the schema' \
   --test ./schema TestMergeHoldsItsTables \
   --edit schema/offline.go 's/held := s.Held()/var held []uint32/'

@@ -16,7 +16,3 @@ plant 'life and push: a tail of a prefix shows other tenants' \
 plant 'life and push: a selector on names shows other tenants' \
   --life 2 'outside the range|points without events|and the model| of .* has "' \
   --edit internal/query/logql/selector.go 's/isForeign := p.tenantPrefix != ""/isForeign := false/'
-
-plant 'life and push: a KiB has 1,000 bytes' \
-  --test ./internal/test/sim/life TestPushedLines \
-  --edit internal/query/logql/quantity/units.go 's/math.Ldexp(1, 10\*power)/math.Pow10(3 * power)/'

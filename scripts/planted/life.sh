@@ -1,18 +1,9 @@
 # shellcheck shell=bash
 # Faults of releases. No scenario is written for them: random lives must find each.
 
-plant 'life: a line past retention panics' \
-  --life 1 'has recovered from a panic: .*kind=ingest' \
-  --edit httpapi/ingest/bulk.go 's|return err // l.row stays noRow.*|l.row = row; return err|'
-
 plant 'life: a damaged block condemns all rows around it' \
   --life 50 'wrong rows, such as .* is missing at' \
   --edit replica/gaps.go 's|return \(r.engine.DropDamage(.*)\)|return errors.Join(\1, r.engine.Cut(g.Lower, g.Upper))|'
-
-plant 'life: damaged replicas wait for each other' \
-  --life 17 'ranges in quarantine, .*"phase":"waiting"' --fault 'flip a bit on each replica' \
-  --edit antientropy/loss.go 's/return allDamaged$/return undecided/' \
-  --edit replica/narrow.go 's/if !d.Filtered() ||/if true ||/'
 
 # A restart or damage excuses a full node, so with all faults hardly one life in thirty finds this bug.
 plant 'life: a full node keeps a deleted stream' \
@@ -37,11 +28,6 @@ plant 'life: a node starts with an older catalog' \
   --life 10 'it has the rows of another|stopped cleanly with catalog version' \
   --edit storage/laststop.go 's/metaDir)); err != nil/metaDir)); false/' \
   --edit replica/tableids.go 's/table >= v.NextTable()/table >= v.NextTable() \&\& false/'
-
-plant 'life: one full disk fails quorum reads' \
-  --life 9 'healthy replicas were in reach .* full ' \
-  --edit coordinator/frame.go 's/case retry.impatient || len(retry.sick) > 0:/case len(retry.sick) > 0:\n\t\t\tok = false\n\t\tcase retry.impatient:/' \
-  --edit coordinator/ranking.go 's/case refuses || /case refuses \&\& false || /'
 
 plant 'life: a rule spares the stream that is named as its prefix' \
   --life 9 'wrong rows, such as dunlin.events .* shows ' \

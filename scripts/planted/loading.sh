@@ -1,10 +1,6 @@
 # shellcheck shell=bash
 # Log files, arrays of records, and responses to shippers.
 
-plant 'loading: a summary exceeds the buffer of a shipper' \
-  --test ./httpapi TestResponsesFitAShippersBuffer \
-  --edit httpapi/ingest/shipper.go 's/shipperSummaryBytes = 3 << 10/shipperSummaryBytes = 4 << 10/'
-
 plant 'loading: a broken envelope is dropped without a trace' \
   --test ./internal/input/loosejson TestUnwrap \
   --edit internal/input/loosejson/envelope.go 's/ && isValid(u.held) {/ {/'

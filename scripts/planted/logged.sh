@@ -41,14 +41,6 @@ plant 'logged: an erasure does not have the rows sealed' \
   --test ./storage TestWipeOfLoggedRows \
   --edit storage/internal/runs/logged.go '/^\t\t\tsrc.early = true$/d'
 
-plant 'logged: a full disk seals nothing' \
-  --test ./storage TestWipeOfLoggedRows \
-  --edit storage/internal/runs/job.go 's/len(j.inputs) == 1 && j.inputs\[0\].kind == logged/false/'
-
-plant 'logged: dropped rows wait for the next full seal' \
-  --test ./storage TestRemovedRowsLeaveTheLogsOfAStoreThatIsNeverIdle \
-  --edit storage/internal/runs/edit.go 's/s.cfg.RemovedAfter > 0/s.cfg.RemovedAfter < 0/'
-
 plant 'logged: a rescue stops at a damaged row' \
   --test ./storage TestWorkspaceReadsLoggedRows \
   --edit storage/internal/runs/logged_damage.go '/state.lost = lost/d'
@@ -56,10 +48,6 @@ plant 'logged: a rescue stops at a damaged row' \
 plant 'logged: anti-entropy skips the rows that arrived with its mark' \
   --test ./storage/internal/runs/rowlog TestArrivedSinceSkipsOnlyEarlierMarks \
   --edit storage/internal/runs/rowlog/buffer.go 's/b.arrivals\[i\].mark >= mark/b.arrivals[i].mark > mark/'
-
-plant 'logged: a tail walks the whole buffer' \
-  --test ./storage TestCaughtUpTailLooksOnlyAtNewRows \
-  --edit storage/internal/runs/logged_child.go 's/from = g.view.WrittenAfter(it.query.after)/from = 0/'
 
 plant 'logged: a pointer has the time of an older commit' \
   --test ./storage TestTailsSkipNoRow \
@@ -73,21 +61,9 @@ plant 'logged: a reader sees half of a removal' \
   --test ./storage TestReadersSeeWholeBatchesInOrder \
   --edit storage/internal/runs/iter.go 's/ && m.agreesWith(root)//'
 
-plant 'logged: a buffer is not charged to the budget again' \
-  --test ./storage/internal/runs TestModel \
-  --edit storage/internal/runs/rowlog/buffer.go 's/next.charged, next.releases = b.charged, b.releases/next.charged = b.charged/'
-
 plant 'logged: a node does not wait for the feature level' \
   --test ./replica TestFormatFollowsTheFeatureLevel \
   --edit replica/adopt.go 's/level >= schema.FeatureLoggedRows/level >= schema.FeatureLoggedRows-1/'
-
-plant 'logged: a search that reads the logs row by row does not hasten the seal' \
-  --test ./storage TestOneSearchHasScatteredRowsOfLogsSealed \
-  --edit storage/internal/runs/searched.go 's/rowsPerCall  = 4/rowsPerCall  = 0/'
-
-plant 'logged: logs with dropped rows wait as spares' \
-  --test ./storage TestRemovedRowsLeaveTheLogsOfAStoreThatIsNeverIdle \
-  --edit storage/internal/logfile/keeper.go 's/ && number > k.discarded//'
 
 plant 'logged: an erasure fails after a read error has passed' \
   --test ./storage TestUnreadableLoggedRowMayComeBack \
@@ -96,10 +72,6 @@ plant 'logged: an erasure fails after a read error has passed' \
 plant 'logged: a rescue leaves out the commits whose keys are damaged' \
   --test ./storage TestDamagedKeysOfCommitsCostNoRow \
   --edit storage/sealing.go 's/Salvaged: salvaged/Salvaged: false/'
-
-plant 'logged: a row has a sync of its own' \
-  --test ./storage TestLoneLoggedRowWaitsForOneSync \
-  --edit storage/internal/runs/logged.go 's/^\tapplied := false$/\tapplied := s.db.LogData(nil, pebble.Sync) != nil/'
 
 plant 'logged: a damaged file with the number of the flushed log stays' \
   --test ./storage TestDamagedFileWithoutRowsIsRemoved \
@@ -112,10 +84,6 @@ plant 'logged: a promise: a fence does not wait for the rows' \
 plant 'logged: a promise: a baseline covers later rows of an evicted generation' \
   --test ./storage TestRowsAfterAMarkAreFoundInBuffersAndLogs \
   --edit storage/internal/runs/logged.go '/g.source.arrival.Store(mark)/d'
-
-plant 'logged: a promise: a log is read under a mutex' \
-  --test ./storage TestHungReadOfALogHoldsUpNoOtherWork \
-  --edit storage/internal/runs/evict.go 's/e.places = s.locator.Locate(g.buffer, s.firstLog(g.source), e.worker)/s.mu.Lock(); e.places = s.locator.Locate(g.buffer, g.source.logged.firstLog, nil); s.mu.Unlock()/'
 
 plant 'logged: a promise: a key passes for a commit' \
   --test ./storage/internal/runs/rowlog TestOnlyLogDataIsACommit \

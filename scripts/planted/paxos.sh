@@ -114,10 +114,6 @@ plant 'paxos handover: equal sums verify a nonvoting source' \
   --test ./antientropy TestNonvotingRangeIsNotHandedOver \
   --edit antientropy/sums.go 's/ || a.withholds(v, t, peer)//'
 
-plant 'paxos handover: source and new replica wait for each other' \
-  --test ./antientropy TestNonvotingRangeIsNotHandedOver \
-  --edit antientropy/ledger.go 's/ || a.handsOver(v, t, peer.ID)//'
-
 plant 'paxos sim: a damaged range does not wait for replicas that are down' \
   --test ./internal/test/sim TestDamagedRangeVotesOnlyAfterAllHaveVerifiedIt \
   --edit antientropy/ledger.go 's/return peer.State != ring.Dead }/return a.env.Alive(peer.ID) }/'

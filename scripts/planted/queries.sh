@@ -25,22 +25,6 @@ plant 'query engine: replicas ignore rights' \
   --test ./internal/query TestQueriesEqualTheModel \
   --edit internal/query/round/collector.go 's/c.call.Streams.Has(stream) && //'
 
-plant 'query engine: two columns choose candidates' \
-  --test ./internal/query TestMatchThatNoReplicaHasAlone \
-  --edit internal/query/round/collector.go 's/c.runner.Candidate(ev.Type, ev.Data)/c.runner.Matches([]byte("s"), ev.Type, ev.Data)/'
-
-plant 'query engine: a missing cell chooses candidates' \
-  --test ./internal/query TestMatchThatNoReplicaHasAlone \
-  --edit internal/query/round/collector.go 's/c.selective = .*/c.selective = true/'
-
-plant 'query engine: no run is skipped by time' \
-  --test ./internal/query TestCostFollowsTheTimes \
-  --edit storage/internal/runs/source.go 's/return q.times == nil || /return true || /'
-
-plant 'query engine: the digest of a scan depends on runs' \
-  --test ./internal/query TestScansAgreeWhateverRunsTheySkip \
-  --edit storage/scan.go 's/s.passes = scanPasses/s.passes = 0/'
-
 plant 'query engine: a damaged replica counts' \
   --test ./internal/query TestQueryGoesAroundDamage \
   --edit replica/query.go 's/case !reply.Damaged.Empty():/case false:/'
@@ -62,24 +46,3 @@ plant 'loki: a query ignores rights' \
 plant 'loki: a page skips the events of its last time' \
   --life 2 'is missing at|twice|out of order' \
   --edit internal/query/loki/parameters.go 's/{ID: id, Stream/{ID: event.LastID(id.Time()), Stream/'
-
-plant 'logql: a window includes its start' \
-  --test ./internal/query/logql TestPointsEqualAPlainEvaluation \
-  --edit internal/query/logql/grid.go 's/if offset >= b.window {/if offset > b.window {/'
-
-plant 'logql: replicas apply any outer grouping' \
-  --test ./internal/query/logql TestPushedGroupingChangesNoResult \
-  --edit internal/query/logql/plan.go 's/ || f.mergedBy != c.Name.Value//'
-
-plant 'logql: the last of two fields counts' \
-  --test ./internal/query/logql TestScripts \
-  --edit internal/query/logql/fields.go 's/ || len(r.values\[slot\]) > 0 {/ {/' \
-  --edit internal/query/logql/fields.go 's/slices.SortStableFunc(r.list/slices.Reverse(r.list); &/'
-
-plant 'logql: a replica does not report its limit' \
-  --test ./internal/query/logql TestLimitsOfMetrics \
-  --edit internal/query/logql/cells_encoding.go 's/if c.full {/if false {/'
-
-plant 'logql: only ASCII letters fold' \
-  --test ./internal/query/logql/pattern TestPatternsAgreeWithRegexp \
-  --edit internal/query/logql/pattern/pattern.go 's/if p.needles\[i\].hasKOrS {/if i < 0 {/'

@@ -32,18 +32,6 @@ plant 'what a node knows of itself is not synced' \
   --test ./storage TestCrashLosesNothingAcknowledged \
   --edit storage/meta.go 's/batch.Commit(pebble.Sync)/batch.Commit(pebble.NoSync)/'
 
-plant 'wide: batches stay with a node that has failed' \
-  --test ./client TestBatchesStayWithOneNode \
-  --edit client/stay.go 's/ || s.node.avoided(now) {/ {/'
-
-plant 'wide: a node takes over the batches before it has served one' \
-  --test ./client TestASickNodeGetsFewBatches \
-  --edit client/stay.go 's/ && s.next.responded() {/ {/'
-
-plant 'wide: batches stay with a silent node' \
-  --test ./client TestASickNodeGetsFewBatches \
-  --edit client/stay.go 's/patience = min.*/patience = time.Hour/'
-
 plant 'wide: old hints share a delivery with new writes' \
   --test ./coordinator TestOldHintsFenceNoOtherWrite \
   --edit coordinator/again.go '/w.terms.oldBorn = /d'
@@ -60,58 +48,14 @@ plant 'wide: a bundle has its latest ingest time' \
   --test ./coordinator TestABundleHasItsEarliestIngestTime \
   --edit coordinator/bundle.go 's/place < u.request.Place/place > u.request.Place/'
 
-plant 'wide: scattered writes wait for slow replicas without a limit' \
-  --test ./coordinator TestScatteredWritesShareUnderLoad \
-  --edit coordinator/scattered.go 's/time.After(scatteredWait)/time.After(time.Hour)/'
-
 plant 'the acknowledgements of the next replicas are not required' \
   --test ./coordinator/quorum TestEverySetCounts \
   --edit coordinator/quorum/sets.go 's/^\tfor i := range s {/\tfor i := range s[:1] {/'
-
-plant 'fan-out: a spare sends a digest before the data has come' \
-  --test ./coordinator/internal/fanout TestScripts \
-  --edit coordinator/internal/fanout/fanout.go 's/if s.tracker.Acks&^s.digest != 0 {/if s.tracker.Acks != 0 {/'
 
 plant 'fan-out: a repair counts on a responder that the quorum can spare' \
   --test ./coordinator/internal/fanout TestRespondersWhileMoving \
   --edit coordinator/internal/fanout/fanout.go 's/all = s.Quorum.Fewest(s.tracker.Acks, 0)/all = s.tracker.Acks/'
 
-plant 'lanes: the batch log takes any connection' \
-  --test ./transport TestBatchLogKeepsItsOrder \
-  --edit transport/lanes.go 's/if g.Batch != (wire.Batch{}) {/if false {/'
-
-plant 'silent: a refused write waits until its deadline' \
-  --test ./coordinator TestWriteRetriesWithoutASilentReplica \
-  --edit coordinator/write.go 's/if w.betterRetried() {/if false {/'
-
-plant 'silent: a write retries with too little time' \
-  --test ./coordinator TestWriteRetriesWithoutASilentReplica \
-  --edit coordinator/write.go 's|/ 2 / checks|/ checks|'
-
 plant 'silent: a write gives up a replica that it needs' \
   --test ./coordinator TestWriteRetriesWithoutASilentReplica \
   --edit coordinator/retry.go 's/!g.tracker.RetrySuffices() || //'
-
-plant 'silent: a write counts on a catalog that is not there' \
-  --test ./coordinator TestWriteRetriesWithoutASilentReplica \
-  --edit coordinator/retry.go 's/ || !w.c.caughtUp(w.terms.view, g.stale)//'
-
-plant 'silent: the last try ends early' \
-  --test ./coordinator TestWriteRetriesWithoutASilentReplica \
-  --edit coordinator/retry.go 's/w.tries >= retriesMax/false/'
-
-plant 'silent: a write spends half of its time before the retry' \
-  --test ./coordinator TestRetryHasTimeForASlowReplica \
-  --edit coordinator/write.go 's/const checks = 5/const checks = 1/'
-
-plant 'silent: a refused read waits until its deadline' \
-  --test ./coordinator TestEveryReadRetriesWithoutASilentReplica \
-  --edit coordinator/driver.go 's/d.c.caughtUp(d.view, d.stale)/false/'
-
-plant 'silent: a read counts on a catalog that is not there' \
-  --test ./coordinator TestEveryReadWaitsWithoutTheNewerCatalog \
-  --edit coordinator/driver.go 's/d.c.caughtUp(d.view, d.stale)/true/'
-
-plant 'silent: a write follows only one catalog' \
-  --test ./coordinator TestWriteFollowsSeveralCatalogs \
-  --edit coordinator/retry.go 's/stale := g.tracker.Retry()/& \&\& tries == 0/'

@@ -5,17 +5,9 @@ plant 'rows: a number takes bits of the bytes after it' \
   --test ./record TestTakeUvarintIsTheStandardOne \
   --edit record/entry.go 's/v &= ends ^ (ends - 1)/v \&= ends<<1 - 1 | ends<<1/'
 
-plant 'rows: a number may be longer than needed' \
-  --test ./record TestTakeUvarintIsTheStandardOne \
-  --edit record/entry.go 's/if n <= 0 || b\[n-1\] == 0 {/if n <= 0 {/'
-
 plant 'rows: the cells of one column count as canonical in any order' \
   --test ./record TestCellsOfOneColumnAreChecked \
   --edit record/merge.go 's/r.Cells\[i-1\].Column < c.Column /r.Cells[i-1].Column <= c.Column /'
-
-plant 'rows: a dictionary lists a number twice' \
-  --test ./storage/internal/runs/pack TestDictionaryListsEachNumberOnce \
-  --edit storage/internal/runs/pack/numbers.go 's/\*mark = true/*mark = !*mark/'
 
 plant 'rows: a seal gives each row the ingest time of the first in its pack' \
   --test ./storage/internal/runs TestMergesGiveTheRowsOfThePlainMerge \

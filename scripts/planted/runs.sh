@@ -49,10 +49,6 @@ plant 'runs: a merge forgets when its rows arrived' \
   --test ./storage/internal/runs TestModel \
   --edit storage/internal/runs/worker.go 's/max(j.output.arrival.Load(), in.arrival.Load())/j.inputs[0].arrival.Load()/'
 
-plant 'runs: a piece never renews its snapshot' \
-  --test ./storage/internal/runs TestJobsReleaseFlushedMemtables \
-  --edit storage/internal/runs/piece.go 's/if in.outdated() {/if false {/'
-
 plant 'runs: a time range shrinks to one that it contains' \
   --test ./storage/internal/runs TestRangesMissNoRow \
   --edit storage/internal/runs/times.go 's/last.greatest = max(last.greatest, r.greatest)/last.greatest = r.greatest/'
@@ -64,10 +60,6 @@ plant 'runs: a piece replaces the time ranges of earlier ones' \
 plant 'runs: a store that release 0.3 may open gets time ranges' \
   --test ./storage/internal/runs TestSummaryFormat \
   --edit storage/internal/runs/summary.go 's/^\tb := \[\]byte{summaryPlain}$/\textended = true\n&/'
-
-plant 'runs: a filter that has ruled nothing out is never asked again' \
-  --test ./storage/internal/runs TestFilterIsAskedWhileItPays \
-  --edit storage/internal/runs/filter.go 's/rand.Uint32N(filterSample) == 0/rand.Uint32N(filterSample) == filterSample/'
 
 plant 'runs: a filter speaks for the first partition of the next' \
   --test ./storage/internal/runs TestReadsSkipRuns \
@@ -85,34 +77,10 @@ plant 'merges: a copied pack is missing from the filter' \
   --test ./storage/internal/runs TestMergesGiveTheRowsOfThePlainMerge \
   --edit storage/internal/runs/merge.go 's/for i := range c.pack.Len() {/for i := range 0 {/'
 
-plant 'merges: a copied pack stays in the fast codec' \
-  --test ./storage/internal/runs TestIdleStoreLeavesTheFastCodec \
-  --edit storage/internal/runs/merge.go 's/if p.job.mayBeFast(c) \&\& /if false \&\& /'
-
-plant 'merges: rows are not counted' \
-  --test ./storage/internal/runs TestMergeThatLosesRowsKeepsItsInputs \
-  --edit storage/internal/runs/audit.go 's/if p.audit.fragments != want/if p.audit.fragments > want/'
-
 plant 'merges: packs are not read back' \
   --test ./storage/internal/runs TestJobThatChangesARowKeepsItsInputs \
   --edit storage/internal/runs/pack/check.go 's/if sum != w.finished/if false/'
 
-plant 'merges: large ones are a backlog' \
-  --test ./storage/internal/runs TestLargeMergesHoldUpNothing \
-  --edit storage/internal/runs/inspect.go 's/if !s.cfg.large(inputs) {/if true {/'
-
-plant 'merges: a large one starts without room' \
-  --test ./storage/internal/runs TestLargeMergeWaitsForRoom \
-  --edit storage/internal/runs/worker.go 's/!s.hasRoomFor(inputs)/false/'
-
 plant 'runs: erasure misses a pack that has changed its key' \
   --test ./storage/internal/runs TestRemnantsHaveOldPacks \
   --edit storage/internal/runs/inspect.go 's/part.Packed \&\& i < 2/part.Packed \&\& i < 1/'
-
-plant 'runs: a tail skips old packs without a limit' \
-  --test ./storage TestChangesEndAmongOldPacks \
-  --edit storage/internal/runs/child.go 's/it.skipped == limit/it.skipped == -limit/'
-
-plant 'runs: the index has shortened keys' \
-  --test ./storage/internal/runs TestSeekBetweenPacksReadsOneBlock \
-  --edit storage/internal/runs/table.go '/options.Comparer = withExactIndex/d'

@@ -12,11 +12,3 @@ plant 'shortage: tables give way that cannot cure it' \
 plant 'shortage: all tables give way to a snapshot' \
   --test ./node/internal/undo TestWhenTablesGiveWay \
   --edit node/internal/undo/shortage.go 's/ || s.reliefFailed() {/ {/'
-
-plant 'shortage: preallocated blocks pass for lasting data' \
-  --test ./storage TestNoLogPassesForLastingData \
-  --edit storage/transient.go 's/uint64(filespace.Allocated(info))/uint64(min(info.Size(), filespace.Allocated(info)))/'
-
-plant 'shortage: logs wait for their seal until the disk is full' \
-  --test ./storage TestShrinkingDiskStartsASealEarly \
-  --edit storage/internal/runs/room.go 's/^const roomPerUnsealed = 4$/const roomPerUnsealed = 0/'

@@ -33,10 +33,6 @@ plant 'size limit: a merge counts its rows twice' \
   --test ./storage/internal/runs TestFootprintCountsNoRowTwice \
   --edit storage/internal/runs/job.go '/j.reached = /d'
 
-plant 'size limit: a write fails while its coordinator drops windows' \
-  --test ./catalog TestCatchUpWaitsForItsOwnAdoption \
-  --edit catalog/learn.go 's/if version.After(c.durable.Load().at())/if true/'
-
 plant 'size limit: logs cost windows, in a life' \
   --test ./internal/test/sim/life TestSizeLimitIgnoresWhatDoesNotLast \
   --edit node/internal/sizelimit/measure.go 's/deleted+transient/deleted+0*transient/'

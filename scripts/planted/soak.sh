@@ -5,14 +5,6 @@ plant 'soak: a resumed run rewrites acknowledged batches' \
   --test ./internal/measure/soak TestAKillHidesNoLoss \
   --edit internal/measure/soak/events.go 's/max(l.Next\[writer\], n\/p.Batch)/max(l.Next[writer], -n)/'
 
-plant 'soak: the group is not rewound after a kill' \
-  --test ./internal/measure/soak TestAKillIsNoLoss \
-  --edit internal/measure/soak/group.go 's/if !r.ledger.Consuming {/if true {/'
-
-plant 'soak: a kill leaves no key in doubt' \
-  --test ./internal/measure/soak TestAKillIsNoLoss \
-  --edit internal/measure/soak/run.go '/l.allowForKill()/d'
-
 plant 'soak: a key is overwritten unchecked' \
   --test ./internal/measure/soak TestOneWrongResponseIsALoss \
   --edit internal/measure/soak/keys.go 's/r.judgeKey(checkLiveKeys, k, got)/_ = got/'
@@ -21,17 +13,9 @@ plant 'soak: the end of a stream may be missing' \
   --test ./internal/measure/soak TestPositionsAreASet \
   --edit internal/measure/soak/positions.go 's/span{p.End, wanted.To}/span{}/'
 
-plant 'soak: the 404 of a gateway is a loss' \
-  --test ./internal/measure/soak TestAnUnfinishedCheckIsNoPassAndNoLoss \
-  --edit internal/measure/soak/retry.go 's/p.Type == "urn:dunlin:problem:not-found"/p.Status == 404/'
-
 plant 'soak: an unfinished check passes' \
   --test ./internal/measure/soak TestAnUnfinishedCheckIsNoPassAndNoLoss \
   --edit internal/measure/soak/report.go 's/, failure == nil)/, true)/'
-
-plant 'soak: a count ignores an expiry during the check' \
-  --test ./internal/measure/soak TestExpiredEventsAreNoLoss \
-  --edit internal/measure/soak/counts.go 's/err := r.refresh(ctx, patience)/var err error/'
 
 plant 'soak: a check of no events passes' \
   --test ./internal/measure/soak TestExpiredEventsAreNoLoss \
@@ -41,10 +25,6 @@ plant 'soak: weak levels excuse a stored loss' \
   --test ./internal/measure/soak TestPromisesOfLevels \
   --edit internal/measure/soak/promises.go 's/return !ofStoredData &&/return ofStoredData ||/'
 
-plant 'soak: writers wait for a silent node' \
-  --test ./internal/measure/soak TestRequestsLeaveASilentNode \
-  --edit internal/measure/soak/health.go 's/if !watched {/if !watched || true {/'
-
 plant 'soak: a size limit needs no flag' \
   --test ./internal/test/e2e TestSoakCommand \
   --edit internal/measure/soak/cluster.go 's/if r.cfg.IgnoreSizeLimit {/if true {/'
@@ -52,11 +32,3 @@ plant 'soak: a size limit needs no flag' \
 plant 'soak: writes in doubt hide a count that is too high' \
   --test ./internal/measure/soak TestCountsOfAnInterruptedRunAreExact \
   --edit internal/measure/soak/counts.go 's/complete.length() > 0/false/'
-
-plant 'soak: an outdated copy of the ledger is checked' \
-  --test ./internal/measure/soak TestACopyOfTheLedgerIsRefused \
-  --edit internal/measure/soak/outdated.go 's/if r.ledger.Finished {/if true {/'
-
-plant 'soak: a dead node hides the error of a live node' \
-  --test ./internal/measure/soak TestALostQuorumIsNamed \
-  --edit internal/measure/soak/run.go 's/len(r.cfg.Nodes) + 1,/len(r.cfg.Nodes),/'

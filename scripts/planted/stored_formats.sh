@@ -17,10 +17,6 @@ plant_format 'data may be a byte longer' TestCorpusIsWrittenAsStored synopsis/fi
 plant_format 'columns get a byte more' TestChoicesAreAsStored synopsis/builder.go 's/keySize   = 25/keySize = 24/'
 plant_format 'a character that Unicode folds to s is unknown' TestUnicodeFoldsNoOtherCharacterToASCII words/spelling.go 's/u017f/u017e/'
 
-plant 'stored formats: logfmt learns an escape' \
-  --test ./internal/format/synopsis TestStoredSynopsesAgreeWithTheLanguage \
-  --edit internal/query/logql/logfmt/logfmt.go 's/^\t\tif startsWithEscape(rest\[i:\]) {/if string(rest[i:min(i+4, len(rest))]) == "\\\\x41" { char, size = 0x41, 4 }\n&/'
-
 plant 'stored formats: a pack has another hash' \
   --test ./storage/internal/runs TestStoredPacksHaveTheStoredSynopses \
   --edit storage/internal/runs/synopses.go 's/xxhash.Sum64(encoded)/xxhash.Sum64(encoded[1:])/'

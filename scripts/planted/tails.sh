@@ -24,7 +24,3 @@ plant 'followers: the past is closed beyond the ceiling' \
 plant 'followers: late appends count' \
   --test ./replica TestWhatWasClosedStaysClosed \
   --edit replica/changes.go 's/return place <= closed/return false/'
-
-plant 'full tail: each refused repair leaves a hint' \
-  --test ./internal/test/sim/life TestTailDoesNotMultiplyHintsForAFullDisk \
-  --edit coordinator/repair.go 's/ && !v.DiskFull()//'

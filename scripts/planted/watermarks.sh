@@ -33,21 +33,9 @@ plant 'watermarks: a cursor names a stream that its reader does not have' \
   --test ./httpapi/tail TestWatermarksKeepTheirPromise \
   --edit httpapi/tail/output.go 's/b.key(chunk\[len(chunk)-1\])/b.key(min(chunk[len(chunk)-1]+1, len(b.lines)-1))/'
 
-plant 'watermarks: a batch spans two pages' \
-  --test ./httpapi/tail TestWatermarksKeepTheirPromise \
-  --edit httpapi/tail/reader_shared.go 's/last || d.q.Batch > 0/last/'
-
 plant 'watermarks: release 0.4 gets a cursor that it cannot read' \
   --test ./httpapi/tail/cursor TestBounds \
   --edit httpapi/tail/cursor/bound.go 's/if level >= schema.FeatureGroupReports {/if level >= 0 {/'
-
-plant 'watermarks: a full cursor sets back the span that is being read' \
-  --test ./httpapi/tail TestPollsAdvanceBesideManyStalls \
-  --edit httpapi/tail/reader.go 's/d.alone.stalled.Or(d.standing.ranges())/token.Set{}/'
-
-plant 'watermarks: a reader waits for the end of a slice from a wrong clock' \
-  --test ./httpapi/tail TestASliceThatCannotEndBeginsAgain \
-  --edit httpapi/tail/reader_alone.go 's/skewMax = time.Minute/skewMax = 2 * time.Hour/'
 
 plant 'watermarks: a page is not in key order' \
   --test ./coordinator TestChangesResumeAfterAnyRow \

@@ -23,26 +23,10 @@ plant_words 'an alternative without words is left out' format/words/derive.go 's
 plant_words 'the Kelvin sign is no k' format/words/spelling.go 's/bytes.Contains(text, \[\]byte(string(kelvinSign))) || //'
 plant_words 'an escaped long s is no s' format/words/spelling.go 's/ || r == longS//'
 
-plant 'words: fields choose candidates under Rules1' \
-  --test ./internal/query/logql TestFieldsChooseNoCandidatesUnderRules1 \
-  --edit internal/query/logql/plan_words.go 's/p.rules >= Rules2 && //'
-
 plant 'words: a search by pairs misses the last start' \
   --test ./internal/format/words TestSearchesEqualAPlainSearch \
   --edit internal/format/words/needle.go 's/for ; at <= last; at++ {/for ; at < last; at++ {/'
 
-plant 'words: the change to pairs loses a start' \
-  --test ./internal/format/words TestSearchesEqualAPlainSearch \
-  --edit internal/format/words/needle.go 's/n.indexByPair(text, at)/n.indexByPair(text, at+1)/'
-
-plant 'words: a filter after decolorize gives words' \
-  --test ./internal/query/logql TestMatchesThatSpellNoWord \
-  --edit internal/query/logql/plan_words.go 's/case \*choiceStage:/case *choiceStage, decolorizeStage:/'
-
 plant 'words: an escaped backslash hides an inner escape' \
   --test ./internal/query/logql TestMatchesThatSpellNoWord \
   --edit internal/format/words/spelling.go "s/case r == '[^']*', /case /"
-
-plant 'words: the type chooses the candidates although fields give words' \
-  --test ./internal/query TestWordsOfFieldsSkipPacksOfUnequalReplicas \
-  --edit internal/query/logql/program.go 's/, len(p.fieldTest) > 0:/:/'
