@@ -36,6 +36,7 @@ func TestDiskLimitOutlastsAWriter(t *testing.T) {
 		percent = 15
 		// A step takes 15 s and drops half of the excess, so a disk needs room for 40 s of writes above
 		// the limit. That is an eighth of the disk at this pace, and the logs take another third.
+		// The manual asks for room for six minutes of writes, so a faster writer would test no promise.
 		writingTime = 16 * time.Minute
 	)
 	nodes := startOnSmallDisks(t)

@@ -337,6 +337,53 @@ func TestDepartureFreesSpace(t *testing.T) {
 	}
 }
 
+// TestDepartureLeavesLittleOfSmallEvents holds each file to the manual's 64 KiB of garbage. Apart from those
+// events the files are nearly empty, so the manual's other limit, a twentieth of a file, is lower.
+func TestDepartureLeavesLittleOfSmallEvents(t *testing.T) {
+	const eventSize, garbageMax = 12 << 10, 64 << 10
+	for _, d := range departures {
+		if d.frees == 0 {
+			continue
+		}
+		t.Run(d.name, func(t *testing.T) {
+			runRemainsStory(t, 3, everyday, func(s remainsStory) {
+				c := s.write("user/ada", 100, 50, eventSize, "all")
+				time.Sleep(time.Minute)
+				mostInAFile := func() (most []int) {
+					for machine := range 3 {
+						most = append(most, s.mostInOneTable(machine, c.notes...))
+					}
+					return slices.Sorted(slices.Values(most))
+				}
+				if before := mostInAFile(); before[0]*eventSize <= garbageMax {
+					t.Fatalf("the fullest files have only %v events: the test shows nothing", before)
+				}
+				d.leave(s, c)
+				time.Sleep(time.Minute)
+				if left := mostInAFile(); (left[d.frees-1]-1)*eventSize > garbageMax { // one event may lie across two files
+					t.Errorf("the fullest files still have %v events, and %d machines should have freed them", left, d.frees)
+				}
+			})
+		})
+	}
+}
+
+// mostInOneTable returns how many of some markers the table file with the most of them has.
+func (s remainsStory) mostInOneTable(machine int, markers ...string) (most int) {
+	inFile := map[string]map[string]bool{}
+	for _, f := range s.search(machine, markers...) {
+		if !strings.HasSuffix(f.Path, ".sst") {
+			continue
+		}
+		if inFile[f.Path] == nil {
+			inFile[f.Path] = map[string]bool{}
+		}
+		inFile[f.Path][f.Marker] = true
+		most = max(most, len(inFile[f.Path]))
+	}
+	return most
+}
+
 // TestErasureOnOneNode does not wait a day for tombstone GC, by name or by prefix. Later events stay.
 func TestErasureOnOneNode(t *testing.T) {
 	runRemainsStory(t, 1, everyday, func(s remainsStory) {

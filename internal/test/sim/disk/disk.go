@@ -59,6 +59,7 @@ type Disk struct {
 
 	badSectors    []sector
 	allSectorsBad bool
+	failedReads   int
 }
 
 // New makes an empty disk.

@@ -55,11 +55,19 @@ func (d *Disk) MakeReadable() {
 	d.badSectors, d.allSectorsBad = nil, false
 }
 
+// FailedReads counts the reads that have met a sector of MakeUnreadable.
+func (d *Disk) FailedReads() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.failedReads
+}
+
 func (d *Disk) canRead(path string, offset int64, length int) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, s := range d.badSectors {
 		if s.path == path && offset < (s.number+1)*sectorSize && s.number*sectorSize < offset+int64(length) {
+			d.failedReads++
 			return false
 		}
 	}

@@ -25,14 +25,15 @@ const wholeCluster = 0
 
 // demand is what a request needs of the cluster.
 type demand struct {
-	through    *machine  // nil: no node was in service
-	began      time.Time // by the process's clock. An excuse that held then holds for the whole request
-	partition  partitionKey
-	replicas   int
-	reads      bool // and neither writes nor votes
-	widened    bool // see widens
-	increments bool
-	provoked   bool // the client makes it fail, with a short timeout or by leaving
+	through     *machine  // nil: no node was in service
+	began       time.Time // by the process's clock. An excuse that held then holds for the whole request
+	partition   partitionKey
+	replicas    int
+	reads       bool // and neither writes nor votes
+	widened     bool // see widens
+	increments  bool
+	awaitsHints bool // a merge: see hasRested
+	provoked    bool // the client makes it fail, with a short timeout or by leaving
 }
 
 // widens reports whether a read may ask one replica more than its level needs. Between the cutover of
@@ -81,12 +82,14 @@ func (w *world) excuse(d demand) string {
 	switch {
 	case d.provoked:
 		return "provoked"
-	case d.replicas == wholeCluster && !w.hasRested(d.began):
+	case d.awaitsHints && !w.hasRested(d.began):
 		return "needs all members"
 	case w.healthy(d.began):
 		return ""
 	case d.through == nil, d.through.troubles.away.excuses(d.began):
 		return "coordinator away"
+	case d.replicas == wholeCluster:
+		return "needs all members"
 	}
 	if fault := d.lacks(w.settings.Replicas, w.possibleReplicas(d.partition)); fault != "" {
 		return "replica " + fault

@@ -246,6 +246,7 @@ func (w *world) explainResponse(got *response, status int) {
 func (w *world) demandOf(r *request) demand {
 	impatient := r.patience > 0 && r.patience < requestPatience
 	d := demand{through: r.to, began: r.began, partition: r.partition, reads: r.reads, widened: r.widened, provoked: r.hasty || r.leaves || impatient}
+	d.awaitsHints = strings.HasSuffix(r.path, "/merge")
 	if !r.needsAllMembers {
 		d.replicas = cmp.Or(r.needs, w.settings.quorum())
 	}

@@ -22,7 +22,7 @@ import (
 //	full                    the disk has had room for 30 s
 //
 // So a node that claims to have recovered is held to that claim, and a node that makes no claim gains
-// only the time until the deadline. Requests that need all members always get that minute.
+// only the time until the deadline. A merge always gets that minute.
 
 const (
 	// recovery is the deadline after a fault.
@@ -124,8 +124,8 @@ func (w *world) healthy(since time.Time) bool {
 	return !w.isTroubled(since)
 }
 
-// hasRested is healthy without regard to evidence of a node's return. An operator's request may need more
-// than nodes that serve: a merge, for example, waits for hints whose replay is still backing off.
+// hasRested is healthy without regard to evidence of a node's return. A merge needs more
+// than nodes that serve: it waits for hints whose replay is still backing off.
 func (w *world) hasRested(since time.Time) bool {
 	return w.healthy(since) && !slices.ContainsFunc(w.machines, func(m *machine) bool {
 		t := &m.troubles

@@ -75,8 +75,11 @@ func TestExcuseLastsAsLongAsItsFault(t *testing.T) {
 				t.Errorf("%s: the excuse has outlasted the evidence: %s", fault.name, w.describeFaults())
 			}
 			// A false alarm: a merge was refused, since the hints for the node had not been replayed yet.
-			if w.mustSucceed(demand{through: through, began: time.Now(), replicas: wholeCluster}) {
-				t.Errorf("%s: a request that needs all members has lost its excuse before the deadline", fault.name)
+			if w.mustSucceed(demand{through: through, began: time.Now(), replicas: wholeCluster, awaitsHints: true}) {
+				t.Errorf("%s: a merge has lost its excuse before the deadline", fault.name)
+			}
+			if !w.mustSucceed(demand{through: through, began: time.Now(), replicas: wholeCluster}) {
+				t.Errorf("%s: DDL is excused although all members serve", fault.name)
 			}
 			if w.mustSucceed(all) {
 				t.Errorf("%s: a request that began during the fault has lost its excuse", fault.name)

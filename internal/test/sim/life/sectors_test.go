@@ -28,6 +28,9 @@ func TestUnreadableSectors(t *testing.T) {
 				}
 				w.startDamaged(m)
 				w.heal()
+				if w.cluster.Disk(m.index).FailedReads() == 0 {
+					t.Errorf("no read has met a sector that is unreadable for %s", lasts)
+				}
 			})
 		})
 	}
