@@ -224,6 +224,8 @@ type RepairPeer struct {
 	Alive      bool   `json:"alive"`
 	RangesLeft int    `json:"ranges_left"`        // by keyspace
 	Failures   int    `json:"failures,omitempty"` // of requests, in a row
+	// FailedSessions counts the comparisons of single ranges that have failed in a row.
+	FailedSessions int `json:"failed_sessions,omitempty"`
 }
 
 // Quarantined is a range of which something cannot be read: it takes writes, and refuses reads of

@@ -23,6 +23,8 @@ type PeerProgress struct {
 	Alive    bool
 	Left     int // ranges, by placement
 	Failures int // of requests, in a row
+	// FailedSessions counts the requested sessions that have failed in a row, as on a full disk.
+	FailedSessions int
 }
 
 // requests follows the calls of Urge with Scope.Full. AntiEntropy.mu guards it.
@@ -47,7 +49,7 @@ func (a *AntiEntropy) publishProgress(plan *schedule, taken int) {
 	r.taken = taken
 	r.peers = r.peers[:0]
 	for _, p := range plan.order {
-		r.peers = append(r.peers, PeerProgress{ID: p.id, Left: len(p.full), Failures: p.failures})
+		r.peers = append(r.peers, PeerProgress{ID: p.id, Left: len(p.full), Failures: p.failures, FailedSessions: p.failedFull})
 	}
 }
 

@@ -40,20 +40,22 @@ type schedule struct {
 
 // peer is a node that shares ranges with this one.
 type peer struct {
-	id       ring.NodeID
-	ranges   []shared
-	due      time.Time // of the next comparison of roots; zero: something has become urgent
-	round    time.Time // when all roots were compared last
-	asking   bool      // roots are being compared
-	after    time.Time // nothing is asked before: it has failed
-	failures int
-	skipped  time.Time // when unreadable rows of a session were last logged
-	queue    []shared  // that want a session
-	deferred map[shared]int
-	urgent   map[shared]struct{}
-	full     map[shared]struct{} // of those: Scope.Full
-	requests int                 // counts additions to full
-	open     int                 // sessions
+	id         ring.NodeID
+	ranges     []shared
+	due        time.Time // of the next comparison of roots; zero: something has become urgent
+	round      time.Time // when all roots were compared last
+	asking     bool      // roots are being compared
+	after      time.Time // nothing is asked before: it has failed
+	failures   int
+	skipped    time.Time       // when unreadable rows of a session were last logged
+	queue      []shared        // that want a session
+	wasShared  map[shared]bool // during meet: the requested ranges of the earlier view
+	deferred   map[shared]int
+	urgent     map[shared]struct{}
+	full       map[shared]struct{} // of those: Scope.Full
+	requests   int                 // counts additions to full
+	failedFull int                 // sessions for full that have failed in a row
+	open       int                 // sessions
 
 	hinted       map[shared]time.Time // Scope.Hinted, and when
 	postponement postponement
@@ -87,8 +89,18 @@ const (
 // that complete tells what is equal with a peer already, and awaits what has not come yet.
 func (s *schedule) meet(v *schema.View, self ring.NodeID, complete func(shared, ring.NodeID) bool, awaits func(shared) bool) {
 	before := map[ring.NodeID]*peer{}
+	requested := map[shared]struct{}{} // of any peer
 	for _, p := range s.order {
 		before[p.id] = p
+		maps.Copy(requested, p.full)
+	}
+	for _, p := range s.order {
+		p.wasShared = map[shared]bool{}
+		for _, r := range p.ranges {
+			if _, ok := requested[r]; ok {
+				p.wasShared[r] = true
+			}
+		}
 	}
 	s.order, s.sources = nil, map[shared][]*peer{}
 	me, member := v.Ring.Index(self)
@@ -136,6 +148,7 @@ func (s *schedule) meet(v *schema.View, self ring.NodeID, complete func(shared, 
 	}
 	for _, p := range s.order {
 		p.forget(self)
+		p.inherit(requested)
 	}
 	slices.SortFunc(s.order, func(a, b *peer) int { return bytes.Compare(a.id[:], b.id[:]) })
 }
@@ -163,6 +176,20 @@ func (p *peer) forget(self ring.NodeID) {
 	}
 }
 
+// inherit adds the ranges whose full comparison was unfinished when the view changed, since they may have
+// another replica now.
+func (p *peer) inherit(requested map[shared]struct{}) {
+	for _, r := range p.ranges {
+		if _, ok := requested[r]; ok && !p.wasShared[r] {
+			p.urgent[r] = struct{}{}
+			p.full[r] = struct{}{}
+			p.requests++
+			p.due = time.Time{}
+		}
+	}
+	p.wasShared = nil
+}
+
 // urge makes ranges urgent: placement is that of a scope's table; "" means all.
 func (s *schedule) urge(now time.Time, scope Scope, placement string) {
 	for _, p := range s.order {
@@ -182,6 +209,7 @@ func (s *schedule) urge(now time.Time, scope Scope, placement string) {
 			if scope.Full {
 				p.full[r] = struct{}{}
 				p.requests++
+				p.failedFull = 0
 			}
 			p.due = time.Time{}
 		}
@@ -363,6 +391,13 @@ func (s *schedule) ended(now time.Time, t task, err error) {
 	isFull := t.full && !t.precedesRequest()
 	if err == nil && (t.urgent || !urgent) && (isFull || !full) {
 		s.equal(t.peer, t.of)
+	}
+	switch {
+	case !t.full:
+	case err == nil:
+		t.peer.failedFull = 0
+	case reasonOf(err) != reasonBusy:
+		t.peer.failedFull++
 	}
 	if came(err) {
 		delete(s.sources, t.of)

@@ -168,7 +168,8 @@ func bodyError(err error) error {
 	case errors.As(err, &bad), errors.As(err, &full), errors.As(err, new(*problem.MediaTypeError)):
 		return err
 	case errors.As(err, new(*textfile.NotTextError)):
-		return problem.BadInput("body", "cannot be read: "+strings.Join(strings.Fields(strings.ReplaceAll(err.Error(), "FILE\n", "FILE;")), " "))
+		advice := strings.Join(strings.Fields(strings.ReplaceAll(err.Error(), "FILE\n", "FILE;")), " ")
+		return &problem.DamagedError{Err: problem.BadInput("body", "cannot be read: "+advice)}
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return problem.BadInput("body", "did not arrive in time")
 	case errors.Is(err, io.ErrUnexpectedEOF):

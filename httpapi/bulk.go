@@ -62,6 +62,7 @@ func (a *API) serveText(w *answer, r *http.Request, q *request, free int64, bulk
 	if err != nil {
 		return err
 	}
+	text.HolesEndLines = bulk.Lines == nil // ids that are made from lines have their numbers
 	bulk.ClosingWarnings = func() []string { return textWarnings(text.Zeros(), q.times.Sequence) }
 	return a.serveBulk(w, r, body, bulk)
 }

@@ -302,7 +302,7 @@ func requestedRepair(v *schema.View, r antientropy.Requested) *admin.RequestedRe
 	}
 	requested := &admin.RequestedRepair{First: r.First, Starting: r.Starting, Peers: []admin.RepairPeer{}}
 	for _, p := range r.Peers {
-		peer := admin.RepairPeer{Node: p.ID.String(), Alive: p.Alive, RangesLeft: p.Left, Failures: p.Failures}
+		peer := admin.RepairPeer{Node: p.ID.String(), Alive: p.Alive, RangesLeft: p.Left, Failures: p.Failures, FailedSessions: p.FailedSessions}
 		if m, isMember := v.Ring.Index(p.ID); isMember {
 			peer.Address = v.Ring.Member(m).Internode
 		}

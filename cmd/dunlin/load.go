@@ -149,8 +149,8 @@ func (f *loadFlags) load(cmd *cobra.Command, args []string, o eventfile.Options)
 	} else if o.Key != "" {
 		return &usageError{errors.New("give --key or a condition, not both: a conditional append makes its own ids")}
 	}
-	if o.Stream != "" && o.Key == "line" {
-		o.FirstStored = func(ids []event.ID) int { return firstStored(cmd.Context(), c, o.Stream, ids) }
+	if o.Format == eventfile.Lines && o.Key == "line" {
+		o.FirstStored = func(ids []event.ID) (int, error) { return firstStored(cmd.Context(), c, o.Stream, ids) }
 	}
 	source, err := eventfile.New(in, o)
 	if err != nil {
@@ -181,6 +181,9 @@ func (f *loadFlags) load(cmd *cobra.Command, args []string, o eventfile.Options)
 		fmt.Fprintln(cmd.ErrOrStderr(), "note: this input would be stored twice if it were sent again, apart from events with an id or a key. "+
 			"Send only what is missing. A command that has --key line from its first run can be repeated")
 	}
+	if err != nil && result.Accepted > 0 && o.Key != "" {
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: with --key %s, you can run the command again, and no line is stored twice\n", text.Plain(o.Key))
+	}
 	return errors.Join(printLoaded(cmd, result, source.Counts(), f.output), err)
 }
 
@@ -207,13 +210,16 @@ func (f *loadFlags) readOptions(cmd *cobra.Command, o *eventfile.Options) (err e
 
 // firstStored returns the index of the first id that a stream has, or -1. A user who may only append
 // gets -1 too: the file alone then decides its years, which the command prints.
-func firstStored(ctx context.Context, c *client.Client, stream string, ids []event.ID) int {
+func firstStored(ctx context.Context, c *client.Client, stream string, ids []event.ID) (int, error) {
 	var refs []client.EventRef
 	for _, id := range ids {
 		refs = append(refs, client.EventRef{Stream: stream, ID: id.String()})
 	}
-	found, _ := c.ReadEvents(ctx, refs, "")
-	return slices.IndexFunc(found, func(ev *client.Event) bool { return ev != nil })
+	found, err := c.ReadEvents(ctx, refs, "")
+	if p, ok := errors.AsType[*client.Problem](err); ok && p.Denied() {
+		return -1, nil
+	}
+	return slices.IndexFunc(found, func(ev *client.Event) bool { return ev != nil }), err
 }
 
 // remark says where the input was not read as the user may expect.

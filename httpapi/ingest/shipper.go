@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -52,7 +53,8 @@ func (b *bulk) suggestArray(r Record, l *line) {
 	if !b.request.SuggestArray {
 		return
 	}
-	if _, tooLarge := errors.AsType[*rows.TooLargeError](l.why); !tooLarge && !l.notes.TimeMissing {
+	isCloudTrail := l.number == 1 && bytes.HasPrefix(bytes.TrimLeft(r.Text, "{ \t\r\n"), []byte(`"Records"`))
+	if _, tooLarge := errors.AsType[*rows.TooLargeError](l.why); !tooLarge && !l.notes.TimeMissing && !isCloudTrail {
 		return
 	}
 	b.request.SuggestArray = false

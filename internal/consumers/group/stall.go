@@ -32,7 +32,7 @@ func (p *Part) describeStall(group string, number int, owned bool) *client.Group
 	advice, known := stallAdvice[s.Reason]
 	switch {
 	case !owned && s.Reason != groupsync.StallCrashed:
-		advice = "This is the last report of a worker that has ended. Start a worker, which tries the batch again."
+		advice = "This is the last report of a worker that has ended, or has given the part up. The next owner tries the batch again: start a worker if the group has none."
 	case !known:
 		advice = "The worker's log may say more."
 	}

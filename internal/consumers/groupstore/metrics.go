@@ -17,7 +17,7 @@ var (
 	pausedDesc    = describe("paused", "1 while the group is paused, else 0.")
 	retentionDesc = describe("retention_seconds", "Shortest retention period of the group's streams. It is absent if they are kept for ever.")
 
-	lettersDesc   = describe("dead_letters", "Dead letters in the group's dead-letter streams: waiting, replayed or dismissed. It is absent while unknown.", "state")
+	lettersDesc   = describe("dead_letters", "Dead letters in the group's dead-letter streams: waiting, replayed or dismissed. A replay that fails counts as replayed, and writes a new letter. It is absent while unknown.", "state")
 	letterAgeDesc = describe("dead_letter_age_seconds", "Age of the oldest waiting dead letter; 0 if none waits. It is absent while unknown.")
 	unknownDesc   = describe("dead_letters_unknown", "1 if this node cannot tell whether dead letters wait, else 0.")
 	unnamedDesc   = describe("dead_letters_unnamed", "1 if a worker has written dead letters to a stream that the group does not know, else 0.")

@@ -99,7 +99,7 @@ func (r *Reader) open() (io.Reader, error) {
 		if first := head(in); bytes.HasPrefix(first, []byte("__")) && kindByMagic(first) == kindJournalExport {
 			return nil, &NotTextError{Kind: kindJournalExport}
 		}
-		return &holes{in: &lineEnds{in: in, keepCRLF: true}, skipped: &r.zeros}, nil
+		return &holes{in: &lineEnds{in: in, keepCRLF: true}, skipped: &r.zeros, endLines: r.HolesEndLines}, nil
 	}
 	in := buffered(r.source, bufferBytes)
 	for range nestingMax {

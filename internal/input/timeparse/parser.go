@@ -91,6 +91,9 @@ func (p *Parser) Parse(s string) (time.Time, error) {
 	return checkRange(t, s)
 }
 
+// HasLayout reports whether the user has named a layout.
+func (p *Parser) HasLayout() bool { return p.layout != "" }
+
 // parseBound is Parse for a time that selects events, and is not stored with one.
 func (p *Parser) parseBound(s string) (time.Time, error) {
 	bound := *p

@@ -34,8 +34,9 @@ type Sequence struct {
 	hasOrder  bool      // a date has had its day and month in digits, before the year
 
 	last, latest place
-	leapDay      *place    // the first 29 February
-	beforeReset  *[2]place // last and latest, before a step to 1 January
+	leapDay      *place // the first 29 February
+	isDense      bool   // the last step was shorter than a day
+	excursion    *excursion
 	years        Years
 }
 
@@ -44,6 +45,8 @@ type Years struct {
 	Times    int // without a year
 	First    int // the year of the first of those
 	Min, Max int
+	// ImpliedFirst is what First would have to be for the last time to be in sequence.
+	ImpliedFirst int
 	// Reordered says that the clock's years have put later times before earlier ones.
 	Reordered bool
 }
@@ -107,7 +110,7 @@ func (s *Sequence) chooseYear(f *fields, now time.Time) {
 	if s.Year != 0 {
 		f.year = s.Year + s.last.newYears
 	}
-	isResetClock := s.beforeReset != nil && f.wall().After(now.Add(loggedAhead))
+	isResetClock := s.excursion != nil && s.excursion.isReset && f.wall().After(now.Add(loggedAhead))
 	if s.Year == 0 || isResetClock {
 		f.chooseYear(now.Add(loggedAhead))
 	}
@@ -118,7 +121,8 @@ func (s *Sequence) chooseYear(f *fields, now time.Time) {
 	y.Times++
 	y.Min = min(y.Min, f.year)
 	y.Max = max(y.Max, f.year)
-	y.Reordered = y.Reordered || (s.Year == 0 && f.year != y.First+s.last.newYears)
+	y.ImpliedFirst = f.year - s.last.newYears
+	y.Reordered = y.Reordered || (s.Year == 0 && y.ImpliedFirst != y.First)
 }
 
 // advance moves to the earliest place of a date that is not far before the last one.
@@ -133,20 +137,10 @@ func (s *Sequence) advance(f *fields) {
 	case step > 366*day-disorderMax:
 		next.newYears--
 	}
-	// A machine without a battery logs 1 January until it has set its clock. No year has passed if the log
-	// then goes on where it was.
-	isReset := f.month == 1 && f.day == 1
-	switch {
-	case isReset && step.Abs() > disorderMax:
-		s.beforeReset = &[2]place{s.last, s.latest}
-	case !isReset && s.beforeReset != nil:
-		before := s.beforeReset[0]
-		if (next.inYear - before.inYear).Abs() < disorderMax {
-			next.newYears = before.newYears
-			s.latest = s.beforeReset[1]
-		}
-		s.beforeReset = nil
+	if step.Abs() > disorderMax {
+		next = s.takeLongStep(next, f.month == 1 && f.day == 1)
 	}
+	s.isDense = s.years.Times > 0 && step.Abs() < day
 	s.last = next
 	if next.after(s.latest) {
 		s.latest = next
@@ -154,6 +148,30 @@ func (s *Sequence) advance(f *fields) {
 	if f.month == 2 && f.day == 29 && s.leapDay == nil {
 		s.leapDay = &next
 	}
+}
+
+// excursion is a long step that may turn out to be a wrong clock, and no passage of time.
+type excursion struct {
+	last, latest place // before the step
+	isReset      bool  // to 1 January, as by a machine without a battery
+}
+
+// takeLongStep returns the place after a step. No year has passed if a log leaves its time, as for a line
+// of a host with a wrong clock, and then goes on where it was.
+func (s *Sequence) takeLongStep(next place, isReset bool) place {
+	if e := s.excursion; e != nil {
+		away := (next.inYear - e.last.inYear).Abs()
+		if away < time.Hour || (e.isReset && away < disorderMax) {
+			s.latest = e.latest
+			s.excursion = nil
+			return place{newYears: e.last.newYears, inYear: next.inYear}
+		}
+	}
+	s.excursion = nil
+	if isReset || s.isDense {
+		s.excursion = &excursion{last: s.last, latest: s.latest, isReset: isReset}
+	}
+	return next
 }
 
 // settleOrder learns from a date that shows the order of day and month, and decides one that does not.

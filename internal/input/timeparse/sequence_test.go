@@ -2,6 +2,7 @@ package timeparse
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,7 +32,8 @@ func TestALogWithoutYearsGetsItsTrueTimes(t *testing.T) {
 		var texts []string
 		for _, hours := range rapid.SliceOfN(rapid.IntRange(-48, 300*24), 1, 12).Draw(t, "steps") {
 			at = at.Add(time.Duration(hours) * time.Hour)
-			if at.YearDay() == 1 { // see the test of clocks that were reset
+			// A step to 1 January, or to the hour of an earlier year, may be a wrong clock's: see TestSequences.
+			for at.YearDay() == 1 || slices.Contains(texts, at.Format(time.Stamp)) {
 				at = at.Add(day)
 			}
 			want = append(want, at)
@@ -58,6 +60,8 @@ func TestSequences(t *testing.T) {
 		"Dec 31|Jan 1|Dec 31|Jan 1":      "2026-12-31 2027-01-01 2026-12-31 2027-01-01",
 		"Jan 3|Jan 2|Dec 30":             "2027-01-03 2027-01-02 2026-12-30",
 		"Feb 28|Feb 29|Mar 1":            "2024-02-28 2024-02-29 2024-03-01",
+		"Mar 9|Mar 9|Feb 1|Mar 9":        "2027-03-09 2027-03-09 2028-02-01 2027-03-09",
+		"Mar 9|Sep 9|Mar 9":              "2026-03-09 2026-09-09 2027-03-09",
 		"Jul 2":                          "2026-07-02",
 		"Dec 1|Jan 1|Feb 1":              "2026-12-01 2027-01-01 2027-02-01",
 		"Jun 5|Jan 1|Jan 1|Jun 5":        "2027-06-05 2027-01-01 2027-01-01 2027-06-05",

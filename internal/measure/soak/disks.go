@@ -9,7 +9,6 @@ import (
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/internal/nodehttp"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 // The other replicas hide a disk that loses synced writes from all reads. So the run asks the members,
@@ -86,16 +85,15 @@ func (r *run) verifyDisks(ctx context.Context) error {
 	r.judgeDisks(members)
 	c := r.cluster.Load()
 	switch {
-	case c.features < int(schema.FeatureSyncedPositions):
-		r.unchecked = "No disk was checked for lost syncs: that needs release 0.7 on all members."
+	case !r.ledger.WatchesDisks:
+		r.unchecked = "No disk was checked for lost syncs: that needs release 0.7 on all members, from the start of the run."
 	case c.members == 1:
 		r.unchecked = "The disk was not checked by itself: only a peer can tell that a node has lost synced writes."
 	case len(members) < c.members:
-		r.unchecked = fmt.Sprintf("Only %d of %d members have responded, so the others' disks were not checked for lost syncs.", len(members), c.members)
-		fallthrough
+		r.unchecked = fmt.Sprintf("Only %d of %d members have responded, so the disks were not checked. A node that refuses to start after a power cut has lost synced writes.", len(members), c.members)
 	default:
 		r.countChecked(checkDisks, int64(len(members)))
+		r.completed = append(r.completed, checkDisks)
 	}
-	r.completed = append(r.completed, checkDisks)
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/measure/headroom"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 // forever is the patience of the load, which waits out every outage.
@@ -160,6 +161,7 @@ func (r *run) meetCluster(ctx context.Context, m mode) error {
 	if r.ledger.ClusterID == "" {
 		r.ledger.ClusterID = c.id
 		r.ledger.BytesBefore = c.eventBytes
+		r.ledger.WatchesDisks = c.features >= int(schema.FeatureSyncedPositions)
 	}
 	if c.id != r.ledger.ClusterID {
 		return badFlag("%s records a run in cluster %s, but these nodes are of cluster %s: give other nodes, or another --ledger",

@@ -70,20 +70,9 @@ func (s *Source) replacedByDecoder(text []byte) bool {
 // jsonEvent reads an event, and gives it an id unless it has one or a key.
 func (s *Source) jsonEvent(text []byte) ([]byte, error) {
 	var ev event.Event
-	before := *s.o.Times.Sequence
 	repaired, err := s.scan(text, &ev)
 	if err != nil {
 		return nil, err
-	}
-	if s.o.Key == "line" && before.Years().Times == 0 {
-		idAt := func(at time.Time) event.ID { return lineID(at, text, s.line, s.onLine) }
-		if year := s.storedYear(ev.Time, idAt); year != 0 {
-			before.Year = year
-			*s.o.Times.Sequence = before
-			if _, err := s.scan(text, &ev); err != nil {
-				return nil, err
-			}
-		}
 	}
 	if ev.HasTime {
 		s.count(func(c *Counts) { c.HasTime = true })

@@ -17,6 +17,7 @@ const (
 	noRank     rank = iota
 	inSentence      // the card expired at TIME
 	inField         // due=TIME
+	afterWords      // web-1 shop TIME, but also: Build TIME
 	inHeader        // INFO [main] TIME
 	inJSON          // {"time":TIME}
 )
@@ -48,7 +49,7 @@ func (p position) matches(log position) bool {
 // timeKeys name a line's time in JSON and logfmt, in the order of preference.
 var timeKeys = []string{
 	"time", "timestamp", "@timestamp", "ts", "@t", "Timestamp", "Time", "eventTime", "__REALTIME_TIMESTAMP",
-	"asctime", "datetime", "time_local", "time_iso8601", "t.$date", "t", "date",
+	"asctime", "datetime", "time_local", "time_iso8601", "t.$date", "timeMillis", "instant.epochSecond", "StartUTC", "t", "date",
 }
 
 var (
@@ -58,6 +59,7 @@ var (
 	bracketed    = regexp.MustCompile(`\[[^\]]*\]|<\d+>`)
 	colour       = regexp.MustCompile("\x1b\\[[0-9;]*m")
 	keyAtEnd     = regexp.MustCompile(`(?:([\w@.]+)=|"([^"]+)"\s*:\s*)["']?$`)
+	bareTime     = regexp.MustCompile(`(?:^|[\s\[(="])(?:\d\d?:\d\d:\d\d(?:[^:]|$)|1\d{9}\.\d{3})`)
 	accessPrefix = regexp.MustCompile(`^\S+(?: \S+){2,3} \[$`)
 )
 
@@ -131,6 +133,8 @@ func (p *position) describe(tokens []string) {
 	}
 	if p.preposition != "" || p.lead == "other:" || (p.words > 2 && p.lead != "level") {
 		p.rank = inSentence
+	} else if p.lead == "other" && p.words > 0 {
+		p.rank = afterWords
 	}
 }
 
@@ -146,8 +150,11 @@ func jsonTimes(p *timeparse.Parser, line []byte) (found []candidate) {
 		return nil
 	}
 	values := make([][]byte, len(timeKeys))
-	if event.Pick(line, timeKeys, values) != nil {
-		return nil
+	for from := 0; from < len(timeKeys); from += event.PickMax {
+		to := min(from+event.PickMax, len(timeKeys))
+		if event.Pick(line, timeKeys[from:to], values[from:to]) != nil {
+			return nil
+		}
 	}
 	for i, value := range values {
 		if value == nil || value[0] == '{' || value[0] == '[' {

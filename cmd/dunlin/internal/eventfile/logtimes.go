@@ -32,6 +32,9 @@ type logTimes struct {
 	// usual is where the log's lines have their times, as so many lines have shown.
 	usual position
 	shown int
+	// rival is another position of a header, which so many lines have had since the last usual one.
+	rival      position
+	rivalShown int
 
 	waiting []logLine
 	bytes   int // of the lines that have waited
@@ -54,6 +57,7 @@ func (l *logTimes) find(p *timeparse.Parser, line []byte) (stamp timeparse.Stamp
 	for c := range candidates(p, line) {
 		if l.usual.rank != noRank && c.matches(l.usual) && c.rank >= best.rank {
 			l.shown++
+			l.rivalShown = 0
 			p.Accept(c.Stamp)
 			return c.Stamp, true
 		}
@@ -66,13 +70,39 @@ func (l *logTimes) find(p *timeparse.Parser, line []byte) (stamp timeparse.Stamp
 	case best.rank > l.usual.rank && isProvisional:
 		l.usual = best.position
 		l.shown = 1
-	case best.rank < inHeader:
+	case best.rank < afterWords:
 		return stamp, false
-	case !best.isAccess && !l.fits(best.Stamp):
+	case best.isAccess, best.rank > afterWords && l.fits(best.Stamp):
+	case !l.noteRival(best):
 		return stamp, false
 	}
 	p.Accept(best.Stamp)
 	return best.Stamp, true
+}
+
+// noteRival counts a header in another position, and reports whether that has become the usual one. A run
+// of such headers that does not go back in time is a change of the log's format.
+func (l *logTimes) noteRival(c candidate) bool {
+	if l.rivalShown == 0 || !c.matches(l.rival) {
+		l.rival = c.position
+		l.rivalShown = 0
+	}
+	l.rivalShown++
+	goesOn := c.Err == nil && c.Time.Sub(l.last) > -stepBackMax
+	if l.rivalShown < establishedLines || (!goesOn && !l.mayBeBanner()) {
+		return false
+	}
+	l.yieldToRival()
+	return true
+}
+
+// mayBeBanner reports whether only one line has had the usual position.
+func (l *logTimes) mayBeBanner() bool { return l.shown == 1 }
+
+func (l *logTimes) yieldToRival() {
+	l.usual = l.rival
+	l.shown = l.rivalShown
+	l.rivalShown = 0
 }
 
 func (l *logTimes) fits(s timeparse.Stamp) bool {
@@ -90,7 +120,10 @@ func candidates(p *timeparse.Parser, line []byte) iter.Seq[candidate] {
 		count := 0
 		for stamp := range p.Stamps(text) {
 			count++
-			if !yield(candidate{stamp, positionOf(text[:stamp.Offset], stamp.Shape)}) || count == stampsMax {
+			c := candidate{stamp, positionOf(text[:stamp.Offset], stamp.Shape)}
+			// Such a line has a time of its own, in a spelling that only a layout can name.
+			isAfterOwnTime := c.rank != inField && c.key == "" && !p.HasLayout() && bareTime.MatchString(text[:stamp.Offset])
+			if (!isAfterOwnTime && !yield(c)) || count == stampsMax {
 				return
 			}
 		}
@@ -128,7 +161,7 @@ func (s *Source) readLogLine() error {
 	if s.o.Key != "" {
 		line.hash = event.LineHash(text)
 	}
-	stamp, found := s.findTime(text, line)
+	stamp, found := l.find(&s.o.Times, text)
 	switch {
 	case !found:
 		s.count(func(c *Counts) { c.Untimed++ })
@@ -150,22 +183,6 @@ func (s *Source) readLogLine() error {
 
 func unreadableTime(line int, err error) error {
 	return &UnreadableError{Reason: fmt.Sprintf("the time of line %d %v", line, err)}
-}
-
-// findTime finds a line's time. If that is the first time without a year, the years follow an earlier append of the line.
-func (s *Source) findTime(text []byte, line logLine) (timeparse.Stamp, bool) {
-	times := &s.o.Times
-	before := *times.Sequence
-	stamp, found := s.log.find(times, text)
-	if found && before.Years().Times == 0 {
-		idAt := func(at time.Time) event.ID { return event.LineID(at, uint32(line.number), line.hash) }
-		if year := s.storedYear(stamp.Time, idAt); year != 0 {
-			before.Year = year
-			*times.Sequence = before
-			return s.log.find(times, text)
-		}
-	}
-	return stamp, found
 }
 
 // noteStep counts a large step between the times of two lines.
@@ -196,6 +213,6 @@ func (s *Source) endOfLog(err error) error {
 func (l *logTimes) noTimes() error {
 	first := l.waiting[0]
 	return &UnreadableError{Reason: fmt.Sprintf("no time up to line %d fits --time-format, and line %d is %.120s. Give the layout of its time, "+
-		"such as '%%d/%%b/%%Y:%%H:%%M:%%S %%z', or omit --time-format and --key to store the lines at the present time",
+		"such as '%%d/%%b/%%Y:%%H:%%M:%%S %%z', or its unit, such as s; or omit --time-format and --key to store the lines at the present time",
 		l.waiting[len(l.waiting)-1].number, first.number, first.data)}
 }

@@ -87,7 +87,8 @@ func (o *opening) diagnose() error {
 		reason = o.wrapper
 	case o.objects > o.records/2:
 		reason = `this is JSON, but its objects are not events such as {"stream":…,"time":…,"data":…}. ` +
-			"To store each object as the data of an event:\n  " + strings.Replace(ingest, "@-", "@FILE", 1)
+			"To store each object as the data of an event:\n  " + strings.Replace(ingest, "@-", "@FILE", 1) +
+			"\nor each line as text, at its own time:\n  " + asLines + " --key line"
 	case strings.HasPrefix(first, "<?xml") || strings.HasPrefix(strings.ToLower(first), "<!doctype"):
 		reason = "this is XML or HTML, not JSON. Convert it, or store its lines as text:\n  " + asLines
 	case delimiter != "":

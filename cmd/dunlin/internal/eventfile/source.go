@@ -48,7 +48,7 @@ type Options struct {
 	FindTimes bool
 	NewID     func(time.Time) event.ID // nil: without Key, events that have no id or key get none
 	// FirstStored, which may be nil, returns the index of the first id that the stream has, or -1.
-	FirstStored func([]event.ID) int
+	FirstStored func([]event.ID) (int, error)
 }
 
 // Counts tell of records that were passed on, but not quite as the user may expect.
@@ -175,7 +175,7 @@ func (s *Source) next() ([]byte, error) {
 func (s *Source) record() (loosejson.Record, error) {
 	if s.text == nil {
 		s.text = textfile.NewReader(s.in, s.o.Encoding)
-		s.text.HolesEndLines = s.o.Format == Lines
+		s.text.HolesEndLines = s.o.Stream != "" || s.o.Format == Lines || s.o.Key != "line" // the ids of a load have line numbers
 		s.err = s.prepare()
 	}
 	for {

@@ -2,6 +2,7 @@ package eventfile
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"time"
@@ -37,8 +38,10 @@ func (s *Source) prepare() error {
 	if broken, ok := errors.AsType[*textfile.ArchiveError](textfile.Verify(whole())); ok && !broken.Cut() {
 		return &UnreadableError{Reason: broken.Error()}
 	}
-	if s.o.Format == Lines && !s.o.FindTimes {
-		return nil
+	if s.o.Format == Lines {
+		if err := s.readOpening(whole()); err != nil || !s.o.FindTimes {
+			return err
+		}
 	}
 	return s.survey(whole(), lastChange(info.ModTime()))
 }
@@ -53,12 +56,48 @@ func lastChange(modified time.Time) time.Time {
 	return modified
 }
 
+// readOpening learns from the first lines of a text where it has its times.
+func (s *Source) readOpening(file io.Reader) error {
+	pass, err := New(file, s.o)
+	if err != nil {
+		return err
+	}
+	var found findings
+	lines := 0
+	for ; lines < openingMax; lines++ {
+		record, err := pass.record()
+		if err != nil {
+			break // the pass that stores the file reports it
+		}
+		found.addLine(pass, record)
+		if pass.log.shown >= establishedLines && pass.log.usual.rank >= inHeader {
+			break // a later change of the format must not apply to the first lines
+		}
+	}
+	if wrapper := pass.Counts().Wrapper; wrapper != "" && lines == 1 {
+		return &UnreadableError{Reason: wrapper}
+	}
+	if pass.log.mayBeBanner() && pass.log.rivalShown >= 2 {
+		pass.log.yieldToRival()
+	}
+	if pass.log.usual.rank == inSentence && 2*pass.log.shown < lines && s.o.FindTimes && !s.o.Times.HasLayout() {
+		return &UnreadableError{Reason: fmt.Sprintf("only %d of the first %d lines have a date, and those have it inside a message. "+
+			"Give the layout of the lines' own time with --time-format, or omit --time-format and --key to store them at the present time", pass.log.shown, lines)}
+	}
+	s.log.usual = pass.log.usual
+	if s.log.usual.rank != noRank {
+		s.log.shown = max(pass.log.shown, establishedLines)
+	}
+	return nil
+}
+
 // survey reads the times of a file. It ends after the opening, unless later times say more of earlier ones.
 func (s *Source) survey(file io.Reader, changed time.Time) error {
 	pass, err := New(file, s.o)
 	if err != nil {
 		return err
 	}
+	pass.log = s.log
 	sequence := pass.o.Times.Sequence
 	var found findings
 	for records := 0; records < openingMax || sequence.Learns(); records++ {
@@ -75,19 +114,23 @@ func (s *Source) survey(file io.Reader, changed time.Time) error {
 	if found.ambiguous != nil && !sequence.KnowsOrder() {
 		return found.ambiguous
 	}
-	s.log.usual = pass.log.usual
-	s.log.shown = pass.log.shown
 	next := sequence.Restart(changed)
 	if s.o.Year == 0 && s.o.Format != Lines && !found.followsOneLog(sequence, s.o) {
 		next.Year = 0
 	}
 	s.o.Times.Sequence = next
-	return nil
+	if s.o.Year != 0 || next.Year == 0 || s.o.FirstStored == nil {
+		return nil
+	}
+	next.Year, err = s.storedYear(found.lastLines, next.Year)
+	return err
 }
 
 // findings are those of a survey, beside what its parser learns.
 type findings struct {
 	ambiguous error // of the first line whose date may have its day or its month first
+
+	lastLines []timedLine // two at most, since the very last may have been cut
 
 	stream      string
 	last        time.Time
@@ -103,6 +146,10 @@ func (f *findings) addLine(pass *Source, record loosejson.Record) {
 	switch {
 	case found && stamp.Err == nil:
 		pass.log.last = stamp.Time
+		if pass.o.FirstStored != nil {
+			line := timedLine{at: stamp.Time, number: record.Line, hash: event.LineHash(text), firstYear: pass.o.Times.Sequence.Years().ImpliedFirst}
+			f.lastLines = append(f.lastLines[max(len(f.lastLines)-1, 0):], line)
+		}
 	case errors.Is(stamp.Err, timeparse.ErrAmbiguousOrder) && f.ambiguous == nil:
 		f.ambiguous = unreadableTime(record.Line, stamp.Err)
 	}
@@ -130,23 +177,37 @@ func (f *findings) followsOneLog(s *timeparse.Sequence, o Options) bool {
 	return !f.interrupted && !isShuffled && !isKeyedLoad
 }
 
-// storedYear takes the first time without a year, and returns the year in which an earlier append has stored
-// that record, or 0. A file that was cut short or copied may suggest other years than it did then.
-func (s *Source) storedYear(at time.Time, idAt func(time.Time) event.ID) int {
-	years := s.o.Times.Sequence.Years()
-	if s.o.FirstStored == nil || s.o.Year != 0 || years.Times == 0 {
-		return 0
+// timedLine has what makes a line's id.
+type timedLine struct {
+	at        time.Time
+	number    int
+	hash      uint32
+	firstYear int // of the file, if the line's year is right
+}
+
+// storedYear returns the first year with which an earlier append has stored a file's last lines, or else the
+// year that the file suggests. A file that was cut short or copied may suggest other years than it did then.
+// The first line would prove nothing: a log that is rotated at midnight may begin alike every year.
+func (s *Source) storedYear(lines []timedLine, suggested int) (int, error) {
+	years := []int{suggested}
+	for back := 1; back <= storedYearsMax; back++ {
+		years = append(years, suggested-back)
+	}
+	if len(lines) < 2 {
+		return suggested, nil
 	}
 	var ids []event.ID
-	var offsets []int
-	for offset := -storedYearsMax; offset <= storedYearsMax; offset++ {
-		if other := at.AddDate(offset, 0, 0); other.Unix() > 0 && other.Before(time.Now()) {
-			ids = append(ids, idAt(other))
-			offsets = append(offsets, offset)
+	for _, year := range years {
+		for _, l := range lines {
+			ids = append(ids, event.LineID(l.at.AddDate(year-l.firstYear, 0, 0), uint32(l.number), l.hash))
 		}
 	}
-	if i := s.o.FirstStored(ids); i >= 0 {
-		return years.First + offsets[i]
+	i, err := s.o.FirstStored(ids)
+	switch {
+	case err != nil:
+		return 0, &UnreadableError{Reason: fmt.Sprintf("the times have no year, and the search for an earlier append has failed: %v. Try again, or give --year", err)}
+	case i < 0:
+		return suggested, nil
 	}
-	return 0
+	return years[i/len(lines)], nil
 }

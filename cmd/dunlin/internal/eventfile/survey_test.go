@@ -59,12 +59,41 @@ func TestALineHasOnlyATimeThatStandsWhereTheOthersDo(t *testing.T) {
 		`{"msg":"QUOTED","ts":1767351600.5}` + "\n" + `panic: at QUOTED` + "\n" + `{"time":12,"order":{"time":"QUOTED"},"ts":1767438000}`,
 		`{"log":"due QUOTED","logged":"FIRST"}` + "\n" + `{"log":"QUOTED"}` + "\n" + `{"log":"QUOTED","logged":"NEXT"}`,
 		"Caused by: expired at QUOTED\nINFO [main] FIRST a\nINFO [main] NEXT a",
+		"Build QUOTED\nFIRST a\nNEXT a",
+		"[INFO] QUOTED built\nFIRST a\nNEXT a",
 	} {
 		log = strings.NewReplacer("FIRST", first, "NEXT", next, "QUOTED", quoted).Replace(log)
 		got := readFile(t, log, logOptions(t, "auto"))
 		if got.days() != "26-01-02 26-01-02 26-01-03" || got.counts.Untimed != 1 || got.counts.Jumps != 0 {
 			t.Errorf("%s\n%s, %+v, %v", log, got.days(), got.counts, got.err)
 		}
+	}
+}
+
+func TestADateInAMessageDatesNoFile(t *testing.T) {
+	for _, log := range []string{
+		"10:00:01.123 [main] ERROR a - card expired at 2024-05-31 23:59:59\n",
+		"1793700060.123 5 10.0.0.1 TCP_MISS 2024-05-31 23:59:59\n",
+		"INFO:root:a\nERROR:root:the card expired at 2024-05-31 23:59:59\nINFO:root:b\n",
+	} {
+		if got := readFile(t, log, logOptions(t, "auto")); got.err == nil || len(got.events) > 0 {
+			t.Errorf("%q is stored at %s", log, got.days())
+		}
+	}
+}
+
+func TestALogMayChangeItsFormat(t *testing.T) {
+	log := strings.Repeat("2025-11-03 10:00:00 a\n", 20) + strings.Repeat("2026-01-10T10:00:00+00:00 b\n", 20)
+	got := readFile(t, log, logOptions(t, "auto"))
+	if days := got.days(); !strings.HasPrefix(days, "25-11-03") || !strings.HasSuffix(days, "26-01-10") || got.counts.Untimed >= establishedLines {
+		t.Errorf("%s, %+v", days, got.counts)
+	}
+}
+
+func TestAHoleCostsNoIntactRecord(t *testing.T) {
+	got := read(t, timed("1")+"\n"+`{"time":"2026-11-03T10:00:01Z","da`+strings.Repeat("\x00", 300)+timed("2")+"\n", Options{})
+	if !slices.Equal(got.data(), []string{"1", "2"}) || len(got.refused) != 1 {
+		t.Errorf("%q, %v", got.data(), got.refused)
 	}
 }
 
@@ -117,8 +146,8 @@ func TestAKeyedAppendOfAnyBeginningRepeatsItsIDs(t *testing.T) {
 	lines := []string{"banner\n", "Jan 15 11:00:00 a\n", "Jan 15 11:00:00 a\n", "\tat x\n", "Sep 15 11:00:00 b\n", "Feb 15 11:00:00 c\n"}
 	var stored []event.ID
 	o := Options{Format: Lines, FindTimes: true, Key: "line", Stream: "s"}
-	o.FirstStored = func(ids []event.ID) int {
-		return slices.IndexFunc(ids, func(id event.ID) bool { return slices.Contains(stored, id) })
+	o.FirstStored = func(ids []event.ID) (int, error) {
+		return slices.IndexFunc(ids, func(id event.ID) bool { return slices.Contains(stored, id) }), nil
 	}
 	for _, ev := range readFile(t, strings.Join(lines, ""), o).events {
 		stored = append(stored, ev.ID)
@@ -126,11 +155,15 @@ func TestAKeyedAppendOfAnyBeginningRepeatsItsIDs(t *testing.T) {
 	if len(slices.Compact(slices.Clone(stored))) != len(lines) || !slices.IsSortedFunc(stored, event.ID.Compare) {
 		t.Fatalf("%v", stored)
 	}
-	for count := 2; count <= len(lines); count++ {
+	for count := 3; count <= len(lines); count++ {
 		got := readFile(t, strings.Join(lines[:count], ""), o)
 		if !slices.EqualFunc(got.events, stored[:count], func(ev event.Event, id event.ID) bool { return ev.ID == id }) {
 			t.Errorf("%d lines: %s", count, got.days())
 		}
+	}
+	// A year later, another file begins with the same line.
+	if got := readFile(t, lines[0]+lines[1]+"Jan 15 11:00:01 d\nJan 15 11:00:02 e\n", o); !strings.HasPrefix(got.days(), "26-01-15") {
+		t.Errorf("another file: %s", got.days())
 	}
 }
 
@@ -144,5 +177,8 @@ func TestExportsAreRefusedWithACommand(t *testing.T) {
 		if got := read(t, file, Options{}); got.err == nil || !strings.Contains(got.err.Error(), want) || len(got.events) > 0 {
 			t.Errorf("%.40q: %v", file, got.err)
 		}
+	}
+	if got := readFile(t, `{"Records":[`+record+"]}\n", Options{Format: Lines}); got.err == nil || len(got.events) > 0 {
+		t.Errorf("a wrapper is stored as a line: %v", got.err)
 	}
 }

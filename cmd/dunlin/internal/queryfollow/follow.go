@@ -77,7 +77,10 @@ func printNew(ctx context.Context, c *client.Client, tail client.TailOptions, pr
 		case err != nil:
 			return cmp.Or(addInOrder(unmarked, out), err)
 		case x.Mark != nil:
-			if err := cmp.Or(addInOrder(unmarked, out), out.Mark(x.Mark)); err != nil {
+			if err := addInOrder(unmarked, out); err != nil {
+				return err
+			}
+			if err := out.Mark(x.Mark); err != nil {
 				return err
 			}
 			unmarked = nil

@@ -20,6 +20,8 @@ const (
 	printEvery = 10 * time.Second
 	// failuresMax is how many requests in a row may fail before a peer counts as unreachable.
 	failuresMax = 3
+	// failedSessionsMax is higher, since a change of the catalog fails all open sessions once.
+	failedSessionsMax = 20
 )
 
 // Left returns how many ranges, by keyspace and peer, wait for a requested comparison.
@@ -43,6 +45,8 @@ func unreachable(r *admin.RequestedRepair) string {
 			peers = append(peers, name+" is down")
 		case p.Failures >= failuresMax:
 			peers = append(peers, name+" is unreachable, or refuses the comparison")
+		case p.FailedSessions >= failedSessionsMax:
+			peers = append(peers, "each comparison with "+name+` fails: see "dunlin doctor"`)
 		}
 	}
 	return strings.Join(peers, "; ")

@@ -28,6 +28,7 @@ func TestWaitSucceedsOnlyForItsOwnCompleteComparison(t *testing.T) {
 		"complete":               {[]admin.Repair{status(1, false, busy), status(1, false, done)}, "Each range"},
 		"a dead peer":            {[]admin.Repair{status(1, false, done, down)}, "error: 4 ranges were not compared, because node b (10.0.0.3:7481) is down"},
 		"a peer that fails":      {[]admin.Repair{status(1, false, failing)}, "error: 4 ranges were not compared"},
+		"a range that fails":     {[]admin.Repair{status(1, false, admin.RepairPeer{Alive: true, RangesLeft: 1, FailedSessions: failedSessionsMax})}, "error: 1 range was not compared"},
 		"a peer that died after": {[]admin.Repair{status(1, false, admin.RepairPeer{Node: "b"})}, "Each range"},
 		"a restart":              {[]admin.Repair{{}}, "error: the node has restarted"},
 		"another request after":  {[]admin.Repair{status(2, false, done)}, "error: the node has restarted"},
