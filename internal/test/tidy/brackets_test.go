@@ -12,47 +12,57 @@ import (
 	"testing"
 )
 
-// toleratedFile has one fingerprint for each expression that mixes && and || without brackets, and is
+// A habit is a way of writing that new code must avoid. Its file has one fingerprint for each instance that is
 // older than the rule. Fingerprints have no path and no line, so code can move. The list only shrinks:
 // -update deletes the fingerprints that are no longer used, and never adds any.
-const toleratedFile = "testdata/mixed_operators.txt"
+type habit struct {
+	file string
+	// most is the length of that list. Lower it with the list, and never raise it.
+	most   int
+	find   func(*ast.File) []ast.Node
+	advice string
+}
 
-// toleratedMax is the length of that list. Lower it with the list, and never raise it.
-const toleratedMax = 502
+var mixedOperators = habit{
+	"testdata/mixed_operators.txt", 502, mixedExpressions,
+	"&& and || are mixed without brackets; add them, or name a part of the condition",
+}
 
-func TestMixedOperatorsHaveBrackets(t *testing.T) {
-	content, err := os.ReadFile(toleratedFile)
+func TestMixedOperatorsHaveBrackets(t *testing.T) { mixedOperators.enforce(t) }
+
+func (h habit) enforce(t *testing.T) {
+	content, err := os.ReadFile(h.file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	tolerated := strings.Fields(string(content))
-	if len(tolerated) > toleratedMax {
-		t.Errorf("%s has grown: add brackets to the new expression instead", toleratedFile)
+	if len(tolerated) > h.most {
+		t.Errorf("%s has grown: rewrite the new code instead", h.file)
 	}
-	refused, used := checkBrackets(allSources(t), tolerated)
+	refused, used := h.check(allSources(t), tolerated)
 	for _, at := range refused {
-		t.Errorf("%s: && and || are mixed without brackets; add them, or name a part of the condition", at)
+		t.Errorf("%s: %s", at, h.advice)
 	}
 	switch {
 	case len(used) == len(tolerated):
 	case *update:
-		if err := os.WriteFile(toleratedFile, []byte(strings.Join(used, "\n")+"\n"), 0o644); err != nil {
+		if err := os.WriteFile(h.file, []byte(strings.Join(used, "\n")+"\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	default:
-		t.Errorf("%s lists expressions that are gone: run go test ./internal/test/tidy -update", toleratedFile)
+		t.Errorf("%s lists code that is gone: run go test ./internal/test/tidy -update", h.file)
 	}
 }
 
-// checkBrackets returns the positions of the mixed expressions that are not tolerated, and the
-// fingerprints that were used, sorted. A fingerprint tolerates one expression, so a copy is refused.
+// check returns the positions of the instances that are not tolerated, and the
+// fingerprints that were used, sorted. A fingerprint tolerates one instance, so a copy is refused.
 // Nothing tells a copy from its original, so both positions are returned.
-func checkBrackets(files []sourceFile, tolerated []string) (refused, used []string) {
+func (h habit) check(files []sourceFile, tolerated []string) (refused, used []string) {
 	positions := map[string][]string{}
 	for _, f := range files {
-		for _, e := range mixedExpressions(f.ast) {
-			sum := fingerprint(e)
-			positions[sum] = append(positions[sum], f.at(e.Pos()))
+		for _, n := range h.find(f.ast) {
+			sum := fingerprint(n)
+			positions[sum] = append(positions[sum], f.at(n.Pos()))
 		}
 	}
 	allowed := map[string]int{}
@@ -72,7 +82,7 @@ func checkBrackets(files []sourceFile, tolerated []string) (refused, used []stri
 
 // mixedExpressions returns each || that has an && as a direct operand. Brackets are nodes of the tree,
 // and && binds tighter, so no other shape mixes the two.
-func mixedExpressions(file *ast.File) (found []ast.Expr) {
+func mixedExpressions(file *ast.File) (found []ast.Node) {
 	isAnd := func(e ast.Expr) bool {
 		binary, ok := e.(*ast.BinaryExpr)
 		return ok && binary.Op == token.LAND
@@ -89,7 +99,7 @@ func mixedExpressions(file *ast.File) (found []ast.Expr) {
 // fingerprint hashes the names, literals and operators of an expression. It leaves out the layout, the
 // case of names, and what precedes a dot, which all change when code moves to another package:
 // "isWord(c)" and "words.IsWord(c)" have the same fingerprint.
-func fingerprint(e ast.Expr) string {
+func fingerprint(e ast.Node) string {
 	hash := sha256.New()
 	qualifiers := map[ast.Node]bool{}
 	ast.Inspect(e, func(n ast.Node) bool {
@@ -131,7 +141,7 @@ func TestTheRuleOfBrackets(t *testing.T) {
 		"the old one and a new one": {[]string{old, "a && b || c"}, 1, 1},
 		"the old one and its copy":  {[]string{old, old}, 2, 1},
 	} {
-		refused, used := checkBrackets([]sourceFile{fileWith(t, "other/any_test.go", c.expressions...)}, tolerated)
+		refused, used := mixedOperators.check([]sourceFile{fileWith(t, "other/any_test.go", c.expressions...)}, tolerated)
 		if len(refused) != c.refused || len(used) != c.used {
 			t.Errorf("%s: refused %v and tolerated %d, want %d and %d", name, refused, len(used), c.refused, c.used)
 		}
