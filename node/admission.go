@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/copyguard"
 	"github.com/dunlindb/dunlin/internal/measure/metric"
+	"github.com/dunlindb/dunlin/node/internal/roster"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
@@ -23,7 +24,7 @@ import (
 func (n *Node) openAdmission() (err error) {
 	n.admission, err = copyguard.Open(copyguard.Env{
 		Key: n.key, Meta: n.engine.Meta(), Catalog: n.catalog, Transport: n.transport, Seeds: n.seeds(),
-		Fence: n.replica.Fence, Horizon: n.highestHorizon, Reachable: liveness{n}.Reachable,
+		Fence: n.replica.Fence, Horizon: n.highestHorizon, Reachable: n.peers.Reachable,
 		CountBoot: n.engine.CountBoot, Recovered: n.engine.LogPosition().Recovered(), Now: n.env.Physical, Logger: n.log,
 	})
 	if err != nil {
@@ -62,7 +63,7 @@ func (n *Node) awaitAdmission(ctx context.Context, g *group) error {
 		return err
 	}
 	if v := n.catalog.View(); v != nil {
-		n.setPeers(v)
+		n.peers.Set(v)
 	}
 	g.start("admission", n.admission.Run)
 	return nil
@@ -89,7 +90,7 @@ func (n *Node) admit(h wire.Hello) error {
 	case err != nil:
 		return err
 	}
-	if v := n.replica.View(); v != nil && !isPeer(v, h.Node) {
+	if v := n.replica.View(); v != nil && !roster.IsPeer(v, h.Node) {
 		return fmt.Errorf("node %s is %w %s", h.Node, errNotInView, v.Version)
 	}
 	return n.admission.Accept(h)

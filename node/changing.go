@@ -38,7 +38,7 @@ func (n *Node) planMoves(ctx context.Context, r client.ChangeRequest) (client.La
 	if err != nil {
 		return plan, err
 	}
-	with := planning.Plan{Document: *doc, Self: n.Self(), Alive: n.alive}
+	with := planning.Plan{Document: *doc, Self: n.Self(), Alive: n.peers.AliveOrSelf}
 	if r.Queue {
 		err := n.planReplication(ctx, with, &r, &plan)
 		return plan, err
@@ -85,7 +85,7 @@ func (n *Node) planMoves(ctx context.Context, r client.ChangeRequest) (client.La
 
 // madeWay is the document without a step of replication that a request would return to the queue.
 func (n *Node) madeWay(doc *document.Document, r *client.ChangeRequest, plan *client.LayoutPlan) (*document.Document, error) {
-	next, err := doc.MakeWay(r, n.alive)
+	next, err := doc.MakeWay(r, n.peers.AliveOrSelf)
 	if errors.Is(err, document.ErrUnchanged) {
 		return doc, nil
 	}
@@ -232,7 +232,7 @@ func (n *Node) Change(ctx context.Context, r client.ChangeRequest) (client.Layou
 		return plan, errStill
 	}
 	r.AcceptDataLoss = len(plan.Losses) > 0 // only then have the others confirmed that the nodes are dead
-	if err := n.catalog.Change(ctx, &r, n.alive); err != nil {
+	if err := n.catalog.Change(ctx, &r, n.peers.AliveOrSelf); err != nil {
 		return plan, err
 	}
 	plan.Started = true

@@ -85,7 +85,7 @@ func (c clusterCollector) collectMembers(to chan<- prometheus.Metric, v *schema.
 		m := v.Ring.Member(uint16(i))
 		id := m.ID.String()
 		address := n.transport.Where(transport.Peer{ID: m.ID, Address: m.Internode})
-		up := oneIf(n.alive(m.ID))
+		up := oneIf(n.peers.AliveOrSelf(m.ID))
 		if m.Voter {
 			voters++
 			liveVoters += up

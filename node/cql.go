@@ -106,7 +106,7 @@ func (d *cqlDoor) tellNodes(ctx context.Context) (idle bool, err error) {
 		node := cql.Node{ID: p.ID, Address: d.tables.Locate(ctx, p.CQL), Tokens: p.Tokens}
 		if p.ID == n.Self() {
 			node.Up = n.catalog.Hello().Start
-		} else if (liveness{n}).Reachable(p.ID) {
+		} else if n.peers.Reachable(p.ID) {
 			node.Up = starts[p.ID]
 		}
 		if node.Address.IsValid() {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
 	"github.com/dunlindb/dunlin/node/internal/fitness"
-	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/storage"
 )
 
@@ -63,28 +62,6 @@ func (n *Node) rowBytes() uint64 {
 
 func (n *Node) newOutlier() *fitness.Outlier {
 	return fitness.NewOutlier(fitness.OutlierEnv{
-		Ceiling: n.ceiling, Peers: n.failoverPeers, Call: n.transport.ControlTo, Panics: n.panics,
+		Ceiling: n.ceiling, Peers: n.peers.FailoverPeers, Call: n.transport.ControlTo, Panics: n.panics,
 	})
-}
-
-// failoverPeers lists the reachable members of this node's datacenter, which share its load balancer
-// and its clients. If there are none, it lists those of the other datacenters.
-func (n *Node) failoverPeers() []ring.NodeID {
-	r := n.View().Ring
-	self, isMember := r.Index(n.Self())
-	var near, far []ring.NodeID
-	for i := range uint16(r.Members()) {
-		m := r.Member(i)
-		switch {
-		case m.ID == n.Self() || !(liveness{n}).Reachable(m.ID):
-		case isMember && m.Datacenter == r.Member(self).Datacenter:
-			near = append(near, m.ID)
-		default:
-			far = append(far, m.ID)
-		}
-	}
-	if len(near) == 0 {
-		return far
-	}
-	return near
 }

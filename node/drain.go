@@ -22,5 +22,5 @@ func (n *Node) drain(g *group) {
 
 // LocallyReady reports whether the node would be ready if it reached a quorum.
 func (n *Node) LocallyReady() bool {
-	return n.serving.Load() && n.stalledReads() == nil && n.unfit() == nil && n.unresolved() == nil
+	return n.serving.Load() && n.stalledReads() == nil && n.unfit() == nil && n.peers.Unresolved() == nil
 }

@@ -40,7 +40,7 @@ func (n *Node) openAntiEntropy() error {
 		WantedBaselines: n.replica.WantedBaselines,
 		ReceivePacks:    func(v *schema.View) (antientropy.Reception, error) { return n.replica.ReceivePacks(v) },
 		Engine:          n.engine, Clock: n.clock,
-		Call: n.transport.ControlTo, Alive: liveness{n}.Alive, OnCorrupt: n.replica.Quarantine,
+		Call: n.transport.ControlTo, Alive: n.peers.Alive, OnCorrupt: n.replica.Quarantine,
 		Pace: n.pace, Hints: holdings{n}, Abstains: n.replica.Abstains, LostLog: n.replica.LostLog, RecordLoss: n.recordLostRows,
 		Logger: n.log, Registerer: n.env.Registry,
 	}
@@ -103,7 +103,7 @@ func (n *Node) openHints(store *storage.Hints) (err error) {
 		return nil
 	}
 	n.hints, err = hinted.New(n.cfg.hints(), hinted.Env{
-		Hints: store, Self: n.catalog.Self(), View: n.catalog.View, Alive: liveness{n}.Alive,
+		Hints: store, Self: n.catalog.Self(), View: n.catalog.View, Alive: n.peers.Alive,
 		Apply: func(to ring.NodeID, g *wire.Group, deadline time.Time, sink wire.Sink, tag uint32) {
 			n.transport.Apply(to, g, deadline, sink, tag)
 		},
@@ -191,7 +191,6 @@ func (r *returns) step(context.Context) (idle bool, err error) {
 	if v == nil {
 		return true, nil
 	}
-	live := liveness{r.n}
 	me, member := v.Ring.Index(r.n.Self())
 	for i := range v.Ring.Members() {
 		m := v.Ring.Member(uint16(i))
@@ -199,7 +198,7 @@ func (r *returns) step(context.Context) (idle bool, err error) {
 		if id == r.n.Self() {
 			continue
 		}
-		alive := live.Alive(id)
+		alive := r.n.peers.Alive(id)
 		if alive && !r.alive[id] {
 			r.n.welcome(id, m.State == ring.Joining || member && v.Ring.Member(me).State == ring.Joining)
 		}
@@ -233,10 +232,9 @@ func (n *Node) Hints() admin.Hints {
 		return admin.Hints{}
 	}
 	all := admin.Hints{Enabled: true, Targets: []admin.HintTarget{}}
-	live := liveness{n}
 	for _, t := range n.hints.Status() {
 		all.Targets = append(all.Targets, admin.HintTarget{
-			Node: t.Target.String(), Alive: t.Target == n.Self() || live.Alive(t.Target), Plain: hintQueue(t.Plain), Counted: hintQueue(t.Counted),
+			Node: t.Target.String(), Alive: t.Target == n.Self() || n.peers.Alive(t.Target), Plain: hintQueue(t.Plain), Counted: hintQueue(t.Counted),
 		})
 	}
 	return all

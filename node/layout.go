@@ -18,7 +18,7 @@ func (n *Node) Layout() *admin.Layout {
 	if doc == nil || v == nil {
 		return nil
 	}
-	l := &admin.Layout{CatalogVersion: v.Version.Number, Ranges: token.Ranges, ReplicationChanges: doc.ReplicationChanges(n.alive)}
+	l := &admin.Layout{CatalogVersion: v.Version.Number, Ranges: token.Ranges, ReplicationChanges: doc.ReplicationChanges(n.peers.AliveOrSelf)}
 	for _, k := range doc.Schema.Keyspaces {
 		if placement, ok := v.PlacementOf(k.Name); ok && !k.Offline() { // the view may be a version behind
 			row := keyspaceLayout(v.Ring, placement)

@@ -39,7 +39,7 @@ func (n *Node) watch() {
 		}
 		return 1
 	})
-	set.GaugeFunc("ranges_without_quorum", "Ranges for which this node cannot reach a quorum of replicas, in at least one keyspace.", func() float64 { return float64(n.rangesWithoutQuorum()) })
+	set.GaugeFunc("ranges_without_quorum", "Ranges for which this node cannot reach a quorum of replicas, in at least one keyspace.", func() float64 { return float64(n.peers.RangesWithoutQuorum()) })
 	set.Gauge("clock_max_skew_seconds", "The setting clock.max_skew.").Set(n.cfg.Clock.MaxSkew.Seconds())
 	set.GaugeFunc("scheduler_latency_p99_seconds", "The 99th percentile of the time that goroutines waited for a processor, in about the last minute. Above a few milliseconds, the node is short of CPU.", new(schedwait.Meter).P99)
 	n.env.Registry.MustRegister(clusterCollector{n})

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -30,11 +29,11 @@ import (
 	"github.com/dunlindb/dunlin/internal/measure/traffic"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/login"
-	"github.com/dunlindb/dunlin/membership"
 	"github.com/dunlindb/dunlin/node/internal/expiry"
 	"github.com/dunlindb/dunlin/node/internal/fitness"
 	"github.com/dunlindb/dunlin/node/internal/reopen"
 	"github.com/dunlindb/dunlin/node/internal/report"
+	"github.com/dunlindb/dunlin/node/internal/roster"
 	"github.com/dunlindb/dunlin/node/internal/sizelimit"
 	"github.com/dunlindb/dunlin/node/internal/undo"
 	"github.com/dunlindb/dunlin/rebalance"
@@ -71,6 +70,7 @@ type Node struct {
 	outlier     *fitness.Outlier
 	fitness     *fitness.Monitor
 	transport   *transport.Transport
+	peers       *roster.Roster
 	catalog     *catalog.Catalog
 	admission   *copyguard.Guard
 	replica     *replica.Replica
@@ -95,12 +95,6 @@ type Node struct {
 	doors       *frontDoors
 	cql         *cqlDoor
 	listeners   []net.Listener
-
-	mu         sync.Mutex // guards membership, which exists once the node is a member
-	membership *membership.Membership
-
-	peersMu   sync.Mutex // guards peersView, and orders the calls of setPeers
-	peersView *schema.View
 
 	gone      chan error            // one slot: why this node is no member any more
 	adopted   chan struct{}         // one slot: the catalog has changed
@@ -161,6 +155,10 @@ func (n *Node) build() error {
 		return err
 	}
 	caller.Transport = n.transport
+	n.peers = roster.New(roster.Env{
+		Catalog: n.catalog, Transport: n.transport, Internode: n.cfg.addresses().Internode, Seeds: n.seeds(), Logger: n.log,
+		Unmet: func(id ring.NodeID) bool { return n.admission.Unmet(id) }, // which is built later
+	})
 	n.outlier = n.newOutlier()
 	n.replica, err = replica.New(n.cfg.replica(), replica.Env{
 		Engine: n.engine, Self: n.catalog.Self(), View: n.catalog.View, CatchUp: n.catalog.CatchUp,
@@ -203,7 +201,7 @@ func (n *Node) openCoordinator() (err error) {
 		return fmt.Errorf("node: register metrics: %w", err)
 	}
 	env := coordinator.Env{
-		Self: n.catalog.Self(), View: n.catalog.View, Peers: n.transport, Liveness: liveness{n}, Clock: n.clock,
+		Self: n.catalog.Self(), View: n.catalog.View, Peers: n.transport, Liveness: n.peers, Clock: n.clock,
 		CatchUp: n.catalog.CatchUp, Unfit: n.unfit, Stalled: n.stalled, StalledReads: n.stalledReads, Rand: n.env.random(2),
 		Logger: n.log, Registerer: n.metrics.traffic, TableMetrics: n.metrics.tables, Samples: n.staleness, Panics: n.panics,
 		Increment:    n.registerIncrement(),
@@ -226,8 +224,9 @@ func (n *Node) openCatalog(caller catalog.Caller, ceiling hlc.Timestamp) error {
 		Key:     ring.Key(n.key.Public().(ed25519.PublicKey)),
 		Entropy: n.env.Entropy, Rand: n.env.random(1), OnAdopt: n.adopt, OnGone: n.onGone, OnJoin: n.auditJoin, Now: n.wall.Now,
 		Passed: func(t hlc.Timestamp) bool { return !t.Time().After(n.wall.Now().Add(n.cfg.Clock.MaxSkew)) },
-		Token:  n.token, Alive: liveness{n}.Reachable, Space: n.space.Check, Stalled: n.ceiling.Stalled, StalledAdoption: n.stalledReplica,
+		Token:  n.token, Space: n.space.Check, Stalled: n.ceiling.Stalled, StalledAdoption: n.stalledReplica,
 		Logger: n.log, Registerer: n.env.Registry, Panics: n.panics, MaxFeatureLevel: n.env.MaxFeatureLevel,
+		Alive: func(id ring.NodeID) bool { return n.peers.Reachable(id) }, // which is built later
 	})
 	if err != nil {
 		return err
@@ -366,7 +365,7 @@ func (n *Node) adopt(v *schema.View) error {
 	if err := n.replica.Adopt(ctx, v); err != nil {
 		return err
 	}
-	n.setPeers(v)
+	n.peers.Set(v)
 	if n.antientropy != nil {
 		n.antientropy.Wake()
 	}
@@ -374,68 +373,6 @@ func (n *Node) adopt(v *schema.View) error {
 		conc.Signal(job)
 	}
 	return nil
-}
-
-// setPeers tells transport and membership whom to be in touch with, by the newest view that it was
-// given. The catalog passes a view before it is visible, so the start of the node may pass an
-// older one afterwards. That one would drop a joiner, whose join would then wait for ever.
-func (n *Node) setPeers(v *schema.View) {
-	n.peersMu.Lock()
-	defer n.peersMu.Unlock()
-	if n.peersView != nil && n.peersView.Version.After(v.Version) {
-		v = n.peersView
-	}
-	n.peersView = v
-
-	n.transport.SetPeers(dialledPeers(v, n.catalog.Self()))
-	if m := n.gossip(); m != nil {
-		m.SetPeers(n.gossipPeers(v))
-		version, hash := n.catalog.Durable()
-		if err := m.SetKey(n.catalog.GossipKey(), version); err != nil {
-			n.log.Error("could not apply the new gossip key; the previous one stays in use", "error", err)
-		}
-		m.SetNotice(membership.Notice{Version: version, Hash: hash, Internode: n.cfg.catalog().Addresses.Internode, Start: n.catalog.Hello().Start})
-	}
-}
-
-// isPeer reports whether requests are exchanged with a node: a member that was not given
-// up by a recovery, which is for good.
-func isPeer(v *schema.View, id ring.NodeID) bool {
-	i, member := v.Ring.Index(id)
-	return member && (v.Ring.Member(i).State != ring.Dead || v.Ring.Member(i).Voter)
-}
-
-func (n *Node) gossip() *membership.Membership {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.membership
-}
-
-// liveness joins what transport and gossip know.
-type liveness struct{ n *Node }
-
-// Alive reports whether a peer can be expected to answer a write: it can be reached,
-// and does not let all of them wait for too long.
-func (l liveness) Alive(id ring.NodeID) bool {
-	return l.n.transport.Peer(id).OwesWrites <= coordinator.Patience && l.Reachable(id)
-}
-
-// Reachable reports whether the stream to a peer is open, and gossip has not seen the process
-// at its other end die.
-func (l liveness) Reachable(id ring.NodeID) bool {
-	if !l.n.transport.Peer(id).Connected {
-		return false
-	}
-	s := l.gossiped(id)
-	return s.Alive || !s.Dead(l.n.transport.StartOf(id))
-}
-
-// gossiped is what gossip knows of a peer. Before gossip has started, it has heard of none.
-func (l liveness) gossiped(id ring.NodeID) membership.Status {
-	if m := l.n.gossip(); m != nil {
-		return m.Status(id)
-	}
-	return membership.Status{}
 }
 
 // Coordinator is the node's coordinator, for callers in the same process.

@@ -28,8 +28,8 @@ func TestAnOlderViewRemovesNoPeer(t *testing.T) {
 	newer := kit.Cluster(t, members, 1).View()
 	newer.Version = older.Version.Next()
 
-	n.setPeers(newer)
-	n.setPeers(older)
+	n.peers.Set(newer)
+	n.peers.Set(older)
 	if peers := n.transport.Status(); len(peers) != 2 {
 		t.Errorf("the node has %d peers, want 2", len(peers))
 	}

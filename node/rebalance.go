@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/rebalance"
-	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -20,7 +19,7 @@ func (n *Node) openRebalance() (err error) {
 		return nil
 	}
 	n.rebalance, err = rebalance.New(n.cfg.rebalance(), rebalance.Env{
-		Self: n.catalog.Self(), Replica: n.replica, Engine: n.engine, Stored: n.rowBytes, Catalog: n.catalog, Ask: n.transport.ControlTo, Alive: liveness{n}.Alive,
+		Self: n.catalog.Self(), Replica: n.replica, Engine: n.engine, Stored: n.rowBytes, Catalog: n.catalog, Ask: n.transport.ControlTo, Alive: n.peers.Alive,
 		Verified: n.antientropy.VerifiedBy, Moved: n.antientropy.Moved, Held: n.held, Abstains: n.replica.Abstains,
 		Logger: n.log, Registerer: n.env.Registry,
 	})
@@ -57,7 +56,7 @@ func (n *Node) held() (hints int64) {
 	}
 	for _, s := range n.hints.Status() {
 		hints += s.Counted.Hints - s.Counted.Damaged
-		if (liveness{n}).Alive(s.Target) {
+		if n.peers.Alive(s.Target) {
 			hints += s.Plain.Hints
 		}
 	}
@@ -102,6 +101,3 @@ var errStill = errors.New("node: data cannot be moved while anti-entropy is turn
 
 // errNoJoin refuses to join, and those that ask to: a new node gets its data by anti-entropy.
 var errNoJoin = errors.New("node: cannot join while anti-entropy is turned off: set antientropy.enabled to true, on the members too")
-
-// alive reports whether a member answers, this node included.
-func (n *Node) alive(id ring.NodeID) bool { return id == n.Self() || liveness{n}.Alive(id) }

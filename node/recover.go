@@ -25,7 +25,7 @@ func (n *Node) Recover(ctx context.Context, r client.RecoverRequest) error {
 	if r.DryRun {
 		do = n.catalog.CheckRecovery
 	}
-	return do(ctx, survivors, r.Reason, n.wall.Now(), n.alive)
+	return do(ctx, survivors, r.Reason, n.wall.Now(), n.peers.AliveOrSelf)
 }
 
 // PlanRecovery says what Recover would lose and suspend, or what keeps it from its work.
@@ -35,7 +35,7 @@ func (n *Node) PlanRecovery(ctx context.Context, r client.RecoverRequest) (clien
 		return client.RecoveryPlan{}, err
 	}
 	// The check also fetches the newest catalog of any survivor, from which the recovery would start.
-	if err := n.catalog.CheckRecovery(ctx, survivors, r.Reason, n.wall.Now(), n.alive); err != nil {
+	if err := n.catalog.CheckRecovery(ctx, survivors, r.Reason, n.wall.Now(), n.peers.AliveOrSelf); err != nil {
 		return client.RecoveryPlan{}, err
 	}
 	doc := n.catalog.Document()
@@ -101,7 +101,7 @@ func (n *Node) explainRefusal(doc *document.Document, kind string, refusal error
 	}
 	voters, alive := doc.Layout.Voters(), 0
 	for _, m := range voters {
-		if n.alive(m.ID) {
+		if n.peers.AliveOrSelf(m.ID) {
 			alive++
 		}
 	}

@@ -17,8 +17,8 @@ func (n *Node) newReporter() *report.Reporter {
 	env := report.Env{
 		Self: n.Self(), Version: n.cfg.Version, DataDir: absolute(n.cfg.DataDir), Started: n.started,
 		Physical: n.env.Physical, Now: n.wall.Now, View: n.View, Document: n.catalog.Document, Panics: n.panics,
-		Call: n.transport.ControlTo, Peers: n.transport.Status, Gossip: liveness{n}.gossiped,
-		Reachable: liveness{n}.Reachable, Alive: n.alive, Progress: n.Progress,
+		Call: n.transport.ControlTo, Peers: n.transport.Status, Gossip: n.peers.Gossiped,
+		Reachable: n.peers.Reachable, Alive: n.peers.AliveOrSelf, Progress: n.Progress,
 		Unready: n.Unready, Stalled: n.ceiling.Stalled, Insecurity: n.insecurity, Clock: n.fitness.Report, Certificate: n.certificateReport, LastCrash: n.reportedCrash,
 		Disk: reportedDisk{n.engine, n.figures.volume}, DiskSpeed: n.diskWatch.State,
 		Stored: n.rowBytes, Quarantined: n.quarantined, Abstains: n.replica.Abstains, Retention: n.retentionReport,

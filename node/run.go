@@ -17,6 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/node/internal/fitness"
 	"github.com/dunlindb/dunlin/node/internal/reopen"
 	"github.com/dunlindb/dunlin/node/internal/report"
+	"github.com/dunlindb/dunlin/node/internal/roster"
 	"github.com/dunlindb/dunlin/node/internal/sizelimit"
 	"github.com/dunlindb/dunlin/node/internal/undo"
 	"github.com/dunlindb/dunlin/ring"
@@ -98,7 +99,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	if n.hints != nil {
 		g.start("hints", n.hints.Run)
 	}
-	g.start("search", n.job(job{name: "search", every: searchEvery, step: (&searcher{n: n}).step}))
+	g.start("search", n.job(job{name: "search", every: roster.SearchEvery, step: n.peers.Search}))
 	g.start("returns", n.job(job{name: "returns", every: returnsEvery, step: newReturns(n).step}))
 	if n.antientropy != nil {
 		g.start("antientropy", n.antientropy.Run)
@@ -218,10 +219,7 @@ func (n *Node) startGossip(g *group) error {
 	if err != nil {
 		return fmt.Errorf("node: gossip (listen.gossip_port): %w", err)
 	}
-	n.mu.Lock()
-	n.membership = m
-	n.mu.Unlock()
-	n.setPeers(n.View())
+	n.peers.UseGossip(m)
 	g.start("membership", m.Run)
 	return nil
 }
@@ -243,22 +241,14 @@ func (n *Node) Unready() []string {
 	if err := n.unfit(); err != nil {
 		reasons = append(reasons, err.Error())
 	}
-	if err := n.unresolved(); err != nil {
+	if err := n.peers.Unresolved(); err != nil {
 		reasons = append(reasons, err.Error())
 	}
-	if r := n.reach(); r.ranges+r.local == 0 && r.need > 0 {
-		reasons = append(reasons, fmt.Sprintf("this node reaches at most %d of the %d replicas that a quorum needs, in every range", r.most, r.need))
+	if err := n.peers.Isolation(); err != nil {
+		reasons = append(reasons, err.Error())
 		if moved := n.catalog.Moved(); moved != nil {
 			reasons = append(reasons, moved.Advice())
 		}
 	}
 	return reasons
-}
-
-// unresolved says why other nodes and drivers cannot find this node by its advertised name; nil: they can.
-func (n *Node) unresolved() error {
-	if g := n.gossip(); g != nil {
-		return g.Unresolved()
-	}
-	return nil
 }

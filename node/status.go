@@ -33,7 +33,7 @@ func (n *Node) Status() (admin.Status, error) {
 	doc := n.catalog.Document()
 	s.Cluster, s.ClusterID, s.Generation = doc.Name, v.Cluster.String(), v.Version.Generation
 	addHistory(&s, doc)
-	s.ReplicationChanges = doc.ReplicationChanges(n.alive)
+	s.ReplicationChanges = doc.ReplicationChanges(n.peers.AliveOrSelf)
 	s.CatalogVersion, s.Protected = v.Version.Number, doc.Protected()
 	if all := doc.Authorities.At(n.wall.Now()); len(all) > 1 {
 		s.NextCA = new(all[1].From)
@@ -46,7 +46,7 @@ func (n *Node) Status() (admin.Status, error) {
 	if lost := n.insecurity(); lost != "" {
 		s.Warnings = append(s.Warnings, lost)
 	}
-	s.RangesWithoutQuorum = n.rangesWithoutQuorum()
+	s.RangesWithoutQuorum = n.peers.RangesWithoutQuorum()
 	keyspaces, placements := keyspaceStatus(doc, v)
 	s.Keyspaces = keyspaces
 	s.Members = n.memberStatus(v, placements)
@@ -95,7 +95,6 @@ func (n *Node) measureSizes(v *schema.View) (statusSizes, error) {
 
 func (n *Node) memberStatus(v *schema.View, placements []int) []admin.Member {
 	owned, held := shares(v.Ring, placements...)
-	alive := liveness{n}
 	var all []admin.Member
 	for i := range v.Ring.Members() {
 		m := v.Ring.Member(uint16(i))
@@ -107,12 +106,10 @@ func (n *Node) memberStatus(v *schema.View, placements []int) []admin.Member {
 		if m.ID == n.Self() {
 			row.Self, row.Alive = true, true
 		} else {
-			row.Alive = alive.Alive(m.ID)
+			row.Alive = n.peers.Alive(m.ID)
 		}
-		if g := n.gossip(); g != nil {
-			if s := g.Status(m.ID); !s.Since.IsZero() && (s.Alive == row.Alive || row.Self) {
-				row.Since = &s.Since // gossip lags behind transport: until it agrees there is no time to tell
-			}
+		if s := n.peers.Gossiped(m.ID); !s.Since.IsZero() && (s.Alive == row.Alive || row.Self) {
+			row.Since = &s.Since // gossip lags behind transport: until it agrees there is no time to tell
 		}
 		all = append(all, row)
 	}

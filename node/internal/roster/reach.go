@@ -1,6 +1,8 @@
-package node
+package roster
 
 import (
+	"fmt"
+
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -16,20 +18,25 @@ type reach struct {
 	need   int // for a quorum; 0: the node is no member
 }
 
-// reach looks at who is alive now.
-func (n *Node) reach() reach {
-	v := n.View()
+// Isolation says why this node has neither a quorum nor a local one in any range; nil if it has,
+// or is no member.
+func (r *Roster) Isolation() error {
+	v := r.env.Catalog.View()
 	if v == nil {
-		return reach{}
+		return nil
 	}
-	return reachOf(v, n.Self(), n.aliveMembers(v))
+	now := reachOf(v, r.env.Catalog.Self(), r.aliveMembers(v))
+	if now.ranges+now.local > 0 || now.need == 0 {
+		return nil
+	}
+	return fmt.Errorf("this node reaches at most %d of the %d replicas that a quorum needs, in every range", now.most, now.need)
 }
 
 // aliveMembers tells for each member of a view whether it is alive.
-func (n *Node) aliveMembers(v *schema.View) []bool {
+func (r *Roster) aliveMembers(v *schema.View) []bool {
 	alive := make([]bool, v.Ring.Members())
 	for i := range alive {
-		alive[i] = n.alive(v.Ring.Member(uint16(i)).ID)
+		alive[i] = r.AliveOrSelf(v.Ring.Member(uint16(i)).ID)
 	}
 	return alive
 }
@@ -44,13 +51,13 @@ func aliveReplicas(at *quorum.Place, alive []bool) (found quorum.Replicas) {
 	return found
 }
 
-// rangesWithoutQuorum is withoutQuorum by who is alive now.
-func (n *Node) rangesWithoutQuorum() int {
-	v := n.View()
+// RangesWithoutQuorum counts the ranges in which at least one keyspace has no quorum now.
+func (r *Roster) RangesWithoutQuorum() int {
+	v := r.env.Catalog.View()
 	if v == nil {
 		return 0
 	}
-	return withoutQuorum(v, n.Self(), n.aliveMembers(v))
+	return withoutQuorum(v, r.env.Catalog.Self(), r.aliveMembers(v))
 }
 
 // withoutQuorum counts the ranges in which at least one keyspace has no quorum of live replicas.
