@@ -35,6 +35,7 @@ import (
 	"github.com/dunlindb/dunlin/node/internal/report"
 	"github.com/dunlindb/dunlin/node/internal/roster"
 	"github.com/dunlindb/dunlin/node/internal/sizelimit"
+	"github.com/dunlindb/dunlin/node/internal/topology"
 	"github.com/dunlindb/dunlin/node/internal/undo"
 	"github.com/dunlindb/dunlin/rebalance"
 	"github.com/dunlindb/dunlin/replica"
@@ -90,6 +91,7 @@ type Node struct {
 	staleness   *staleness.Recorder
 	backups     *backupSource
 	rebalance   *rebalance.Driver // nil: anti-entropy is switched off
+	topology    *topology.Manager
 	logins      *login.Logins
 	ids         *event.IDs // of all doors
 	doors       *frontDoors
@@ -178,6 +180,7 @@ func (n *Node) build() error {
 	if n.rejects, err = rejects.NewRecorder(n.log, n.env.Registry); err != nil {
 		return fmt.Errorf("node: register metrics: %w", err)
 	}
+	n.topology = topology.New(topology.Env{Catalog: n.catalog, Driver: n.rebalance, Alive: n.peers.AliveOrSelf, Now: n.wall.Now})
 	n.backups = n.newBackupSource()
 	n.reopener = n.newReopener()
 	n.consumers = n.newConsumerGroups()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/dunlindb/dunlin/node/internal/topology"
 	"github.com/dunlindb/dunlin/rebalance"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -67,7 +68,7 @@ func (n *Node) held() (hints int64) {
 func (n *Node) move(from wire.Hello) ([]byte, error) {
 	v := n.View()
 	if v == nil || n.rebalance == nil {
-		return nil, wire.Refuse("off", "%v", errStill)
+		return nil, wire.Refuse("off", "%v", topology.ErrStill)
 	}
 	if err := onlyMembers(v, from); err != nil {
 		return nil, err
@@ -95,9 +96,6 @@ func (n *Node) awaitGone(ctx context.Context) error {
 
 // errHolding refuses hints on a node that is on its way out.
 var errHolding = errors.New("this node is joining or leaving, and stores no hints or batches for other nodes")
-
-// errStill refuses changes where nothing can be moved.
-var errStill = errors.New("node: data cannot be moved while anti-entropy is turned off: set antientropy.enabled to true")
 
 // errNoJoin refuses to join, and those that ask to: a new node gets its data by anti-entropy.
 var errNoJoin = errors.New("node: cannot join while anti-entropy is turned off: set antientropy.enabled to true, on the members too")

@@ -104,7 +104,9 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	if n.antientropy != nil {
 		g.start("antientropy", n.antientropy.Run)
 		g.start("purge", n.job(job{name: "purge", every: n.cfg.antientropy().Purge.Every, step: n.antientropy.Purge}))
-		g.start("recovery loss", n.countRecoveryLoss)
+		g.start("recovery loss", func(ctx context.Context) error {
+			return n.topology.CountRecoveryLoss(ctx, n.antientropy.CountRecoveryLoss)
+		})
 	}
 	if n.rebalance != nil {
 		g.start("pace", n.job(job{name: "pace", every: n.cfg.coordinator().Pace.Window, step: n.keepPace}))

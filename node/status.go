@@ -7,6 +7,7 @@ import (
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/node/internal/topology"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 )
@@ -47,7 +48,7 @@ func (n *Node) Status() (admin.Status, error) {
 		s.Warnings = append(s.Warnings, lost)
 	}
 	s.RangesWithoutQuorum = n.peers.RangesWithoutQuorum()
-	keyspaces, placements := keyspaceStatus(doc, v)
+	keyspaces, placements := topology.Keyspaces(doc, v)
 	s.Keyspaces = keyspaces
 	s.Members = n.memberStatus(v, placements)
 	s.Tables = n.tableStatus(v, sizes.Stats)
@@ -94,7 +95,7 @@ func (n *Node) measureSizes(v *schema.View) (statusSizes, error) {
 }
 
 func (n *Node) memberStatus(v *schema.View, placements []int) []admin.Member {
-	owned, held := shares(v.Ring, placements...)
+	owned, held := topology.Shares(v.Ring, placements...)
 	var all []admin.Member
 	for i := range v.Ring.Members() {
 		m := v.Ring.Member(uint16(i))

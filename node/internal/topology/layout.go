@@ -1,4 +1,4 @@
-package node
+package topology
 
 import (
 	"maps"
@@ -13,12 +13,12 @@ import (
 )
 
 // Layout sums up the owner table; nil before this node is a member.
-func (n *Node) Layout() *admin.Layout {
-	doc, v := n.catalog.Document(), n.View()
+func (t *Manager) Layout() *admin.Layout {
+	doc, v := t.env.Catalog.Document(), t.env.Catalog.View()
 	if doc == nil || v == nil {
 		return nil
 	}
-	l := &admin.Layout{CatalogVersion: v.Version.Number, Ranges: token.Ranges, ReplicationChanges: doc.ReplicationChanges(n.peers.AliveOrSelf)}
+	l := &admin.Layout{CatalogVersion: v.Version.Number, Ranges: token.Ranges, ReplicationChanges: doc.ReplicationChanges(t.env.Alive)}
 	for _, k := range doc.Schema.Keyspaces {
 		if placement, ok := v.PlacementOf(k.Name); ok && !k.Offline() { // the view may be a version behind
 			row := keyspaceLayout(v.Ring, placement)
@@ -30,7 +30,7 @@ func (n *Node) Layout() *admin.Layout {
 }
 
 func keyspaceLayout(r *ring.Ring, placement int) admin.KeyspaceLayout {
-	owned, held := shares(r, placement)
+	owned, held := Shares(r, placement)
 	row := admin.KeyspaceLayout{ReplicaSets: r.Sets(placement)}
 	byDatacenter := map[string][]int{}
 	for i := range owned {
@@ -56,9 +56,9 @@ func imbalance(counts []int) float64 {
 	return float64(slices.Max(counts)*len(counts)) / float64(max(sum, 1))
 }
 
-// shares counts the ranges that each member owns, and the ranges of which it holds a replica in any
+// Shares counts the ranges that each member owns, and the ranges of which it holds a replica in any
 // of the placements.
-func shares(r *ring.Ring, placements ...int) (owned, held []int) {
+func Shares(r *ring.Ring, placements ...int) (owned, held []int) {
 	owned = make([]int, r.Members())
 	ranges := make([]token.Set, r.Members())
 	for rng := range token.RangeID(token.Ranges) {
@@ -75,8 +75,8 @@ func shares(r *ring.Ring, placements ...int) (owned, held []int) {
 	return owned, held
 }
 
-// keyspaceStatus counts each keyspace's replicas by datacenter, and returns the keyspaces' placements.
-func keyspaceStatus(doc *document.Document, v *schema.View) (all []admin.Keyspace, placements []int) {
+// Keyspaces counts each keyspace's replicas by datacenter, and returns the keyspaces' placements.
+func Keyspaces(doc *document.Document, v *schema.View) (all []admin.Keyspace, placements []int) {
 	counted := map[int][]admin.DatacenterReplicas{} // many keyspaces share a placement
 	for _, k := range doc.Schema.Keyspaces {
 		placement, ok := v.PlacementOf(k.Name)

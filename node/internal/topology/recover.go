@@ -1,4 +1,4 @@
-package node
+package topology
 
 import (
 	"context"
@@ -16,42 +16,42 @@ import (
 )
 
 // Recover makes survivors of a lost majority the only voters, or says what keeps it from that.
-func (n *Node) Recover(ctx context.Context, r client.RecoverRequest) error {
-	survivors, err := n.survivorsOf(r)
+func (t *Manager) Recover(ctx context.Context, r client.RecoverRequest) error {
+	survivors, err := t.survivorsOf(r)
 	if err != nil {
 		return err
 	}
-	do := n.catalog.Recover
+	do := t.env.Catalog.Recover
 	if r.DryRun {
-		do = n.catalog.CheckRecovery
+		do = t.env.Catalog.CheckRecovery
 	}
-	return do(ctx, survivors, r.Reason, n.wall.Now(), n.peers.AliveOrSelf)
+	return do(ctx, survivors, r.Reason, t.env.Now(), t.env.Alive)
 }
 
 // PlanRecovery says what Recover would lose and suspend, or what keeps it from its work.
-func (n *Node) PlanRecovery(ctx context.Context, r client.RecoverRequest) (client.RecoveryPlan, error) {
-	survivors, err := n.survivorsOf(r)
+func (t *Manager) PlanRecovery(ctx context.Context, r client.RecoverRequest) (client.RecoveryPlan, error) {
+	survivors, err := t.survivorsOf(r)
 	if err != nil {
 		return client.RecoveryPlan{}, err
 	}
 	// The check also fetches the newest catalog of any survivor, from which the recovery would start.
-	if err := n.catalog.CheckRecovery(ctx, survivors, r.Reason, n.wall.Now(), n.peers.AliveOrSelf); err != nil {
+	if err := t.env.Catalog.CheckRecovery(ctx, survivors, r.Reason, t.env.Now(), t.env.Alive); err != nil {
 		return client.RecoveryPlan{}, err
 	}
-	doc := n.catalog.Document()
+	doc := t.env.Catalog.Document()
 	plan, err := doc.PlanRecovery(survivors)
 	if err != nil {
 		return plan, err
 	}
 	plan.RetentionCommands = doctor.RetentionCommands(new(doc.Schema.WithRetentionSuspended()))
-	if moved := n.catalog.Moved(); moved != nil {
+	if moved := t.env.Catalog.Moved(); moved != nil {
 		plan.Warnings = append(plan.Warnings, moved.Advice())
 	}
 	return plan, nil
 }
 
-func (n *Node) survivorsOf(r client.RecoverRequest) (survivors []ring.NodeID, err error) {
-	doc := n.catalog.Document()
+func (t *Manager) survivorsOf(r client.RecoverRequest) (survivors []ring.NodeID, err error) {
+	doc := t.env.Catalog.Document()
 	if doc == nil {
 		return nil, catalog.ErrNoCatalog
 	}
@@ -68,25 +68,19 @@ func (n *Node) survivorsOf(r client.RecoverRequest) (survivors []ring.NodeID, er
 	return survivors, nil
 }
 
-// ClearRecoveryLoss removes the catalog's record of the ranges that recoveries have lost.
-func (n *Node) ClearRecoveryLoss(ctx context.Context) (client.ClearedLoss, error) {
-	ranges, err := n.catalog.ClearRecoveryLoss(ctx)
-	return client.ClearedLoss{Ranges: ranges}, err
-}
-
-// countRecoveryLoss keeps the metric of lost ranges up with the catalog's record, until ctx ends.
+// CountRecoveryLoss adds the ranges that the catalog records as lost to a counter, until ctx ends.
 // A counter cannot fall, so a record that is cleared stays counted until the node restarts.
-func (n *Node) countRecoveryLoss(ctx context.Context) error {
+func (t *Manager) CountRecoveryLoss(ctx context.Context, count func(ranges int)) error {
 	var counted token.Set
 	for {
-		v := n.catalog.View()
+		v := t.env.Catalog.View()
 		var recorded token.Set
-		if loss := n.catalog.Document().RecoveryLoss; loss != nil {
+		if loss := t.env.Catalog.Document().RecoveryLoss; loss != nil {
 			recorded = loss.Ranges
 		}
-		n.antientropy.CountRecoveryLoss(recorded.Without(counted).Len())
+		count(recorded.Without(counted).Len())
 		counted = recorded
-		if !n.catalog.AwaitOther(ctx, v) {
+		if !t.env.Catalog.AwaitOther(ctx, v) {
 			return nil
 		}
 	}
@@ -94,14 +88,14 @@ func (n *Node) countRecoveryLoss(ctx context.Context) error {
 
 // explainRefusal replaces the refusal of a removal or replacement if no majority is alive. The
 // refusal's own advice, such as a lower replication, would need a majority too.
-func (n *Node) explainRefusal(doc *document.Document, kind string, refusal error) error {
+func (t *Manager) explainRefusal(doc *document.Document, kind string, refusal error) error {
 	givesUp := kind == client.KindRemove || kind == client.KindReplace
 	if !givesUp || !errors.As(refusal, new(*document.ConflictError)) {
 		return refusal
 	}
 	voters, alive := doc.Layout.Voters(), 0
 	for _, m := range voters {
-		if n.peers.AliveOrSelf(m.ID) {
+		if t.env.Alive(m.ID) {
 			alive++
 		}
 	}
@@ -109,7 +103,7 @@ func (n *Node) explainRefusal(doc *document.Document, kind string, refusal error
 		return refusal
 	}
 	problem := fmt.Sprintf("this node reaches %d of %d voters, and no node can be removed or replaced without a majority", alive, len(voters))
-	if moved := n.catalog.Moved(); moved != nil {
+	if moved := t.env.Catalog.Moved(); moved != nil {
 		problem += "; " + moved.Advice()
 	}
 	return document.Conflictf("%s. Start the other nodes; if a majority is permanently lost, see dunlin recover", problem)

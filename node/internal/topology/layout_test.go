@@ -1,4 +1,4 @@
-package node
+package topology
 
 import (
 	"reflect"
@@ -22,7 +22,7 @@ func TestReplicasAreCountedByDatacenter(t *testing.T) {
 	c = c.WithSchema(schema.CreateKeyspace("simple", ring.Placement{Strategy: ring.SimpleStrategy, Factors: map[string]int{"": 1}})(c.Schema))
 	v := c.View()
 
-	keyspaces, placements := keyspaceStatus(&document.Document{Layout: c.Layout, Schema: c.Schema}, v)
+	keyspaces, placements := Keyspaces(&document.Document{Layout: c.Layout, Schema: c.Schema}, v)
 	got := map[string][]admin.DatacenterReplicas{}
 	for _, k := range keyspaces {
 		got[k.Name] = k.Replicas
@@ -36,7 +36,7 @@ func TestReplicasAreCountedByDatacenter(t *testing.T) {
 		t.Errorf("the replicas are %v, want %v", got, want)
 	}
 
-	_, held := shares(v.Ring, placements...)
+	_, held := Shares(v.Ring, placements...)
 	for i, ranges := range held {
 		if m := v.Ring.Member(uint16(i)); (ranges == token.Ranges) != (m.Datacenter == "west") {
 			t.Errorf("a node in %s holds %d ranges", m.Datacenter, ranges)
