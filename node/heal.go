@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/antientropy"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/hinted"
+	"github.com/dunlindb/dunlin/node/internal/custody"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
@@ -27,6 +27,10 @@ func (n *Node) openHealing() error {
 	if err := errors.Join(n.openHints(store), n.openBatchLog(store)); err != nil {
 		return err
 	}
+	n.custody = custody.New(custody.Env{
+		Self: n.Self(), View: n.catalog.View, Hints: n.hints, Batches: n.batches, Store: n.engine.Hints,
+		BeforePending: n.replica.BeforePending, Alive: n.peers.Alive,
+	})
 	return errors.Join(n.openAntiEntropy(), n.openScrub(), n.openSurvey())
 }
 
@@ -41,7 +45,7 @@ func (n *Node) openAntiEntropy() error {
 		ReceivePacks:    func(v *schema.View) (antientropy.Reception, error) { return n.replica.ReceivePacks(v) },
 		Engine:          n.engine, Clock: n.clock,
 		Call: n.transport.ControlTo, Alive: n.peers.Alive, OnCorrupt: n.replica.Quarantine,
-		Pace: n.pace, Hints: holdings{n}, Abstains: n.replica.Abstains, LostLog: n.replica.LostLog, RecordLoss: n.recordLostRows,
+		Pace: n.pace, Hints: n.custody, Abstains: n.replica.Abstains, LostLog: n.replica.LostLog, RecordLoss: n.recordLostRows,
 		Logger: n.log, Registerer: n.env.Registry,
 	}
 	var err error
@@ -62,7 +66,7 @@ func (n *Node) openSurvey() (err error) {
 	n.survey, err = survey.New(survey.Env{
 		Panics: n.panics,
 		Self:   n.catalog.Self(), View: n.catalog.View, Store: n.replica, Names: n.replica, Wipe: n.engine.Wipe, Horizon: n.Horizon, Blocked: n.purgeBlocked, Ask: n.transport.ControlTo,
-		WindowSizes: n.engine.WindowSizes, Disk: n.disk, Synopses: n.engine.BackfillSynopses, Undelivered: n.undeliveredUntil,
+		WindowSizes: n.engine.WindowSizes, Disk: n.disk, Synopses: n.engine.BackfillSynopses, Undelivered: n.custody.UndeliveredUntil,
 		Events: n.replica,
 		Alone:  &survey.Alone{DropHidden: n.replica.DropHidden, Lag: n.cfg.AntiEntropy.PurgeLag, Now: n.clock.Physical},
 	})
@@ -111,27 +115,6 @@ func (n *Node) openHints(store *storage.Hints) (err error) {
 		OnDrop:      n.dropped, Physical: n.wall.Now, Logger: n.log, Registerer: n.diskRegisterer(),
 	})
 	return err
-}
-
-// hold keeps a group for a replica that is not alive, and acknowledges it once
-// it is on disk.
-func (n *Node) hold(g wire.Group, sink wire.Sink, tag uint32) {
-	target := g.Target
-	v := n.View()
-	if n.hints == nil || v == nil {
-		sink.Done(tag, wire.Verdict{Code: wire.Failed, Detail: "this node does not store hints"})
-		return
-	}
-	if _, member := v.Ring.Index(target); !member {
-		sink.Done(tag, wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf("node %s is not a member", target)})
-		return
-	}
-	if !n.mayHold() {
-		sink.Done(tag, wire.Verdict{Code: wire.Failed, Detail: errHolding.Error()})
-		return
-	}
-	g.Target = ring.NodeID{}
-	n.hints.Hold(target, &g, sink, tag)
 }
 
 // onlyMembers refuses a call of anybody else.

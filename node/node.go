@@ -29,6 +29,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/measure/traffic"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/login"
+	"github.com/dunlindb/dunlin/node/internal/custody"
 	"github.com/dunlindb/dunlin/node/internal/expiry"
 	"github.com/dunlindb/dunlin/node/internal/fitness"
 	"github.com/dunlindb/dunlin/node/internal/reopen"
@@ -78,6 +79,7 @@ type Node struct {
 	coordinator *coordinator.Coordinator
 	hints       *hinted.Handoff // nil: switched off
 	batches     *batchlog.Log
+	custody     *custody.Holder
 	antientropy *antientropy.AntiEntropy // nil: switched off
 	scrub       *scrub.Scrub
 	survey      *survey.Surveyor
@@ -174,6 +176,7 @@ func (n *Node) build() error {
 	if err := errors.Join(n.openAdmission(), n.openHealing(), n.openRebalance()); err != nil {
 		return err
 	}
+	server.custody = n.custody
 	if err := n.openCoordinator(); err != nil {
 		return err
 	}
@@ -272,7 +275,8 @@ func (n *Node) handshake() (transport.Handshake, error) {
 
 // server is this node as other nodes see it: a transport.Handler.
 type server struct {
-	*replica.Replica // set before anything is served
+	*replica.Replica                 // set before anything is served
+	custody          *custody.Holder // the same
 	node             *Node
 }
 
@@ -283,7 +287,7 @@ func (s *server) Apply(from ring.NodeID, g wire.Group, deadline time.Time, sink 
 		s.Replica.Apply(from, g, deadline, sink, tag)
 	case wire.HoldHint, wire.LogBatch, wire.ForgetBatch:
 		awaitCatalog := wire.Group{Version: g.Version}
-		s.Replica.Apply(from, awaitCatalog, deadline, &toHold{s.node, g, deadline, sink}, tag)
+		s.Replica.Apply(from, awaitCatalog, deadline, s.custody.Pending(g, deadline, sink), tag)
 	}
 }
 

@@ -21,7 +21,7 @@ func (n *Node) openRebalance() (err error) {
 	}
 	n.rebalance, err = rebalance.New(n.cfg.rebalance(), rebalance.Env{
 		Self: n.catalog.Self(), Replica: n.replica, Engine: n.engine, Stored: n.rowBytes, Catalog: n.catalog, Ask: n.transport.ControlTo, Alive: n.peers.Alive,
-		Verified: n.antientropy.VerifiedBy, Moved: n.antientropy.Moved, Held: n.held, Abstains: n.replica.Abstains,
+		Verified: n.antientropy.VerifiedBy, Moved: n.antientropy.Moved, Held: n.custody.Owed, Abstains: n.replica.Abstains,
 		Logger: n.log, Registerer: n.env.Registry,
 	})
 	return err
@@ -45,23 +45,6 @@ func (n *Node) pace() float64 {
 		return 1
 	}
 	return n.coordinator.Pace()
-}
-
-// held counts the hints that this node has to hand over before it may leave: those
-// that made an acknowledgement true and can be read, and those that their targets could
-// take now. Logged batches count as such hints.
-func (n *Node) held() (hints int64) {
-	hints = int64(n.batches.Held())
-	if n.hints == nil {
-		return hints
-	}
-	for _, s := range n.hints.Status() {
-		hints += s.Counted.Hints - s.Counted.Damaged
-		if n.peers.Alive(s.Target) {
-			hints += s.Plain.Hints
-		}
-	}
-	return hints
 }
 
 // move answers a member's call about the change on its way.
@@ -93,9 +76,6 @@ func (n *Node) awaitGone(ctx context.Context) error {
 		return nil
 	}
 }
-
-// errHolding refuses hints on a node that is on its way out.
-var errHolding = errors.New("this node is joining or leaving, and stores no hints or batches for other nodes")
 
 // errNoJoin refuses to join, and those that ask to: a new node gets its data by anti-entropy.
 var errNoJoin = errors.New("node: cannot join while anti-entropy is turned off: set antientropy.enabled to true, on the members too")

@@ -2,10 +2,8 @@ package node
 
 import (
 	"context"
-	"math"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/node/internal/undo"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/survey"
@@ -49,24 +47,7 @@ func (n *Node) disk(tables []uint32) (survey.Disk, error) {
 	}
 	full, err := n.undo.WouldGiveWay(tables)
 	short := n.fullVolume() != undo.Volume{}
-	return survey.Disk{Bytes: bytes, Full: full, Short: short, Undelivered: n.undelivered()}, err
-}
-
-// undelivered is survey.Disk.Undelivered.
-func (n *Node) undelivered() hlc.Timestamp {
-	const never = hlc.Timestamp(math.MaxInt64)
-	oldest := n.replica.BeforePending(never)
-	if n.hints != nil {
-		for _, s := range n.hints.Status() {
-			if born, ok := n.hints.Oldest(s.Target); ok {
-				oldest = min(oldest, born)
-			}
-		}
-	}
-	if oldest == never {
-		return 0
-	}
-	return max(oldest, 1) // a node that has just started does not know its proposals yet
+	return survey.Disk{Bytes: bytes, Full: full, Short: short, Undelivered: n.custody.Undelivered()}, err
 }
 
 // UndoFor says how long some tables are kept if they are removed now; no tables: they are not known.
