@@ -15,7 +15,7 @@ import (
 func (c Config) CheckFiles() error {
 	var errs []error
 	if c.JoinTokenFile != "" {
-		_, err := readTokenFile(storage.DefaultFS(), c.JoinTokenFile)
+		_, _, err := c.joinToken(storage.DefaultFS()).Read()
 		errs = append(errs, err)
 	}
 	if c.TLS.CertFile != "" {

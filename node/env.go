@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/node/internal/credentials"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/transport"
@@ -80,7 +81,7 @@ func SystemEnv(logger *slog.Logger) (Env, error) {
 	return Env{
 		Network: SystemNetwork{}, Hostname: hostname, FS: storage.DefaultFS(), Physical: machineClock(), Slept: slept, Yield: yield,
 		Entropy: crand.Reader, Seed: binary.LittleEndian.Uint64(seed[:]),
-		Logger: logger, Registry: registry, Publish: publishFile,
+		Logger: logger, Registry: registry, Publish: credentials.WriteFile,
 		Fatal: func(err error) { exit(logger, err) },
 	}, nil
 }

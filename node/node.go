@@ -29,6 +29,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/measure/traffic"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/login"
+	"github.com/dunlindb/dunlin/node/internal/credentials"
 	"github.com/dunlindb/dunlin/node/internal/custody"
 	"github.com/dunlindb/dunlin/node/internal/expiry"
 	"github.com/dunlindb/dunlin/node/internal/fitness"
@@ -94,6 +95,7 @@ type Node struct {
 	backups     *backupSource
 	rebalance   *rebalance.Driver // nil: anti-entropy is switched off
 	topology    *topology.Manager
+	credentials *credentials.Issuer
 	logins      *login.Logins
 	ids         *event.IDs // of all doors
 	doors       *frontDoors
@@ -184,6 +186,7 @@ func (n *Node) build() error {
 		return fmt.Errorf("node: register metrics: %w", err)
 	}
 	n.topology = topology.New(topology.Env{Catalog: n.catalog, Driver: n.rebalance, Alive: n.peers.AliveOrSelf, Now: n.wall.Now})
+	n.credentials = n.newIssuer()
 	n.backups = n.newBackupSource()
 	n.reopener = n.newReopener()
 	n.consumers = n.newConsumerGroups()
@@ -230,7 +233,7 @@ func (n *Node) openCatalog(caller catalog.Caller, ceiling hlc.Timestamp) error {
 		Key:     ring.Key(n.key.Public().(ed25519.PublicKey)),
 		Entropy: n.env.Entropy, Rand: n.env.random(1), OnAdopt: n.adopt, OnGone: n.onGone, OnJoin: n.auditJoin, Now: n.wall.Now,
 		Passed: func(t hlc.Timestamp) bool { return !t.Time().After(n.wall.Now().Add(n.cfg.Clock.MaxSkew)) },
-		Token:  n.token, Space: n.space.Check, Stalled: n.ceiling.Stalled, StalledAdoption: n.stalledReplica,
+		Token:  n.cfg.joinToken(n.env.FS).Read, Space: n.space.Check, Stalled: n.ceiling.Stalled, StalledAdoption: n.stalledReplica,
 		Logger: n.log, Registerer: n.env.Registry, Panics: n.panics, MaxFeatureLevel: n.env.MaxFeatureLevel,
 		Alive: func(id ring.NodeID) bool { return n.peers.Reachable(id) }, // which is built later
 	})

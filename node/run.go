@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/batchlog"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/diagnose/nospace"
 	"github.com/dunlindb/dunlin/membership"
@@ -49,7 +48,7 @@ func (n *Node) Run(ctx context.Context) error {
 	began := time.Now()
 	err = errors.Join(err, g.stop(watch.await))
 	watch.await("storage")
-	_ = n.publish(client.KeyFile, "") // if it stays, it opens nothing
+	_ = n.credentials.WithdrawKey() // if it stays, it opens nothing
 	err = errors.Join(err, n.closeStores())
 	n.log.Info("stopped", "took", time.Since(began).Round(time.Millisecond))
 	return err
@@ -58,12 +57,13 @@ func (n *Node) Run(ctx context.Context) error {
 // start brings the parts up; ctx bounds it.
 func (n *Node) start(ctx context.Context, g *group) error {
 	n.log.Info("starting", "node", n.Self(), "version", n.cfg.Version, "data", n.cfg.DataDir, "boot", n.engine.Identity().Boot)
-	if err := n.publishKey(); err != nil { // a full disk must not keep the node from serving
+	err := n.credentials.PublishKey(n.cfg.Listen.Host, n.cfg.Listen.AdminPort, n.doors.key)
+	if err != nil { // a full disk must not keep the node from serving
 		n.log.Error("could not write the admin key file: commands on this machine will need credentials", "error", err)
 	}
 	g.start("admin", n.doors.runAdmin)
 	g.start("space", n.job(job{name: "space", every: nospace.Every, step: n.space.Step}))
-	g.start("ca", n.job(job{name: "ca", every: time.Minute, wake: n.republish, step: n.publishingCA()}))
+	g.start("ca", n.job(job{name: "ca", every: time.Minute, wake: n.republish, step: n.credentials.PublishCA}))
 	n.fitness.AwaitReserve(ctx)
 	g.start("batch log", n.batches.Run)
 	g.start("transport", n.transport.Run)
@@ -178,7 +178,7 @@ func (n *Node) enter(ctx context.Context) error {
 func (n *Node) foundOrJoin(ctx context.Context) error {
 	switch {
 	case n.cfg.Bootstrap && !n.catalog.Rejoining():
-		invitation, err := n.found(ctx, nil, n.env.Founded != nil)
+		invitation, err := n.credentials.Found(ctx, nil, n.env.Founded != nil)
 		switch {
 		case err != nil:
 			return err

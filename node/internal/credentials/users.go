@@ -1,4 +1,4 @@
-package node
+package credentials
 
 import (
 	"context"
@@ -13,9 +13,9 @@ import (
 )
 
 // Users lists all users.
-func (n *Node) Users() []client.User {
+func (s *Issuer) Users() []client.User {
 	all := []client.User{}
-	if d := n.catalog.Document(); d != nil {
+	if d := s.env.Catalog.Document(); d != nil {
 		for _, u := range d.Users {
 			all = append(all, shown(u))
 		}
@@ -32,7 +32,7 @@ func shown(u access.User) client.User {
 }
 
 // ChangeUser adds, changes or drops a user.
-func (n *Node) ChangeUser(ctx context.Context, c client.UserChange) (done client.AccessChanged, err error) {
+func (s *Issuer) ChangeUser(ctx context.Context, c client.UserChange) (done client.AccessChanged, err error) {
 	switch {
 	case c.NeedsSecret() && c.Password == "":
 		done.Secret, c.Secret = access.Generate()
@@ -42,24 +42,24 @@ func (n *Node) ChangeUser(ctx context.Context, c client.UserChange) (done client
 		err = fmt.Errorf("the operation %q takes no password", c.Kind)
 	}
 	if err == nil {
-		err = n.catalog.Propose(ctx, func(d document.Document) (document.Document, error) { return d.ChangeUser(&c.Change) })
+		err = s.env.Catalog.Propose(ctx, func(d document.Document) (document.Document, error) { return d.ChangeUser(&c.Change) })
 	}
 	if err != nil {
 		return client.AccessChanged{}, err
 	}
-	d := n.catalog.Document()
+	d := s.env.Catalog.Document()
 	if at, found := d.Users.Find(c.Name); found {
 		done.User = new(shown(d.Users[at]))
 	}
-	done.Protected, done.Unreached = d.Protected(), n.unreached(ctx)
+	done.Protected, done.Unreached = d.Protected(), s.unreached(ctx)
 	return done, nil
 }
 
 // unreached tells all members of the present catalog, and returns those that did not hear.
-func (n *Node) unreached(ctx context.Context) (hosts []string) {
+func (s *Issuer) unreached(ctx context.Context) (hosts []string) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	for _, m := range n.catalog.Tell(ctx) {
+	for _, m := range s.env.Catalog.Tell(ctx) {
 		host, _, _ := net.SplitHostPort(m.Internode) // the catalog has checked it
 		hosts = append(hosts, host)
 	}

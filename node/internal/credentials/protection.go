@@ -1,4 +1,4 @@
-package node
+package credentials
 
 import (
 	"context"
@@ -19,9 +19,9 @@ type protection struct {
 	hash      access.Hash
 }
 
-func (n *Node) newProtection() (p protection, err error) {
+func (s *Issuer) newProtection() (p protection, err error) {
 	p.secret, p.hash = access.Generate()
-	p.authority, err = certs.NewAuthority(n.cfg.ClusterName)
+	p.authority, err = certs.NewAuthority(s.env.ClusterName)
 	return p, err
 }
 
@@ -40,15 +40,15 @@ func (p *protection) administrator(d *document.Document) *client.User {
 }
 
 // Protect has clients of an open cluster log in from now on.
-func (n *Node) Protect(ctx context.Context) (client.AccessChanged, error) {
-	p, err := n.newProtection()
+func (s *Issuer) Protect(ctx context.Context) (client.AccessChanged, error) {
+	p, err := s.newProtection()
 	if err == nil {
-		err = n.catalog.Propose(ctx, p.apply)
+		err = s.env.Catalog.Propose(ctx, p.apply)
 	}
 	if err != nil {
 		return client.AccessChanged{}, err
 	}
-	done := client.AccessChanged{Protected: true, User: p.administrator(n.catalog.Document()), Unreached: n.unreached(ctx)}
+	done := client.AccessChanged{Protected: true, User: p.administrator(s.env.Catalog.Document()), Unreached: s.unreached(ctx)}
 	if done.User != nil {
 		done.Secret = p.secret
 	}
@@ -58,8 +58,8 @@ func (n *Node) Protect(ctx context.Context) (client.AccessChanged, error) {
 var errOpen = document.Conflictf(`this cluster has authentication off, and so has no certificate authority: "dunlin auth on" creates one`)
 
 // Authority is what clients trust.
-func (n *Node) Authority() (client.Authority, error) {
-	all := n.catalog.Authorities().At(n.wall.Now())
+func (s *Issuer) Authority() (client.Authority, error) {
+	all := s.env.Catalog.Authorities().At(s.env.Now())
 	if len(all) == 0 {
 		return client.Authority{}, errOpen
 	}
@@ -71,40 +71,29 @@ func (n *Node) Authority() (client.Authority, error) {
 }
 
 // RotateAuthority makes a new one, which takes over after a while.
-func (n *Node) RotateAuthority(ctx context.Context, after time.Duration) (client.Authority, error) {
+func (s *Issuer) RotateAuthority(ctx context.Context, after time.Duration) (client.Authority, error) {
 	if after < 0 || after > 365*24*time.Hour {
 		return client.Authority{}, errors.New("the delay before a new certificate authority takes over is out of range: give 0s to 8760h")
 	}
 	// By a wrong clock it would take over before clients trust it.
-	if err := n.unfit(); err != nil && after > 0 {
+	if err := s.env.Unfit(); err != nil && after > 0 {
 		return client.Authority{}, document.Conflictf("run the command on another node: %v", err)
 	}
-	next, err := certs.NewAuthority(n.cfg.ClusterName)
+	next, err := certs.NewAuthority(s.env.ClusterName)
 	if err != nil {
 		return client.Authority{}, err
 	}
-	err = n.catalog.Propose(ctx, func(d document.Document) (document.Document, error) {
+	err = s.env.Catalog.Propose(ctx, func(d document.Document) (document.Document, error) {
 		if !d.Protected() {
 			return d, errOpen
 		}
-		d.Authorities = d.Authorities.Rotate(next, n.wall.Now(), after)
+		d.Authorities = d.Authorities.Rotate(next, s.env.Now(), after)
 		return d, nil
 	})
 	if err != nil {
 		return client.Authority{}, err
 	}
-	a, err := n.Authority()
-	a.Unreached = n.unreached(ctx)
+	a, err := s.Authority()
+	a.Unreached = s.unreached(ctx)
 	return a, err
-}
-
-// insecurity says what the setting insecure gives up; empty: nothing.
-func (n *Node) insecurity() string {
-	switch {
-	case !n.cfg.Insecure || n.cfg.reachable() == "":
-		return ""
-	case n.logins.Protected():
-		return "--insecure: this node accepts credentials without TLS, which exposes passwords and data on the network; remove the flag unless a proxy terminates TLS"
-	}
-	return `--insecure: authentication and TLS are off, so anyone who can reach this node can read, write and delete all data; "dunlin auth on" turns them on`
 }
