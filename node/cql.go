@@ -15,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/cql/exec"
 	"github.com/dunlindb/dunlin/cql/roles"
 	"github.com/dunlindb/dunlin/cql/system"
+	"github.com/dunlindb/dunlin/node/internal/cqlports"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -26,7 +27,7 @@ type cqlDoor struct {
 	executor *exec.Executor
 	tables   *system.Tables
 	listener net.Listener
-	ports    *cqlPorts
+	ports    *cqlports.Ports
 
 	// These belong to tellNodes.
 	view  *schema.View
@@ -45,7 +46,7 @@ func (n *Node) openCQL(keeper *certs.Keeper) (*cqlDoor, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &cqlDoor{n: n, listener: keeper.Listen(listener), ports: newCQLPorts()}
+	d := &cqlDoor{n: n, listener: keeper.Listen(listener), ports: cqlports.New(n.transport)}
 	d.tables = n.systemTables(func() []system.Client { return d.server.Clients() })
 	d.executor, err = n.openExecutor(d.tables)
 	if err != nil {
@@ -79,8 +80,8 @@ func (d *cqlDoor) start(g *group) {
 	g.stopBeside("http")
 	g.start("cql schema", func(ctx context.Context) error { return d.tellSchema(ctx, view) })
 	g.start("cql farewell", d.farewell)
-	g.start("cql nodes", n.job(job{name: "cql nodes", every: nodesEvery, wake: d.ports.changed, step: d.tellNodes}))
-	g.start("cql port", n.job(job{name: "cql port", every: nodesEvery, step: n.tellingPort()}))
+	g.start("cql nodes", n.job(job{name: "cql nodes", every: nodesEvery, wake: d.ports.Changed(), step: d.tellNodes}))
+	g.start("cql port", n.job(job{name: "cql port", every: nodesEvery, step: d.ports.TellAccepts}))
 }
 
 // tellSchema tells drivers of each version of the catalog once the node serves by it: they ask at once.
@@ -88,7 +89,7 @@ func (d *cqlDoor) tellSchema(ctx context.Context, told *schema.View) error {
 	for d.n.catalog.AwaitOther(ctx, told) {
 		v := d.n.View()
 		d.server.CatalogChanged(told, v)
-		d.ports.wake()
+		d.ports.Wake()
 		told = v
 	}
 	return nil
@@ -100,7 +101,7 @@ func (d *cqlDoor) tellNodes(ctx context.Context) (idle bool, err error) {
 	if v := n.View(); v != d.view {
 		d.view, d.peers = v, system.Peers(v)
 	}
-	starts := d.ports.accepting(n.transport.Status())
+	starts := d.ports.Accepting()
 	var nodes []cql.Node
 	for _, p := range d.peers {
 		node := cql.Node{ID: p.ID, Address: d.tables.Locate(ctx, p.CQL), Tokens: p.Tokens}
@@ -130,7 +131,7 @@ func (d *cqlDoor) farewell(ctx context.Context) error {
 		}
 	}
 	d.server.NodesChanged(d.told, nodes)
-	d.n.tellPort(context.WithoutCancel(ctx), callCQLCloses, d.n.transport.Status())
+	d.ports.TellCloses(context.WithoutCancel(ctx))
 	time.Sleep(downAhead)
 	return nil
 }

@@ -14,23 +14,21 @@ import (
 // hold up, but for the collectors of diskRegisterer. The rest comes from memory, under mutexes that
 // no disk operation holds.
 type figures struct {
-	volume       *diskwatch.Figure[storage.DiskUsage]
-	stored       *diskwatch.Figure[uint64]
-	status       *diskwatch.Figure[statusSizes]
-	tables       *diskwatch.Figure[storage.Stats] // for the scrape, which also has offline tables
-	crashRemoved *diskwatch.Figure[bool]
-	certificate  *diskwatch.Figure[*tls.Certificate]
+	volume      *diskwatch.Figure[storage.DiskUsage]
+	stored      *diskwatch.Figure[uint64]
+	status      *diskwatch.Figure[statusSizes]
+	tables      *diskwatch.Figure[storage.Stats] // for the scrape, which also has offline tables
+	certificate *diskwatch.Figure[*tls.Certificate]
 }
 
 func (n *Node) newFigures() figures {
 	w, guard := n.diskWatch, n.panics
 	return figures{
-		volume:       diskwatch.NewFigure[storage.DiskUsage](w, guard),
-		stored:       diskwatch.NewFigure[uint64](w, guard),
-		status:       diskwatch.NewFigure[statusSizes](w, guard),
-		tables:       diskwatch.NewFigure[storage.Stats](w, guard),
-		crashRemoved: diskwatch.NewFigure[bool](w, guard),
-		certificate:  diskwatch.NewFigure[*tls.Certificate](w, guard),
+		volume:      diskwatch.NewFigure[storage.DiskUsage](w, guard),
+		stored:      diskwatch.NewFigure[uint64](w, guard),
+		status:      diskwatch.NewFigure[statusSizes](w, guard),
+		tables:      diskwatch.NewFigure[storage.Stats](w, guard),
+		certificate: diskwatch.NewFigure[*tls.Certificate](w, guard),
 	}
 }
 

@@ -29,6 +29,8 @@ import (
 	"github.com/dunlindb/dunlin/internal/measure/traffic"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/login"
+	"github.com/dunlindb/dunlin/node/internal/cqlports"
+	"github.com/dunlindb/dunlin/node/internal/crashes"
 	"github.com/dunlindb/dunlin/node/internal/credentials"
 	"github.com/dunlindb/dunlin/node/internal/custody"
 	"github.com/dunlindb/dunlin/node/internal/expiry"
@@ -59,8 +61,7 @@ type Node struct {
 	metrics *metrics
 	panics  *panics.Guard
 	started time.Time
-
-	lastCrash *panics.Crash // nil: none is known
+	crashes *crashes.Record
 
 	diskWatch   *diskwatch.Watch
 	figures     figures
@@ -136,7 +137,9 @@ func Open(cfg Config, env Env) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.recordCrashes()
+	n.crashes = crashes.Open(crashes.Env{
+		Dir: absolute(cfg.DataDir), SetOutput: env.SetCrashOutput, Disk: watch, Panics: n.panics, Logger: n.log, Registerer: env.Registry,
+	})
 	if err := n.build(); err != nil {
 		return nil, errors.Join(err, n.closeStores())
 	}
@@ -321,8 +324,8 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 		return s.forMember(from, func() ([]byte, error) { return s.node.fitness.Respond(ctx, body) })
 	case kind == fitness.CallSyncTime:
 		return s.forMember(from, s.node.outlier.Respond)
-	case kind == callCQLAccepts || kind == callCQLCloses:
-		s.node.cql.ports.hear(from, kind == callCQLCloses)
+	case kind == cqlports.CallAccepts || kind == cqlports.CallCloses:
+		s.node.cql.ports.Hear(from, kind == cqlports.CallCloses)
 		return nil, nil
 	case kind == wire.ChangesKind:
 		return s.node.changes(ctx, from, body)
