@@ -1,45 +1,14 @@
 package replica
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 
-	"github.com/dunlindb/dunlin/replica/names"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
 )
-
-// VisitNames shows the index entries of a windowed table's partitions whose names have a prefix and
-// follow after, until visit returns false. A name comes once for each window that may have rows of
-// it, the newest first, and is valid during the call. VisitNames reads no rows.
-func (r *Replica) VisitNames(table uint32, prefix, after []byte, visit func(name []byte, window uint32) bool) error {
-	if !r.directory.complete.Load() {
-		return errNamesIncomplete
-	}
-	lower, upper := names.Bounds(table, prefix, after)
-	if bytes.Compare(lower, upper) >= 0 {
-		return nil
-	}
-	cursor, err := r.engine.Cursor(lower, upper)
-	if err != nil {
-		return err
-	}
-	var e names.Entry
-	for ok := cursor.Seek(lower); ok; ok = cursor.Next() {
-		if err = e.Parse(cursor.Key()); err != nil || !visit(e.Name, e.Window) {
-			break
-		}
-	}
-	damage := errors.Join(cursor.Err(), cursor.Close())
-	r.directory.unreadable(damage)
-	if err == nil && !r.directory.complete.Load() {
-		err = errNamesIncomplete
-	}
-	return errors.Join(err, damage)
-}
 
 // WithRowsBefore returns those of some partitions that may have a visible row before a suffix on this
 // replica: a partition that is damaged, or has too many deleted rows to tell, is among them. In the
@@ -55,7 +24,7 @@ func (r *Replica) WithRowsBefore(ctx context.Context, t *schema.TableView, parti
 		tok := token.Of(partition)
 		leaves := &r.leaves[tok.Range()]
 		q := storage.SliceRequest{
-			Shape: &t.Shape, Token: tok, Partition: partition, End: end, Floor: t.Floor, Counts: true, Index: windowIndex{r},
+			Shape: &t.Shape, Token: tok, Partition: partition, End: end, Floor: t.Floor, Counts: true, Index: r.directory,
 			MaxRows: 1, MaxBytes: r.cfg.MaxBytes, MaxLooked: r.cfg.MaxLooked, Windows: &leaves.windows, Heads: &leaves.heads,
 		}
 		err := r.beside(&q.Gaps, func() error { return reader.Read(ctx, &q, &slice) })

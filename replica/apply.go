@@ -217,7 +217,7 @@ func (p *part) Stage(b *storage.Batch) {
 			a.r.metrics.entries.Inc()
 		}
 		if space, _ := record.KeySpace(key); space == record.SpacePaxos {
-			a.r.pending.note(key, value)
+			a.r.pending.Note(key, value)
 			b.Sync()
 		}
 		p.entries += c.indexes.Add(b, key, value)
@@ -277,7 +277,7 @@ func (p *part) Done(err error) {
 		if p.rows > 0 {
 			a.r.committers[p.committer].marks.broken.Store(true)
 			a.r.committers[p.committer].tallies.restart()
-			a.r.directory.lose()
+			a.r.directory.Lose()
 		}
 		a.refuse(wire.VerdictFor(wire.Failed, err))
 	}

@@ -155,7 +155,7 @@ func (r *Replica) changes(ctx context.Context, from ring.NodeID, q *wire.Changes
 	if verdict.Code != wire.OK {
 		return verdict
 	}
-	gaps := r.quarantine.reads.Load()
+	gaps := r.quarantine.Reads()
 	unreadable := q.Ranges.And(gaps.Ranges(&t.Shape))
 	if id, found := unreadable.From(0); found {
 		return wire.Verdict{Code: wire.Quarantined, Detail: fmt.Sprintf("range %d is in quarantine on this replica%s", id, lossAdvice)}
@@ -174,7 +174,7 @@ func (r *Replica) changes(ctx context.Context, from ring.NodeID, q *wire.Changes
 	request := storage.ChangesRequest{
 		Shape: &t.Shape, Ranges: q.Ranges, Partition: q.Partition, Prefix: q.Prefix, After: int64(q.After), To: int64(a.Mark), From: q.From,
 		Appended: t.AppendOnly, MaxRows: wire.AtMost(q.MaxRows, r.cfg.MaxRows), MaxBytes: wire.AtMost(q.MaxBytes, r.cfg.MaxBytes),
-		MaxLooked: r.cfg.MaxLooked, Now: q.Now, Floor: t.Floor, Index: windowIndex{r},
+		MaxLooked: r.cfg.MaxLooked, Now: q.Now, Floor: t.Floor, Index: r.directory,
 		HasHeads: func(id token.RangeID) bool { return r.leaves[id].heads.Any(t.ID) },
 		Take: func(key, fragment []byte, place int64) {
 			entry = binary.BigEndian.AppendUint64(append(entry[:0], key...), uint64(place))
@@ -190,7 +190,7 @@ func (r *Replica) changes(ctx context.Context, from ring.NodeID, q *wire.Changes
 	if err != nil {
 		return r.failure("changes", t.ID, rangeAfter(&q.Ranges, s.Last), err)
 	}
-	if r.quarantine.reads.Load() != gaps {
+	if r.quarantine.Reads() != gaps {
 		return wire.Verdict{Code: wire.Quarantined, Detail: "damaged data may have been dropped during the read"}
 	}
 	a.Digest, a.Last, a.More = digester.Sum(), s.Last, s.More

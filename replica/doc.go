@@ -29,6 +29,9 @@
 //   - The entries of secondary indexes are in the batches of their rows (package internal/index).
 //   - Every Apply ends in exactly one call of its sink, also after Close.
 //
+// Parts with state of their own have packages below internal: quarantine (what is damaged or missing),
+// directory (the index of names), index (secondary indexes), abstain and pending (both for Paxos).
+//
 // Goroutines: Apply runs on its caller's goroutine and the committers', Read
 // and List on the caller's. While groups wait for the catalog, one goroutine fetches it
 // for all of them; Close ends it and waits.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/replication/cas"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/replica/internal/directory"
 	"github.com/dunlindb/dunlin/replica/names"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
@@ -46,8 +47,7 @@ func (r *Replica) footprintOf(table uint32, partition []byte) (footprint, error)
 		p.name = storage.Span{Lower: first.Append(nil), Upper: names.AppendBeyond(nil, table, partition)}
 	}
 	for _, w := range windows {
-		lower := shape.AppendPartitionPrefix(nil, w, tok, partition)
-		p.rows = append(p.rows, storage.Span{Lower: lower, Upper: beyondPartition(lower, nil)})
+		p.rows = append(p.rows, directory.Partition(shape.AppendPartitionPrefix(nil, w, tok, partition)))
 	}
 	return p, nil
 }

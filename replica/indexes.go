@@ -16,7 +16,7 @@ import (
 
 func (r *Replica) openIndexes() (err error) {
 	r.indexes, err = index.New(index.Env{
-		Engine: r.engine, Gaps: func() storage.Gaps { return *r.quarantine.reads.Load() }, Quarantine: r.Quarantine,
+		Engine: r.engine, Gaps: func() storage.Gaps { return *r.quarantine.Reads() }, Quarantine: r.Quarantine,
 		Logger: r.env.Logger, Registerer: r.env.Registerer,
 	})
 	return err

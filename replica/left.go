@@ -10,7 +10,6 @@ import (
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/replication/cas"
 	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/replica/names"
 	"github.com/dunlindb/dunlin/storage"
 )
 
@@ -42,7 +41,7 @@ func (r *Replica) leftOf(ctx context.Context, p footprint, spans []storage.Span,
 	if _, met := r.Before(p.name, false); met {
 		return false, storage.ErrGap
 	}
-	return false, r.dropName(ctx, p.name, r.engine.CommitterOf(p.tokenRange))
+	return false, r.directory.Drop(ctx, p.name, r.engine.CommitterOf(p.tokenRange))
 }
 
 // leftIn looks into one span of keys.
@@ -137,23 +136,4 @@ func writtenUntil(space record.Space, fragment []byte, until int64) (bool, error
 func proposedUntil(fragment []byte, until int64) (bool, error) {
 	proposals, err := cas.Proposals(fragment)
 	return slices.ContainsFunc(proposals, func(p cas.Proposal) bool { return p.Pending() && int64(p.Born) <= until }), err
-}
-
-// dropName removes the entries of a name that is not used again.
-func (r *Replica) dropName(ctx context.Context, s storage.Span, c int) error {
-	cursor, err := r.engine.Cursor(s.Lower, s.Upper)
-	if err != nil {
-		return err
-	}
-	var entries []names.Entry
-	for ok := cursor.Seek(s.Lower); ok && err == nil; ok = cursor.Next() {
-		var e names.Entry
-		if err = e.Parse(cursor.Key()); err == nil {
-			entries = append(entries, e)
-		}
-	}
-	if err = errors.Join(err, cursor.Err(), cursor.Close()); err != nil || len(entries) == 0 {
-		return err
-	}
-	return r.engine.Rewrite(ctx, c, func(b *storage.Batch) error { return r.dropStale(b, c, entries) })
 }

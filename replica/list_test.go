@@ -21,6 +21,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/replica/internal/directory"
 	"github.com/dunlindb/dunlin/replica/names"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -104,8 +105,8 @@ func (f *fixture) walk(tb failer, lower, upper []byte, see func(key []byte)) {
 
 // tidy lets the directory be looked through once.
 func (f *fixture) tidy(tb failer) {
-	f.directory.next = time.Time{}
-	for began := false; !began || f.directory.at != nil; began = true {
+	f.directory.Hurry()
+	for began := false; !began || f.TidyPause() > 0; began = true {
 		if _, err := f.TidyNames(f.ctx); err != nil {
 			tb.Fatalf("%v", err)
 		}
@@ -178,7 +179,7 @@ func (h *history) purge(t *rapid.T, name string) {
 	for window := range 8 {
 		lower := (&names.Entry{Table: kit.Days.ID, Name: []byte(name), Window: daysLeaf(name, window).Window}).Rows()
 		var keys [][]byte
-		h.f.walk(t, lower, beyondPartition(lower, nil), func(key []byte) { keys = append(keys, slices.Clone(key)) })
+		h.f.walk(t, lower, directory.Partition(lower).Upper, func(key []byte) { keys = append(keys, slices.Clone(key)) })
 		if _, err := h.f.PurgeRows(h.f.ctx, id, keys, form); err != nil {
 			t.Fatal(err)
 		}
@@ -292,7 +293,7 @@ func TestListWithoutADirectory(t *testing.T) {
 	f = newFixture(t, fs, 2, nil)
 	check("written without one")
 	lose(true)
-	f.directory.lose()
+	f.directory.Lose()
 	check("a batch has failed")
 }
 
@@ -454,7 +455,7 @@ func TestNamesOfDamagedRows(t *testing.T) {
 	flip(t, fs, value[1000:1010], nil)
 	f = newFixture(t, fs, 1, nil)
 	defer func() { f.stop(t) }()
-	f.directory.lose()
+	f.directory.Lose()
 	if _, err := f.TidyNames(t.Context()); !errors.Is(err, storage.ErrCorrupt) || len(f.Gaps()) != 1 {
 		t.Errorf("%v; gaps %+v", err, f.Gaps())
 	}

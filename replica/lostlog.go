@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dunlindb/dunlin/replica/internal/quarantine"
 	"github.com/dunlindb/dunlin/replica/names"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
@@ -28,18 +29,13 @@ import (
 //	a Paxos promise               an accepted proposal            abstains: see HandleLostWrites
 //	the purge of a tombstone      the purge of the rows below it  doubts all rows
 
-// lostLogKey is in the meta store from such a start until the replica votes in all ranges again.
-const lostLogKey = "replica/lost-log"
-
 // loadLostLog runs last in a start, before any request.
 func (r *Replica) loadLostLog() error {
 	err := r.engine.HandleAcceptedLogs(func(logs []string) error { return r.doubtEverything(r.ctx, logs) })
 	if err != nil {
 		return fmt.Errorf("replica: put all rows in doubt after a damaged log: %w", err)
 	}
-	_, lost, err := r.engine.Meta().Get(lostLogKey)
-	r.abstentions.lostLog.Store(lost)
-	return err
+	return r.abstentions.LoadLostLog()
 }
 
 // doubtEverything may run again after a crash. All that it changes is on disk when it returns.
@@ -60,16 +56,16 @@ func (r *Replica) doubtEverything(ctx context.Context, logs []string) error {
 	all := storage.Gap{Span: allKeys, Since: time.Now().UTC(), Reason: "damaged log " + strings.Join(logs, ", ")}
 	doubted := make([]storage.Gap, len(leaves))
 	for i, l := range leaves {
-		doubted[i] = partOf(all, l)
+		doubted[i] = quarantine.PartOf(all, l)
 		doubted[i].Stage, doubted[i].Incomplete, doubted[i].LostLog = storage.Doubted, true, true
 	}
-	err = r.changeGaps(func(gaps []storage.Gap) []storage.Gap {
+	err = r.quarantine.Change(func(gaps []storage.Gap) []storage.Gap {
 		return append(slices.DeleteFunc(gaps, func(g storage.Gap) bool { return g.LostLog }), doubted...)
 	})
 	if err != nil {
 		return err
 	}
-	return r.engine.Meta().Set(lostLogKey, []byte{1})
+	return r.abstentions.NoteLostLog()
 }
 
 // allKeys has the keys of all tables, whose ids never begin with ff.
@@ -93,7 +89,7 @@ func (r *Replica) forgetDerived(ctx context.Context) error {
 			return err
 		}
 	}
-	r.directory.lose()
+	r.directory.Lose()
 	if err := r.invalidateIndexes(ctx, allKeys); err != nil {
 		return err
 	}
@@ -112,18 +108,4 @@ func (m *marks) distrust(b *storage.Batch, id token.RangeID) {
 
 // LostLog reports whether this replica may lack rows of a range outside its gaps. A leaf whose only rows
 // were in a damaged log has no gap. The doubt lasts until all other replicas have verified the range.
-func (r *Replica) LostLog(id token.RangeID) bool {
-	return r.abstentions.lostLog.Load() && r.abstentions.has(id)
-}
-
-// endLostLog keeps later abstentions, for damaged blocks, from counting as a lost log.
-func (r *Replica) endLostLog() error {
-	if !r.abstentions.lostLog.Load() || len(*r.abstentions.since.Load()) > 0 {
-		return nil
-	}
-	if err := r.engine.Meta().Set(lostLogKey, nil); err != nil {
-		return err
-	}
-	r.abstentions.lostLog.Store(false)
-	return nil
-}
+func (r *Replica) LostLog(id token.RangeID) bool { return r.abstentions.LostLog(id) }

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/replica/names"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -50,7 +49,7 @@ func (r *Replica) ReceivePacks(v *schema.View) (*Reception, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.directory.receptions.Add(1)
+	r.directory.AddReceptions(1)
 	return &Reception{r: r, change: changeOf(v), run: run, unnamed: make([][]byte, len(r.committers))}, nil
 }
 
@@ -77,13 +76,6 @@ func (r *Replica) takes(v *schema.View, l record.Leaf) bool {
 // takes is Replica.takes, for the Reception's change alone.
 func (x *Reception) takes(v *schema.View, l record.Leaf) bool {
 	return x.r.takes(v, l) && changeOf(v) == x.change
-}
-
-// mayPrecedePacks reports whether an entry without rows may get them by an open piece. Every other
-// entry must stay removable: an erasure waits only for the tables whose ranges this node gains.
-func (r *Replica) mayPrecedePacks(e *names.Entry) bool {
-	leaf := record.Leaf{Table: e.Table, Space: record.SpaceWindows, Window: e.Window, Range: e.Token().Range()}
-	return r.directory.receptions.Load() > 0 && r.takes(r.adopted.Load(), leaf)
 }
 
 // Add checks a pack that lies after the last one, and adds it to the open piece. It drops a pack that
@@ -173,7 +165,7 @@ func (x *Reception) name(ctx context.Context, committer int) error {
 		return nil
 	})
 	if err != nil && staged {
-		x.r.directory.lose()
+		x.r.directory.Lose()
 	}
 	x.unnamed[committer] = x.unnamed[committer][:0]
 	return err
@@ -256,6 +248,6 @@ func (m *marks) arrive(b *storage.Batch, l arrivingLeaf, pending bool) {
 
 // Close ends the run with the pieces that were installed.
 func (x *Reception) Close() error {
-	defer x.r.directory.receptions.Add(-1)
+	defer x.r.directory.AddReceptions(-1)
 	return x.run.Close()
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/replica/internal/quarantine"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/wire"
@@ -31,7 +32,7 @@ func gap(stage storage.Stage, l record.Leaf) storage.Gap {
 
 func (f *fixture) addGap(t *testing.T, g storage.Gap) storage.Gap {
 	t.Helper()
-	if err := f.changeGaps(func(gaps []storage.Gap) []storage.Gap { return append(gaps, g) }); err != nil {
+	if err := f.quarantine.Change(func(gaps []storage.Gap) []storage.Gap { return append(gaps, g) }); err != nil {
 		t.Fatal(err)
 	}
 	all := f.Gaps()
@@ -143,12 +144,12 @@ func TestQuarantineIsLoggedOnce(t *testing.T) {
 		x.create()
 		x.settle()
 		x.damageAnEntry(t, fs)
-		damage, ok := errors.AsType[*storage.CorruptError](x.readAll(x.keys()))
+		damage, ok := errors.AsType[*storage.CorruptError](quarantine.ReadAll(x.engine, x.keys()))
 		if !ok {
 			t.Fatal("the damage was not met")
 		}
 		var log strings.Builder
-		x.env.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		*x.env.Logger = *slog.New(slog.NewTextHandler(&log, nil))
 		id := token.Of([]byte("bad")).Range()
 		for round := 1; round <= 2; round++ {
 			for n := range 5 {

@@ -57,7 +57,7 @@ func (r *Replica) read(ctx context.Context, from ring.NodeID, q *wire.ReadReques
 		Shape: &t.Shape, Token: tok, Partition: q.Partition, Start: q.Start, End: q.End, Spans: q.Spans, Reverse: q.Reverse,
 		MaxRows: wire.AtMost(q.MaxRows, r.cfg.MaxRows), MaxBytes: wire.AtMost(q.MaxBytes, r.cfg.MaxBytes),
 		MaxLooked: r.cfg.MaxLooked, Now: q.Now, Floor: t.Floor, Windows: &leaves.windows, Heads: &leaves.heads, Dropped: t.Dropped,
-		Tombstones: q.Tombstones, Index: windowIndex{r},
+		Tombstones: q.Tombstones, Index: r.directory,
 	}
 	if q.Digest {
 		b.digester.Now, request.Digest = q.Now, &b.digester
@@ -125,10 +125,10 @@ func (r *Replica) keepBuffer(b *sliceBuffer) {
 // A panic in the read fails only its request, so the read must close what it opens with defer.
 func (r *Replica) beside(gaps *storage.Gaps, read func() error) (err error) {
 	for {
-		now := r.quarantine.reads.Load()
+		now := r.quarantine.Reads()
 		*gaps = *now
 		panics.Recoverable(func() { err = read() })
-		if r.quarantine.reads.Load() == now {
+		if r.quarantine.Reads() == now {
 			return err
 		}
 	}

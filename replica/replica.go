@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,12 +16,18 @@ import (
 
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/replica/hot"
+	"github.com/dunlindb/dunlin/replica/internal/abstain"
+	"github.com/dunlindb/dunlin/replica/internal/directory"
 	"github.com/dunlindb/dunlin/replica/internal/index"
+	"github.com/dunlindb/dunlin/replica/internal/pending"
+	"github.com/dunlindb/dunlin/replica/internal/quarantine"
 	"github.com/dunlindb/dunlin/replica/names"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -115,7 +122,7 @@ type Replica struct {
 	// committer's goroutine.
 	committers []committer
 	leaves     *rangeMarks
-	directory  directory
+	directory  *directory.Directory
 	indexes    *index.Store
 	removed    map[uint32]uint32 // by table: windows below are gone; belongs to Adopt
 	renewed    *schema.View      // whose tenures are stored; nil: unknown. It belongs to Adopt
@@ -128,9 +135,9 @@ type Replica struct {
 	mu     panics.Mutex // guards closed, and waiting's Add against its Wait
 	closed bool
 
-	quarantine  *quarantine
-	abstentions abstentions
-	pending     pendingSet
+	quarantine  *quarantine.Set
+	abstentions abstain.Set
+	pending     pending.Set
 	shardIDs    shardIDs
 }
 
@@ -159,14 +166,13 @@ func New(cfg Config, env Env) (*Replica, error) {
 		raising:    make(chan struct{}, 1),
 		closing:    make(chan struct{}, 1),
 		queries:    newQueryShare(cfg.QueryCPUPercent, cmp.Or(env.CPUQuota, float64(runtime.GOMAXPROCS(0)))),
-		quarantine: newQuarantine(),
 		committers: make([]committer, env.Engine.Committers()),
 		leaves:     &rangeMarks{},
 		removed:    map[uint32]uint32{},
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	var err error
-	if r.metrics, err = newMetrics(env.Registerer, r.pending.oldest, r.queries.collector()); err != nil {
+	if r.metrics, err = newMetrics(env.Registerer, r.pending.Oldest, r.queries.collector()); err != nil {
 		return nil, fmt.Errorf("replica: register metrics: %w", err)
 	}
 	if err := r.openIndexes(); err != nil {
@@ -181,11 +187,15 @@ func New(cfg Config, env Env) (*Replica, error) {
 			r.committers[i].names.BorrowFrom(env.Engine)
 		}
 	}
+	r.connectParts()
 	if err := r.loadLeaves(r.ctx); err != nil {
 		return nil, fmt.Errorf("replica: load what is known of leaves: %w", err)
 	}
-	r.openPending()
-	if err := errors.Join(r.loadFence(), r.loadQuarantine(), r.loadAbstentions(), r.loadNames()); err != nil {
+	hasPaxosState := slices.ContainsFunc(r.committers, func(c committer) bool { return c.hasPaxosState() })
+	r.pending.Open(pending.Env{Engine: r.engine, Gaps: r.quarantine, Leaves: r.paxosLeaves}, hasPaxosState)
+	newStore := !slices.ContainsFunc(r.committers, func(c committer) bool { return len(c.marks.list) > 0 })
+	err = errors.Join(r.loadFence(), r.quarantine.Load(), r.abstentions.Load(r.engine, r.metrics.abstaining), r.directory.Load(r.ctx, newStore))
+	if err != nil {
 		return nil, fmt.Errorf("replica: load the fence, the quarantine and the directory: %w", err)
 	}
 	if err := r.loadShardIDs(); err != nil {
@@ -203,6 +213,31 @@ func New(cfg Config, env Env) (*Replica, error) {
 		return nil, err
 	}
 	return r, nil
+}
+
+// connectParts makes the quarantine and the directory, which use each other. It reads nothing.
+func (r *Replica) connectParts() {
+	r.quarantine = quarantine.New(quarantine.Env{
+		Engine: r.engine, Logger: r.env.Logger, Ranges: r.metrics.quarantined,
+		Parts: r.Parts, Leaves: r.Leaves, HasLeafOf: r.hasLeafOf,
+		Narrow:  func(d *storage.Damage) { r.directory.Narrow(d) },
+		Abstain: r.abstentions.Add, InvalidateIndexes: r.invalidateIndexes,
+		Disown: func(ctx context.Context, id token.RangeID, leaves []record.Leaf) error {
+			_, err := r.disownLeaves(ctx, deferrable, id, leaves, nil)
+			return err
+		},
+	})
+	writers := make([]*names.Writer, len(r.committers))
+	for i := range writers {
+		writers[i] = r.committers[i].names
+	}
+	r.directory = directory.New(directory.Env{
+		Engine: r.engine, Gaps: r.quarantine, Writers: writers, Logger: r.env.Logger, Dropped: r.metrics.staleEntries,
+		TakesPacks: func(l record.Leaf) bool { return r.takes(r.adopted.Load(), l) },
+		Stage: func(ctx context.Context, committer int, run func(*storage.Batch)) error {
+			return r.stage(ctx, committer, func(b *storage.Batch, _ *marks) { run(b) })
+		},
+	})
 }
 
 // adoptFirst adopts Env.View's view, if there is one.

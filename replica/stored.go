@@ -2,10 +2,10 @@ package replica
 
 import (
 	"encoding/binary"
-	"encoding/json"
 	"fmt"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/replica/internal/quarantine"
 	"github.com/dunlindb/dunlin/storage"
 )
 
@@ -22,11 +22,4 @@ func StoredFence(meta *storage.Meta) (hlc.Timestamp, error) {
 }
 
 // StoredGaps reads the quarantined spans in a node's meta store.
-func StoredGaps(meta *storage.Meta) (gaps []storage.Gap, err error) {
-	b, ok, err := meta.Get(gapsKey)
-	if err != nil || !ok {
-		return nil, err
-	}
-	err = json.Unmarshal(b, &gaps)
-	return gaps, err
-}
+func StoredGaps(meta *storage.Meta) (gaps []storage.Gap, err error) { return quarantine.Stored(meta) }

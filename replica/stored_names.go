@@ -6,21 +6,36 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/replica/internal/directory"
 	"github.com/dunlindb/dunlin/replica/names"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
 )
 
-var errNamesIncomplete = errors.New("the index of stream names is being built")
+// TidyNames does one piece of what keeps the directory right and small. idle: there is nothing
+// left to do for now, or for as long as TidyPause says. Listings are refused until it has been through all rows once, in a
+// store that was written without a directory.
+func (r *Replica) TidyNames(ctx context.Context) (idle bool, err error) { return r.directory.Tidy(ctx) }
+
+// TidyPause is how long TidyNames wants to be left alone; 0: until it is due.
+func (r *Replica) TidyPause() time.Duration { return r.directory.Pause() }
+
+// VisitNames shows the index entries of a windowed table's partitions whose names have a prefix and
+// follow after, until visit returns false. A name comes once for each window that may have rows of
+// it, the newest first, and is valid during the call. VisitNames reads no rows.
+func (r *Replica) VisitNames(table uint32, prefix, after []byte, visit func(name []byte, window uint32) bool) error {
+	return r.directory.Visit(table, prefix, after, visit)
+}
 
 // StoredNames lists the first partitions of a windowed table whose names have a prefix and follow
 // after. Unlike List, it includes those of which nothing is visible, and the ranges that this node
 // no longer holds. It fails if it may miss one.
 func (r *Replica) StoredNames(ctx context.Context, table uint32, prefix, after []byte, most int) ([][]byte, error) {
-	found, err := r.indexedNames(table, prefix, after, most)
+	found, err := r.directory.Names(table, prefix, after, most)
 	if err != nil {
 		return nil, fmt.Errorf("replica: list stored names: %w", err)
 	}
@@ -52,16 +67,6 @@ func firstNames(all [][]byte, most int) [][]byte {
 	slices.SortFunc(all, bytes.Compare)
 	all = slices.CompactFunc(all, bytes.Equal)
 	return all[:min(len(all), most)]
-}
-
-func (r *Replica) indexedNames(table uint32, prefix, after []byte, most int) (found [][]byte, err error) {
-	err = r.VisitNames(table, prefix, after, func(name []byte, _ uint32) bool {
-		if len(found) == 0 || !bytes.Equal(name, found[len(found)-1]) {
-			found = append(found, bytes.Clone(name))
-		}
-		return len(found) < most
-	})
-	return found, err
 }
 
 // eachPartition visits the names in a space that has one key for each partition, in token order.
@@ -98,8 +103,8 @@ func (r *Replica) Undeleted(ctx context.Context, table uint32, partition []byte,
 		return false, err
 	}
 	for _, w := range r.engine.Windows(table) {
-		lower := shape.AppendPartitionPrefix(nil, w, tok, partition)
-		undeleted, err = r.leftIn(ctx, storage.Span{Lower: lower, Upper: beyondPartition(lower, nil)}, int64(until))
+		rows := directory.Partition(shape.AppendPartitionPrefix(nil, w, tok, partition))
+		undeleted, err = r.leftIn(ctx, rows, int64(until))
 		if undeleted || err != nil {
 			break
 		}

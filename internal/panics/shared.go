@@ -15,7 +15,10 @@ import (
 // The lists name packages, types and methods, and never what is safe. So no query depends on an entry.
 
 // stores both read and change a node's rows. They count as changing them, except within Recoverable.
-var stores = []string{"replica", "storage", "storage/internal/runs", "storage/internal/runs/rowlog"}
+var stores = []string{
+	"replica", "replica/internal/abstain", "replica/internal/directory", "replica/internal/pending", "replica/internal/quarantine",
+	"storage", "storage/internal/runs", "storage/internal/runs/rowlog",
+}
 
 // shared changes state that outlives a request, whoever calls it. It must run no user's query or filter.
 var shared = []string{

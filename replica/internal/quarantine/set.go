@@ -1,13 +1,22 @@
-package replica
+// Package quarantine keeps a replica's gaps: the spans of keys that are missing or cannot be read.
+//
+// A range with a gap is in quarantine: nothing counts as verified with it, and reads that come by the gap
+// are refused. set.go publishes and persists the gaps, and stages.go takes each from the read that has met
+// it to its end.
+package quarantine
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/record"
@@ -22,9 +31,30 @@ const gapsKey = "replica/gaps"
 // gapsMax bounds the gaps whose extent is not known yet: each costs a look.
 const gapsMax = 1024
 
-// quarantine is the gaps of this replica. A range with a gap is in quarantine: nothing
-// counts as verified with it, and reads that come by the gap are refused.
-type quarantine struct {
+// Env is what a Set uses of its replica. Every field is needed.
+type Env struct {
+	Engine *storage.Engine
+	Logger *slog.Logger
+	Ranges prometheus.Gauge // in quarantine
+
+	// Parts cuts a gap by the leaves that have rows in it, in the order of their keys.
+	Parts func(context.Context, storage.Gap) ([]storage.Gap, error)
+	// Leaves lists the leaves of a range that have rows.
+	Leaves func(context.Context, token.RangeID) ([]record.LeafState, error)
+	// HasLeafOf reports whether a key may stay after a drop. All committers stand still.
+	HasLeafOf func(key []byte) bool
+	// Narrow limits the doubt about some damage to the partitions that it may have had.
+	Narrow func(*storage.Damage)
+
+	// Before a drop, these durably take back the votes, the hashes and the indexes that count on its rows.
+	Abstain           func(parts []storage.Gap) error
+	Disown            func(context.Context, token.RangeID, []record.Leaf) error
+	InvalidateIndexes func(context.Context, storage.Span) error
+}
+
+// Set is the gaps of one replica.
+type Set struct {
+	env  Env
 	bits [token.Ranges / 64]atomic.Uint64 // ranges
 	// reads must not come by these; filling may come by what was dropped.
 	reads   atomic.Pointer[storage.Gaps]
@@ -38,19 +68,28 @@ type quarantine struct {
 	gaps []storage.Gap // the nearest to being whole first
 }
 
-func newQuarantine() *quarantine {
-	q := &quarantine{turn: make(chan struct{}, 1)}
+// New makes an empty Set.
+func New(env Env) *Set {
+	q := &Set{env: env, turn: make(chan struct{}, 1)}
 	q.replace(nil)
 	return q
 }
 
-func (q *quarantine) has(id token.RangeID) bool {
+// Reads returns the spans that a read must not come by. Each change of the set gives another pointer, so
+// a reader can tell afterwards whether something may have been dropped under it.
+func (q *Set) Reads() *storage.Gaps { return q.reads.Load() }
+
+// Masks reports whether cursors skip any damaged block.
+func (q *Set) Masks() bool { return len(damageOf(q.All())) > 0 }
+
+// Has reports whether a range has a gap.
+func (q *Set) Has(id token.RangeID) bool {
 	return q.bits[id/64].Load()&(1<<(id%64)) != 0
 }
 
 // replace publishes a set. Reads look at their gaps again when they are done, so these
 // come first when something is added.
-func (q *quarantine) replace(gaps []storage.Gap) (ranges int) {
+func (q *Set) replace(gaps []storage.Gap) (ranges int) {
 	var bits [token.Ranges / 64]uint64
 	var reads, filling storage.Gaps
 	for i := range gaps {
@@ -106,19 +145,18 @@ func damageOf(gaps []storage.Gap) (all []*storage.Damage) {
 	return all
 }
 
-// all returns the published set, which is replaced and never changed.
-func (q *quarantine) all() []storage.Gap {
+// All returns the published set, which is replaced and never changed.
+func (q *Set) All() []storage.Gap {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.gaps
 }
 
-// changeGaps changes a copy of the set, publishes and persists it. New gaps have no ID.
-func (r *Replica) changeGaps(change func([]storage.Gap) []storage.Gap) error {
-	q := r.quarantine
+// Change changes a copy of the set, publishes and persists it. New gaps have no ID.
+func (q *Set) Change(change func([]storage.Gap) []storage.Gap) error {
 	q.turn <- struct{}{}
 	defer func() { <-q.turn }()
-	before := q.all()
+	before := q.All()
 	gaps := change(slices.Clone(before))
 	for _, g := range slices.Concat(before, gaps) {
 		q.lastID = max(q.lastID, g.ID)
@@ -133,12 +171,12 @@ func (r *Replica) changeGaps(change func([]storage.Gap) []storage.Gap) error {
 	// A read that skips a masked block lacks its rows. So a mask ends before its gap does, and
 	// begins after its gap is published.
 	masks := damageOf(gaps)
-	r.engine.MaskDamage(slices.DeleteFunc(damageOf(before), func(d *storage.Damage) bool { return !slices.Contains(masks, d) }))
-	defer r.engine.MaskDamage(masks)
-	r.metrics.quarantined.Set(float64(q.replace(gaps))) // even if the disk fails: what is there cannot be read now
+	q.env.Engine.MaskDamage(slices.DeleteFunc(damageOf(before), func(d *storage.Damage) bool { return !slices.Contains(masks, d) }))
+	defer q.env.Engine.MaskDamage(masks)
+	q.env.Ranges.Set(float64(q.replace(gaps))) // even if the disk fails: what is there cannot be read now
 	b, err := encodeGaps(gaps)
 	if err == nil && !bytes.Equal(q.persisted, b) {
-		err = r.engine.Meta().Set(gapsKey, b)
+		err = q.env.Engine.Meta().Set(gapsKey, b)
 	}
 	if err != nil {
 		return fmt.Errorf("replica: persist the quarantine: %w", err)
@@ -153,54 +191,15 @@ func encodeGaps(gaps []storage.Gap) ([]byte, error) {
 	return json.Marshal(slices.DeleteFunc(slices.Clone(gaps), func(g storage.Gap) bool { return g.Stage >= storage.Met }))
 }
 
-// loadQuarantine finds the gaps that there were.
-func (r *Replica) loadQuarantine() error {
-	gaps, err := StoredGaps(r.engine.Meta())
+// Load finds the gaps that there were.
+func (q *Set) Load() error {
+	gaps, err := Stored(q.env.Engine.Meta())
 	if err != nil {
 		return err
 	}
-	r.metrics.quarantined.Set(float64(r.quarantine.replace(gaps)))
-	r.engine.MaskDamage(damageOf(gaps))
+	q.env.Ranges.Set(float64(q.replace(gaps)))
+	q.env.Engine.MaskDamage(damageOf(gaps))
 	return nil
-}
-
-// Quarantine takes note of an error that was met in a range. Errors other than of damaged
-// data, and what is known, change nothing. The keys of a secondary index belong to no range, so
-// for damage among them id is ignored.
-func (r *Replica) Quarantine(id token.RangeID, cause error) {
-	g := storage.Gap{Stage: storage.Undecodable, Ranges: []token.RangeID{id}, Since: time.Now().UTC(), Reason: cause.Error()}
-	var corrupt *storage.CorruptError
-	switch {
-	case errors.Is(cause, record.ErrCorrupt) || errors.Is(cause, record.ErrPoison):
-	case errors.As(cause, &corrupt):
-		g.Stage, g.Span, g.Reason = storage.Met, met(corrupt.At), corrupt.Error()
-		if index.IsKey(corrupt.At) { // Locate adds the ranges of any rows that are damaged with it
-			g.Ranges = nil
-		}
-	default:
-		return
-	}
-	if !isNews(r.quarantine.all(), g) { // many reads may fail at once, and a change costs the whole list
-		return
-	}
-	first := false // the log has one line for each range that enters quarantine, however many reads fail
-	err := r.changeGaps(func(gaps []storage.Gap) []storage.Gap {
-		if !isNews(gaps, g) {
-			return gaps
-		}
-		first = !slices.ContainsFunc(gaps, func(o storage.Gap) bool { return sameTrouble(o, g) })
-		return append(gaps, g)
-	})
-	if err != nil {
-		r.env.Logger.Error("cannot persist the quarantine", "range", id, "error", err)
-	}
-	switch {
-	case first && g.Ranges == nil:
-		r.env.Logger.Error("part of a secondary index is unreadable: queries scan its table until it is rebuilt", "error", cause)
-	case first:
-		r.env.Logger.Error("part of a range is unreadable: it is in quarantine until other replicas have restored it, or its loss is accepted",
-			"range", id, "undecodable", g.Stage == storage.Undecodable, "error", cause)
-	}
 }
 
 // sameTrouble reports whether a known gap and a new one are both damaged or both undecodable, and are
@@ -248,17 +247,57 @@ func met(at []byte) storage.Span {
 	return s
 }
 
-// InQuarantine reports whether something of a range is missing here, or cannot be read.
-func (r *Replica) InQuarantine(id token.RangeID) bool { return r.quarantine.has(id) }
-
-// Gaps lists what is missing here, or cannot be read, the nearest to being whole first.
-func (r *Replica) Gaps() []storage.Gap { return slices.Clone(r.quarantine.all()) }
-
-// Before returns the part of a span that can be walked before something is missing; met
-// is false if nothing is. To those who fill a gap, what was dropped is not missing.
-func (r *Replica) Before(s storage.Span, filling bool) (part storage.Span, met bool) {
-	if filling {
-		return r.quarantine.filling.Load().Clip(s, false)
+// Note takes up an error that was met in a range, if it is of damaged data and not known yet.
+func (q *Set) Note(id token.RangeID, cause error) {
+	g := storage.Gap{Stage: storage.Undecodable, Ranges: []token.RangeID{id}, Since: time.Now().UTC(), Reason: cause.Error()}
+	var corrupt *storage.CorruptError
+	switch {
+	case errors.Is(cause, record.ErrCorrupt) || errors.Is(cause, record.ErrPoison):
+	case errors.As(cause, &corrupt):
+		g.Stage, g.Span, g.Reason = storage.Met, met(corrupt.At), corrupt.Error()
+		if index.IsKey(corrupt.At) { // Locate adds the ranges of any rows that are damaged with it
+			g.Ranges = nil
+		}
+	default:
+		return
 	}
-	return r.quarantine.reads.Load().Clip(s, false)
+	if !isNews(q.All(), g) { // many reads may fail at once, and a change costs the whole list
+		return
+	}
+	first := false // the log has one line for each range that enters quarantine, however many reads fail
+	err := q.Change(func(gaps []storage.Gap) []storage.Gap {
+		if !isNews(gaps, g) {
+			return gaps
+		}
+		first = !slices.ContainsFunc(gaps, func(o storage.Gap) bool { return sameTrouble(o, g) })
+		return append(gaps, g)
+	})
+	if err != nil {
+		q.env.Logger.Error("cannot persist the quarantine", "range", id, "error", err)
+	}
+	switch {
+	case first && g.Ranges == nil:
+		q.env.Logger.Error("part of a secondary index is unreadable: queries scan its table until it is rebuilt", "error", cause)
+	case first:
+		q.env.Logger.Error("part of a range is unreadable: it is in quarantine until other replicas have restored it, or its loss is accepted",
+			"range", id, "undecodable", g.Stage == storage.Undecodable, "error", cause)
+	}
+}
+
+// Before returns the part of a span that can be walked before a gap, and whether there is one.
+func (q *Set) Before(s storage.Span, filling bool) (part storage.Span, met bool) {
+	if filling {
+		return q.filling.Load().Clip(s, false)
+	}
+	return q.reads.Load().Clip(s, false)
+}
+
+// Stored reads the gaps in a meta store.
+func Stored(meta *storage.Meta) (gaps []storage.Gap, err error) {
+	b, ok, err := meta.Get(gapsKey)
+	if err != nil || !ok {
+		return nil, err
+	}
+	err = json.Unmarshal(b, &gaps)
+	return gaps, err
 }

@@ -1,12 +1,14 @@
-package replica
+// Package pending lists the proposals of conditional writes that a replica has stored, and that are not finished.
+//
+// If their coordinator has died, somebody else must finish them, and until then they hold back tombstone GC:
+// their entries could bring back what was deleted meanwhile.
+package pending
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"iter"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -15,50 +17,58 @@ import (
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/replication/cas"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/replica/internal/quarantine"
 	"github.com/dunlindb/dunlin/storage"
 )
 
 const (
-	pendingBytesMax = 8 << 20
-	pendingOverhead = 96 // bytes of an entry beside its key
+	bytesMax = 8 << 20
+	overhead = 96 // bytes of an entry beside its key
 )
 
-// pendingSet lists the proposals that are stored here and not finished. If their coordinator has
-// died, somebody else must finish them, and until then they hold back tombstone GC: their entries
-// could bring back what was deleted meanwhile.
+// Env is what a Set uses of its replica. Every field is needed.
+type Env struct {
+	Engine *storage.Engine
+	Gaps   *quarantine.Set
+	// Leaves lists the leaves that have acceptor state.
+	Leaves func(context.Context) ([]record.Leaf, error)
+}
+
+// Set lists the pending proposals of one replica. Only Oldest may be called before Open.
 //
 // It may list more than is pending, since fragments arrive in any order. It lists less after a
 // start, and once it has overflowed; then complete is false until the store was walked.
-type pendingSet struct {
+type Set struct {
+	env Env
+
 	mu       panics.Mutex // guards the fields below
-	entries  map[pendingKey]pendingEntry
+	entries  map[proposalKey]entry
 	bytes    int
 	complete bool
 	overflow bool // since the walk began
 }
 
-type pendingKey struct {
+type proposalKey struct {
 	key   string
 	scope cas.Scope
 }
 
-type pendingEntry struct {
+type entry struct {
 	ballot, born hlc.Timestamp
 	since        time.Time
 }
 
-// openPending follows loadLeaves. A store without acceptor state needs no walk.
-func (r *Replica) openPending() {
-	r.pending.mu.Lock()
-	defer r.pending.mu.Unlock()
-	r.pending.entries = map[pendingKey]pendingEntry{}
-	r.pending.complete = !slices.ContainsFunc(r.committers, func(c committer) bool { return c.hasPaxosState() })
+// Open makes the set ready. A store without acceptor state needs no walk.
+func (s *Set) Open(env Env, hasState bool) {
+	s.env = env
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.entries = map[proposalKey]entry{}
+	s.complete = !hasState
 }
 
-func (c *committer) hasPaxosState() bool { return len(c.marks.sets[record.SpacePaxos]) > 0 }
-
-// note takes up a fragment of an acceptor's row that is being stored.
-func (s *pendingSet) note(key, fragment []byte) {
+// Note takes up a fragment of an acceptor's row that is being stored.
+func (s *Set) Note(key, fragment []byte) {
 	proposals, err := cas.Proposals(fragment)
 	if err != nil || len(proposals) == 0 {
 		return // whoever reads the row meets the error
@@ -66,12 +76,12 @@ func (s *pendingSet) note(key, fragment []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range proposals {
-		s.noteProposal(pendingKey{string(key), proposals[i].Scope}, &proposals[i])
+		s.noteProposal(proposalKey{string(key), proposals[i].Scope}, &proposals[i])
 	}
 }
 
-// noteProposal is note for one proposal. s.mu is held.
-func (s *pendingSet) noteProposal(k pendingKey, p *cas.Proposal) {
+// noteProposal is Note for one proposal. s.mu is held.
+func (s *Set) noteProposal(k proposalKey, p *cas.Proposal) {
 	listed, known := s.entries[k]
 	switch {
 	case p.Ballot < listed.ballot:
@@ -80,25 +90,25 @@ func (s *pendingSet) noteProposal(k pendingKey, p *cas.Proposal) {
 	case known && p.Born == listed.born: // it was inherited, and is as old as it was
 		listed.ballot = p.Ballot
 		s.entries[k] = listed
-	case !known && s.bytes >= pendingBytesMax:
+	case !known && s.bytes >= bytesMax:
 		s.complete, s.overflow = false, true
 	default:
 		s.remove(k)
-		s.entries[k] = pendingEntry{ballot: p.Ballot, born: p.Born, since: time.Now()}
-		s.bytes += len(k.key) + pendingOverhead
+		s.entries[k] = entry{ballot: p.Ballot, born: p.Born, since: time.Now()}
+		s.bytes += len(k.key) + overhead
 	}
 }
 
 // remove drops an entry, if it is there. s.mu is held.
-func (s *pendingSet) remove(k pendingKey) {
+func (s *Set) remove(k proposalKey) {
 	if _, known := s.entries[k]; known {
 		delete(s.entries, k)
-		s.bytes -= len(k.key) + pendingOverhead
+		s.bytes -= len(k.key) + overhead
 	}
 }
 
 // olderThan returns the entries that have been listed for some time, the oldest first.
-func (s *pendingSet) olderThan(age time.Duration) (keys []pendingKey) {
+func (s *Set) olderThan(age time.Duration) (keys []proposalKey) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for k, e := range s.entries {
@@ -106,14 +116,14 @@ func (s *pendingSet) olderThan(age time.Duration) (keys []pendingKey) {
 			keys = append(keys, k)
 		}
 	}
-	slices.SortFunc(keys, func(a, b pendingKey) int {
+	slices.SortFunc(keys, func(a, b proposalKey) int {
 		return cmp.Or(s.entries[a].since.Compare(s.entries[b].since), strings.Compare(a.key, b.key))
 	})
 	return keys
 }
 
-// oldest is how long the oldest entry has been listed, in seconds.
-func (s *pendingSet) oldest() (seconds float64) {
+// Oldest is how long the oldest entry has been listed, in seconds.
+func (s *Set) Oldest() (seconds float64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range s.entries {
@@ -122,10 +132,8 @@ func (s *pendingSet) oldest() (seconds float64) {
 	return seconds
 }
 
-// BeforePending returns the largest timestamp up to limit that is older than all pending proposals
-// of conditional writes here. Write fences must stay at or below it.
-func (r *Replica) BeforePending(limit hlc.Timestamp) hlc.Timestamp {
-	s := &r.pending
+// Before returns the largest timestamp up to limit that is older than all pending proposals.
+func (s *Set) Before(limit hlc.Timestamp) hlc.Timestamp {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.complete {
@@ -139,28 +147,28 @@ func (r *Replica) BeforePending(limit hlc.Timestamp) hlc.Timestamp {
 
 // Unfinished returns the proposals that have been pending here for some time, the oldest first.
 // It must not be called concurrently.
-func (r *Replica) Unfinished(ctx context.Context, age time.Duration) ([]cas.Unfinished, error) {
-	if err := r.findPending(ctx); err != nil {
+func (s *Set) Unfinished(ctx context.Context, age time.Duration) ([]cas.Unfinished, error) {
+	if err := s.find(ctx); err != nil {
 		return nil, fmt.Errorf("replica: look for pending proposals: %w", err)
 	}
 	var all []cas.Unfinished
-	for _, k := range r.pending.olderThan(age) {
+	for _, k := range s.olderThan(age) {
 		key, err := record.ParseKey([]byte(k.key))
 		if err != nil {
 			return nil, fmt.Errorf("replica: look for pending proposals: %w", err)
 		}
 		id := key.Token.Range()
-		if r.InQuarantine(id) {
+		if s.env.Gaps.Has(id) {
 			continue
 		}
 		var pending bool
-		err = r.engine.Between(ctx, r.engine.CommitterOf(id), func() (err error) {
-			pending, err = r.confirmPending(k)
+		err = s.env.Engine.Between(ctx, s.env.Engine.CommitterOf(id), func() (err error) {
+			pending, err = s.confirm(k)
 			return err
 		})
 		switch {
 		case isDamage(err):
-			r.Quarantine(id, err)
+			s.env.Gaps.Note(id, err)
 		case err != nil:
 			return nil, fmt.Errorf("replica: look for pending proposals: %w", err)
 		case pending:
@@ -174,10 +182,10 @@ func isDamage(err error) bool {
 	return errors.Is(err, storage.ErrCorrupt) || errors.Is(err, record.ErrCorrupt) || errors.Is(err, record.ErrPoison)
 }
 
-// confirmPending reads a listed proposal, and unlists it if it is finished, superseded or gone. It runs
+// confirm reads a listed proposal, and unlists it if it is finished, superseded or gone. It runs
 // between two batches, so that nothing is listed that the store does not have yet.
-func (r *Replica) confirmPending(k pendingKey) (pending bool, err error) {
-	stored, err := r.engine.Get([]byte(k.key))
+func (s *Set) confirm(k proposalKey) (pending bool, err error) {
+	stored, err := s.env.Engine.Get([]byte(k.key))
 	if err != nil {
 		return false, err
 	}
@@ -190,17 +198,16 @@ func (r *Replica) confirmPending(k pendingKey) (pending bool, err error) {
 	if slices.ContainsFunc(proposals, func(p cas.Proposal) bool { return p.Scope == k.scope && p.Pending() }) {
 		return true, nil
 	}
-	r.pending.mu.Lock()
-	defer r.pending.mu.Unlock()
-	r.pending.remove(k)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.remove(k)
 	return false, nil
 }
 
-// findPending walks all acceptor state if the set is not complete, and has room.
-func (r *Replica) findPending(ctx context.Context) error {
-	s := &r.pending
+// find walks all acceptor state if the set is not complete, and has room.
+func (s *Set) find(ctx context.Context) error {
 	s.mu.Lock()
-	due := !s.complete && s.bytes < pendingBytesMax/2
+	due := !s.complete && s.bytes < bytesMax/2
 	if due {
 		s.overflow = false
 	}
@@ -208,16 +215,16 @@ func (r *Replica) findPending(ctx context.Context) error {
 	if !due {
 		return nil
 	}
-	leaves, err := r.paxosLeaves(ctx)
+	leaves, err := s.env.Leaves(ctx)
 	if err != nil {
 		return err
 	}
-	w := storage.NewWalker(r.engine)
+	w := storage.NewWalker(s.env.Engine)
 	for _, leaf := range leaves {
 		// What is damaged comes back from other replicas, and is noted then.
-		err := r.notePendingIn(w, leaf)
+		err := s.noteLeaf(w, leaf)
 		if isDamage(err) {
-			r.Quarantine(leaf.Range, err)
+			s.env.Gaps.Note(leaf.Range, err)
 		} else if err != nil && !errors.Is(err, storage.ErrGap) {
 			return err
 		}
@@ -231,17 +238,12 @@ func (r *Replica) findPending(ctx context.Context) error {
 	return nil
 }
 
-func (r *Replica) notePendingIn(w *storage.Walker, leaf record.Leaf) error {
-	if err := w.Begin(storage.WalkRequest{Leaf: leaf, Gaps: *r.quarantine.reads.Load()}); err != nil {
+func (s *Set) noteLeaf(w *storage.Walker, leaf record.Leaf) error {
+	if err := w.Begin(storage.WalkRequest{Leaf: leaf, Gaps: *s.env.Gaps.Reads()}); err != nil {
 		return err
 	}
 	for w.Next() {
-		r.pending.note(w.Key(), w.Fragment())
+		s.Note(w.Key(), w.Fragment())
 	}
 	return w.End()
-}
-
-// paxosLeaves lists the leaves that have acceptor state.
-func (r *Replica) paxosLeaves(ctx context.Context) ([]record.Leaf, error) {
-	return r.knownLeaves(ctx, func(m *marks) iter.Seq[*leafSet] { return maps.Values(m.sets[record.SpacePaxos]) })
 }

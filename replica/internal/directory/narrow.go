@@ -1,4 +1,4 @@
-package replica
+package directory
 
 import (
 	"errors"
@@ -18,23 +18,23 @@ const (
 
 var errTooMany = errors.New("too many partitions")
 
-// narrow limits the doubt about a damaged run to the partitions and times that it may have had.
+// Narrow limits the doubt about a damaged run to the partitions and times that it may have had.
 //
 // A filter cannot list its partitions, and those of the damaged block may be nowhere else. But the
 // directory names every partition of a window, so the run's filter is asked about each of them.
-func (r *Replica) narrow(d *storage.Damage) {
-	if !d.Filtered() || !r.directory.complete.Load() {
+func (d *Directory) Narrow(damage *storage.Damage) {
+	if !damage.Filtered() || !d.complete.Load() {
 		return
 	}
-	n := narrowing{engine: r.engine, damage: d}
-	for _, window := range d.Doubted {
+	n := narrowing{engine: d.env.Engine, damage: damage}
+	for _, window := range damage.Doubted {
 		if err := n.add(window); err != nil {
-			r.env.Logger.Warn("cannot narrow the damage down to partitions", "error", err)
+			d.env.Logger.Warn("cannot narrow the damage down to partitions", "error", err)
 			return
 		}
 	}
-	if r.directory.complete.Load() {
-		d.Doubted = n.partitions
+	if d.complete.Load() {
+		damage.Doubted = n.partitions
 	}
 }
 
@@ -84,7 +84,7 @@ func (n *narrowing) add(window storage.Span) (err error) {
 
 // addPartition takes the prefix of a partition's rows.
 func (n *narrowing) addPartition(prefix []byte, window storage.Span) {
-	if !window.Meets(storage.Span{Lower: prefix, Upper: beyondPartition(prefix, nil)}) {
+	if !window.Meets(Partition(prefix)) {
 		return
 	}
 	rows := n.engine.DamagedRows(n.damage, prefix).Both(window)
