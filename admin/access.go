@@ -17,9 +17,9 @@ import (
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/certs"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/console/loginstatus"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/query/tenancy"
 	"github.com/dunlindb/dunlin/login"
@@ -38,8 +38,8 @@ const (
 const keyHelps = "run the command on the node's machine, with --data-dir and its data directory"
 
 var (
-	errNoKey    = errors.New("this request needs the node's " + client.KeyFile + ": " + keyHelps + `; or send the key as "Authorization: Bearer KEY"`)
-	errWrongKey = errors.New("the key does not match this node's " + client.KeyFile + ", which changes at each start: " + keyHelps)
+	errNoKey    = errors.New("this request needs the node's " + apitypes.KeyFile + ": " + keyHelps + `; or send the key as "Authorization: Bearer KEY"`)
+	errWrongKey = errors.New("the key does not match this node's " + apitypes.KeyFile + ", which changes at each start: " + keyHelps)
 )
 
 const noDryRunParameter = `nothing was changed: no route takes dry_run as a parameter. For a dry run, POST the same body to ` +
@@ -159,7 +159,7 @@ func (s *Server) admit(r *http.Request, rt route) (login.Caller, error) {
 	case hasKey && (key == "" || subtle.ConstantTimeCompare([]byte(key), []byte(s.env.Key)) != 1):
 		return caller, caller.Refuse("admin", rt.pattern, errWrongKey)
 	case hasKey:
-		caller.Name = "(" + client.KeyFile + ")"
+		caller.Name = "(" + apitypes.KeyFile + ")"
 		return caller, nil
 	case rt.who == keyHolders:
 		return caller, caller.Refuse("admin", rt.pattern, errNoKey)

@@ -7,9 +7,9 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // Examiner collects the reports of all members: *node.Node.
@@ -79,7 +79,7 @@ func (s *Server) safeToStop(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	query := r.URL.Query()
-	verdict, err := doctor.SafeToStop(snapshot, client.StopRequest{Nodes: query["node"], IgnoreKeyspaces: query["ignore_keyspace"]})
+	verdict, err := doctor.SafeToStop(snapshot, apitypes.StopRequest{Nodes: query["node"], IgnoreKeyspaces: query["ignore_keyspace"]})
 	if err != nil {
 		fail(w, http.StatusBadRequest, err.Error(), "")
 		return

@@ -5,15 +5,15 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // Joining is how nodes come in.
 type Joining interface {
 	// Init founds a cluster, unless the node is a member of one.
-	Init(ctx context.Context) (client.Invitation, error)
+	Init(ctx context.Context) (apitypes.Invitation, error)
 	// Invite makes a token that is good for a while.
-	Invite(ctx context.Context, ttl time.Duration) (client.Invitation, error)
+	Invite(ctx context.Context, ttl time.Duration) (apitypes.Invitation, error)
 	RevokeInvitations(ctx context.Context) error
 }
 
@@ -26,11 +26,11 @@ func (s *Server) init(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) invite(w http.ResponseWriter, r *http.Request) {
-	var request client.InviteRequest
+	var request apitypes.InviteRequest
 	if !readBody(w, r, &request) {
 		return
 	}
-	operate(w, r, "node invite", asJSON(request), func(ctx context.Context) (client.Invitation, error) {
+	operate(w, r, "node invite", asJSON(request), func(ctx context.Context) (apitypes.Invitation, error) {
 		return s.env.Node.Invite(ctx, time.Duration(request.Seconds*float64(time.Second)))
 	})
 }

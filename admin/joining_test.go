@@ -8,16 +8,16 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog"
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // Init and Invite tell what they were asked for in the invitation.
-func (n *fakeNode) Init(context.Context) (client.Invitation, error) {
-	return client.Invitation{Cluster: "flock", Founded: true}, n.setErr
+func (n *fakeNode) Init(context.Context) (apitypes.Invitation, error) {
+	return apitypes.Invitation{Cluster: "flock", Founded: true}, n.setErr
 }
 
-func (n *fakeNode) Invite(_ context.Context, ttl time.Duration) (client.Invitation, error) {
-	return client.Invitation{Cluster: "flock", Token: "dj-" + ttl.String()}, n.setErr
+func (n *fakeNode) Invite(_ context.Context, ttl time.Duration) (apitypes.Invitation, error) {
+	return apitypes.Invitation{Cluster: "flock", Token: "dj-" + ttl.String()}, n.setErr
 }
 
 func TestInvitations(t *testing.T) {

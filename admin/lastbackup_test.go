@@ -6,19 +6,19 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 type fakeBackups struct {
-	last *client.LastBackup
+	last *apitypes.LastBackup
 	err  error
 }
 
-func (f *fakeBackups) LastBackup() *client.LastBackup { return f.last }
+func (f *fakeBackups) LastBackup() *apitypes.LastBackup { return f.last }
 
-func (f *fakeBackups) RecordBackup(_ context.Context, r client.BackupReport) error {
+func (f *fakeBackups) RecordBackup(_ context.Context, r apitypes.BackupReport) error {
 	if f.err == nil {
-		f.last = &client.LastBackup{ID: r.ID, Destination: r.Destination}
+		f.last = &apitypes.LastBackup{ID: r.ID, Destination: r.Destination}
 	}
 	return f.err
 }

@@ -3,7 +3,7 @@ package admin
 import (
 	"context"
 
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // Changing is the part of a node that changes who holds what. An error with a method
@@ -11,15 +11,15 @@ import (
 // others, no majority apart, blame the request.
 type Changing interface {
 	// Plan says what a change would move; nothing happens.
-	Plan(ctx context.Context, r client.ChangeRequest) (client.LayoutPlan, error)
+	Plan(ctx context.Context, r apitypes.ChangeRequest) (apitypes.LayoutPlan, error)
 	// Change begins a change, or finds that it has begun or is done already.
-	Change(ctx context.Context, r client.ChangeRequest) (client.LayoutPlan, error)
+	Change(ctx context.Context, r apitypes.ChangeRequest) (apitypes.LayoutPlan, error)
 	// Abort drops the change on its way, or what a replace prepared; refused once reads
 	// ask the new replicas.
-	Abort(ctx context.Context) (client.Aborted, error)
+	Abort(ctx context.Context) (apitypes.Aborted, error)
 	// Progress is what the change on its way has done; nil if there is none.
-	Progress(ctx context.Context) (*client.ChangeProgress, error)
+	Progress(ctx context.Context) (*apitypes.ChangeProgress, error)
 	// Recover raises the generation and makes the survivors the only members; a dry run
 	// only returns what would keep it from that.
-	Recover(ctx context.Context, r client.RecoverRequest) error
+	Recover(ctx context.Context, r apitypes.RecoverRequest) error
 }

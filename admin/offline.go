@@ -9,20 +9,20 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // Undoer lists, brings back and forgets offline tables: *node.Node. A name is "keyspace.table", or
 // "keyspace" for all of its tables.
 type Undoer interface {
-	OfflineTables(ctx context.Context) (client.OfflineTables, error)
-	Undrop(ctx context.Context, name string, options client.UndropOptions) (client.Undropped, error)
-	Forget(ctx context.Context, name string, options client.ForgetOptions) (client.OfflineTables, error)
+	OfflineTables(ctx context.Context) (apitypes.OfflineTables, error)
+	Undrop(ctx context.Context, name string, options apitypes.UndropOptions) (apitypes.Undropped, error)
+	Forget(ctx context.Context, name string, options apitypes.ForgetOptions) (apitypes.OfflineTables, error)
 }
 
 // Merger is an Undoer that also merges truncated tables: *node.Node.
 type Merger interface {
-	MergeStep(ctx context.Context, name string, options client.MergeOptions) (client.Merged, error)
+	MergeStep(ctx context.Context, name string, options apitypes.MergeOptions) (apitypes.Merged, error)
 }
 
 var tableOrKeyspace = regexp.MustCompile(`^\w+(\.\w+)?$`)
@@ -53,7 +53,7 @@ func (s *Server) offlineTables(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) undrop(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("table")
-	var options client.UndropOptions
+	var options apitypes.UndropOptions
 	if r.ContentLength != 0 && !readBody(w, r, &options) {
 		return
 	}
@@ -68,7 +68,7 @@ func (s *Server) undrop(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) merge(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("table")
-	var options client.MergeOptions
+	var options apitypes.MergeOptions
 	if r.ContentLength != 0 && !readBody(w, r, &options) {
 		return
 	}
@@ -81,13 +81,13 @@ func (s *Server) merge(w http.ResponseWriter, r *http.Request) {
 	default:
 		done, err := merger.MergeStep(r.Context(), name, options)
 		// The cursor has the key of a row, which does not belong in a log.
-		respond(w, done, audit(w, "table merge", name+" "+asJSON(client.MergeOptions{ID: cmp.Or(done.ID, options.ID)}), err), refuseUndo)
+		respond(w, done, audit(w, "table merge", name+" "+asJSON(apitypes.MergeOptions{ID: cmp.Or(done.ID, options.ID)}), err), refuseUndo)
 	}
 }
 
 func (s *Server) forget(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("table")
-	var options client.ForgetOptions
+	var options apitypes.ForgetOptions
 	if r.ContentLength != 0 && !readBody(w, r, &options) {
 		return
 	}
@@ -105,7 +105,7 @@ type NotOfflineError struct{ Detail string }
 func (e *NotOfflineError) Error() string { return e.Detail }
 
 // UnfinishedMergeError is a failed step of a merge that has begun. Its problem has the status of Err,
-// and client.ReasonMergeUnfinished.
+// and apitypes.ReasonMergeUnfinished.
 type UnfinishedMergeError struct {
 	Err   error
 	Steps string // how to finish or abandon the merge

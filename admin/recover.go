@@ -5,13 +5,13 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // recoveryAccountant is a Node that counts and records what a recovery loses: *node.Node.
 type recoveryAccountant interface {
-	PlanRecovery(ctx context.Context, r client.RecoverRequest) (client.RecoveryPlan, error)
-	ClearRecoveryLoss(ctx context.Context) (client.ClearedLoss, error)
+	PlanRecovery(ctx context.Context, r apitypes.RecoverRequest) (apitypes.RecoveryPlan, error)
+	ClearRecoveryLoss(ctx context.Context) (apitypes.ClearedLoss, error)
 }
 
 // recovering gives a handler the node, or responds as a release without the route would.
@@ -52,7 +52,7 @@ func clearRecoveryLoss(w http.ResponseWriter, r *http.Request, node recoveryAcco
 }
 
 // readRecovery reads a request for a recovery, or responds with what it lacks.
-func readRecovery(w http.ResponseWriter, r *http.Request) (request client.RecoverRequest, ok bool) {
+func readRecovery(w http.ResponseWriter, r *http.Request) (request apitypes.RecoverRequest, ok bool) {
 	if !readBody(w, r, &request) {
 		return request, false
 	}

@@ -14,12 +14,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/bounds"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/backup/target"
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/diagnose/nospace"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/schema"
@@ -44,7 +44,7 @@ type Showing interface {
 	// Layout is nil before the node is a member.
 	Layout() *Layout
 	// HeaviestStreams lists streams that are written most, or of which most is stored, first.
-	HeaviestStreams(ctx context.Context, written bool, most int) ([]client.HeavyStream, error)
+	HeaviestStreams(ctx context.Context, written bool, most int) ([]apitypes.HeavyStream, error)
 }
 
 // Healing is the part of a node that makes replicas equal.
@@ -118,7 +118,7 @@ type LocalReadiness interface {
 
 // TablePlanner tells what a change of a table would delete: *node.Node.
 type TablePlanner interface {
-	PlanTable(ctx context.Context, table string, change schema.Settings) (client.TablePlan, error)
+	PlanTable(ctx context.Context, table string, change schema.Settings) (apitypes.TablePlan, error)
 }
 
 // Guard tells requests that a web page may have made.
@@ -379,19 +379,19 @@ func answer(w http.ResponseWriter, v any) {
 
 // fail answers with a problem (RFC 9457).
 func fail(w http.ResponseWriter, status int, detail, field string) {
-	writeProblem(w, client.Problem{Status: status, Detail: detail, Field: field})
+	writeProblem(w, apitypes.Problem{Status: status, Detail: detail, Field: field})
 }
 
 // failWith is fail with the text and the reason code of an error.
 func failWith(w http.ResponseWriter, status int, err error, field string) {
-	p := client.Problem{Status: status, Detail: err.Error(), Field: field}
+	p := apitypes.Problem{Status: status, Detail: err.Error(), Field: field}
 	if errors.As(err, new(*UnfinishedMergeError)) {
-		p.Reason = client.ReasonMergeUnfinished
+		p.Reason = apitypes.ReasonMergeUnfinished
 	}
 	writeProblem(w, p)
 }
 
-func writeProblem(w http.ResponseWriter, p client.Problem) {
+func writeProblem(w http.ResponseWriter, p apitypes.Problem) {
 	p.Type = "about:blank"
 	p.Title = http.StatusText(p.Status)
 	w.Header().Set("Content-Type", "application/problem+json")

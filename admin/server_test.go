@@ -17,7 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"go.uber.org/goleak"
 
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -39,8 +39,8 @@ type fakeNode struct {
 func (n *fakeNode) Unready() []string { return n.unready }
 func (n *fakeNode) Layout() *Layout   { return n.layout }
 
-func (n *fakeNode) HeaviestStreams(_ context.Context, written bool, most int) ([]client.HeavyStream, error) {
-	return []client.HeavyStream{{Name: fmt.Sprint(written), Events: float64(most)}}, nil
+func (n *fakeNode) HeaviestStreams(_ context.Context, written bool, most int) ([]apitypes.HeavyStream, error) {
+	return []apitypes.HeavyStream{{Name: fmt.Sprint(written), Events: float64(most)}}, nil
 }
 
 func (n *fakeNode) Status() (Status, error) {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -99,7 +99,7 @@ func (s *Server) setTable(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx := r.Context()
 	table := r.PathValue("table")
-	var plan client.TablePlan
+	var plan apitypes.TablePlan
 	if s.env.Tables != nil {
 		plan, _ = s.env.Tables.PlanTable(ctx, table, settings) // it only adds to the response: SetTable decides
 	}
@@ -112,8 +112,8 @@ func (s *Server) setTable(w http.ResponseWriter, r *http.Request) {
 	answer(w, struct {
 		Table string `json:"table"`
 		tableChange
-		Deletes   *client.RetentionLoss `json:"deletes,omitempty"`
-		SizeLimit *client.SizeLimitPlan `json:"size_limit,omitempty"`
+		Deletes   *apitypes.RetentionLoss `json:"deletes,omitempty"`
+		SizeLimit *apitypes.SizeLimitPlan `json:"size_limit,omitempty"`
 	}{table, change, plan.Deletes, plan.SizeLimit})
 }
 

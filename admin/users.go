@@ -7,27 +7,27 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // Protecting is the part of a node that says who may do what, and what clients trust.
 type Protecting interface {
-	Users() []client.User
-	ChangeUser(ctx context.Context, c client.UserChange) (client.AccessChanged, error)
+	Users() []apitypes.User
+	ChangeUser(ctx context.Context, c apitypes.UserChange) (apitypes.AccessChanged, error)
 	// Protect has clients of an open cluster log in from now on.
-	Protect(ctx context.Context) (client.AccessChanged, error)
-	Authority() (client.Authority, error)
+	Protect(ctx context.Context) (apitypes.AccessChanged, error)
+	Authority() (apitypes.Authority, error)
 	// RotateAuthority makes a new one, which takes over after a while.
-	RotateAuthority(ctx context.Context, after time.Duration) (client.Authority, error)
+	RotateAuthority(ctx context.Context, after time.Duration) (apitypes.Authority, error)
 }
 
 func (s *Server) users(w http.ResponseWriter, _ *http.Request) { answer(w, s.env.Access.Users()) }
 
 func (s *Server) changeUser(w http.ResponseWriter, r *http.Request) {
-	var c client.UserChange
+	var c apitypes.UserChange
 	if readBody(w, r, &c) {
-		operate(w, r, "user "+string(c.Kind), auditedArguments(&c.Change), func(ctx context.Context) (client.AccessChanged, error) {
+		operate(w, r, "user "+string(c.Kind), auditedArguments(&c.Change), func(ctx context.Context) (apitypes.AccessChanged, error) {
 			return s.env.Access.ChangeUser(ctx, c)
 		})
 	}
@@ -56,9 +56,9 @@ func (s *Server) authority(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (s *Server) rotateAuthority(w http.ResponseWriter, r *http.Request) {
-	request := client.RotateRequest{Seconds: client.RotateAfter.Seconds()}
+	request := apitypes.RotateRequest{Seconds: apitypes.RotateAfter.Seconds()}
 	if readBody(w, r, &request) {
-		operate(w, r, "ca rotate", asJSON(request), func(ctx context.Context) (client.Authority, error) {
+		operate(w, r, "ca rotate", asJSON(request), func(ctx context.Context) (apitypes.Authority, error) {
 			return s.env.Access.RotateAuthority(ctx, time.Duration(request.Seconds*float64(time.Second)))
 		})
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -198,7 +198,7 @@ func (c *Catalog) checkCluster(cur *decided, h wire.Hello) error {
 		}
 		if _, ok := cur.doc.Member(h.Node); ok {
 			if cur.doc.GaveUp(h.Node, h.Generation) {
-				return &document.GoneError{Kind: client.KindRecover, Version: cur.doc.Number}
+				return &document.GoneError{Kind: apitypes.KindRecover, Version: cur.doc.Number}
 			}
 			return nil // a survivor that has to hear of the recovery yet
 		}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -109,7 +109,7 @@ func (c *Catalog) leave(next *decided) error {
 	if r, ok := next.doc.WasRemoved(c.self); ok {
 		gone.Kind, key, why = r.Kind, goneKey, r.Kind
 	} else if _, ok := next.doc.Member(c.self); ok {
-		gone.Kind, key, why = client.KindRecover, goneKey, client.KindRecover
+		gone.Kind, key, why = apitypes.KindRecover, goneKey, apitypes.KindRecover
 	}
 	// On disk, so that it does not serve by an old document after a restart; with why, since
 	// the new one alone may not say.

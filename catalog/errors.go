@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -53,7 +53,7 @@ func crossing(err error) error {
 	case errors.As(err, &typed):
 		return err
 	case errors.As(err, &gone):
-		if kind = kindGone; gone.Kind == client.KindRecover {
+		if kind = kindGone; gone.Kind == apitypes.KindRecover {
 			kind = kindGivenUp
 		}
 	case errors.As(err, &refused) && (refused.Reason == "unknown" || refused.Reason == "generation"):

@@ -15,7 +15,7 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/catalog/invite"
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -191,7 +191,7 @@ func (c *Catalog) joinAt(ctx context.Context, seed string, req *joinRequest) err
 		case kind == kindGone:
 			return c.removed(c.was.doc, "removed")
 		case kind == kindGivenUp:
-			return c.removed(c.was.doc, client.KindRecover)
+			return c.removed(c.was.doc, apitypes.KindRecover)
 		}
 		return err
 	}

@@ -5,15 +5,15 @@ import (
 	"sync/atomic"
 
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/ring"
 )
 
 // Change begins a change of the layout that somebody asks for, or finds that it was begun
 // or is done. alive tells whether a member is.
-func (c *Catalog) Change(ctx context.Context, r *client.ChangeRequest, alive func(ring.NodeID) bool) error {
-	if r.Kind == client.KindReplace || r.Kind == client.KindRemove {
+func (c *Catalog) Change(ctx context.Context, r *apitypes.ChangeRequest, alive func(ring.NodeID) bool) error {
+	if r.Kind == apitypes.KindReplace || r.Kind == apitypes.KindRemove {
 		// One version cannot both end a change and announce another.
 		err := c.Propose(ctx, func(d document.Document) (document.Document, error) { return d.MakeWay(r, alive) })
 		if err != nil {
@@ -63,9 +63,9 @@ func (c *Catalog) AbortAny(ctx context.Context) (kind string, id uint64, err err
 }
 
 // AbortPending drops what document.Document.AbortPending drops, and returns that.
-func (c *Catalog) AbortPending(ctx context.Context) (client.Aborted, error) {
-	var dropped atomic.Pointer[client.Aborted] // another proposal of this node may call the change
-	dropped.Store(&client.Aborted{})
+func (c *Catalog) AbortPending(ctx context.Context) (apitypes.Aborted, error) {
+	var dropped atomic.Pointer[apitypes.Aborted] // another proposal of this node may call the change
+	dropped.Store(&apitypes.Aborted{})
 	err := c.Propose(ctx, func(d document.Document) (document.Document, error) {
 		next, aborted, err := d.AbortPending()
 		if err == nil { // else an earlier try may have been decided: what it dropped is returned

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/wire"
@@ -217,7 +217,7 @@ func (c *Catalog) pull(ctx context.Context, m ring.Member) (err error) {
 	defer cancel()
 	text, err := c.control(call, m, callPull, body)
 	if wire.RefusalKind(err) == kindGivenUp { // an operator has said so, to one survivor at first
-		c.end(c.removed(cur.doc, client.KindRecover))
+		c.end(c.removed(cur.doc, apitypes.KindRecover))
 	}
 	if err != nil {
 		return fmt.Errorf("catalog: pull from node %s: %w", m.ID, err)

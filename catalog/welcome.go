@@ -12,8 +12,8 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/catalog/invite"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -139,7 +139,7 @@ func (c *Catalog) known(cur *decided, req *joinRequest) (bool, error) {
 		return false, fmt.Errorf("catalog: this member does not have version %s yet", was)
 	}
 	if was != nil && cur.doc.GaveUp(id, was.Generation) { // it had become a full member
-		return false, &document.GoneError{Kind: client.KindRecover, Version: cur.doc.Number}
+		return false, &document.GoneError{Kind: apitypes.KindRecover, Version: cur.doc.Number}
 	}
 	if m, ok := cur.doc.Member(id); ok {
 		if m.Key != req.Member.Key {

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/wire"
@@ -167,8 +167,8 @@ func (c *Catalog) askWhetherGone(ctx context.Context) {
 func (c *Catalog) removed(d *document.Document, kind string) *document.GoneError {
 	gone := &document.GoneError{Kind: kind, Version: d.Number}
 	// A recovery gives up a leaving node only before the cutover, when it still holds its ranges.
-	if me, _ := d.Member(c.self); me.State == ring.Leaving && kind != client.KindRecover {
-		gone.Kind = client.KindDecommission // it missed only that it is over
+	if me, _ := d.Member(c.self); me.State == ring.Leaving && kind != apitypes.KindRecover {
+		gone.Kind = apitypes.KindDecommission // it missed only that it is over
 	}
 	// On disk, so that it does not serve by its old document after a restart.
 	if err := c.env.Meta.Set(goneKey, []byte(gone.Kind)); err != nil {

@@ -120,13 +120,6 @@ func (a *Admin) AcceptLoss(ctx context.Context) (json.RawMessage, error) {
 	return a.call(ctx, http.MethodPost, "/v1/repair/accept-loss", nil)
 }
 
-// HeavyStream is about what a stream takes: what is stored of it, or written a second.
-type HeavyStream struct {
-	Name   string  `json:"stream"`
-	Events float64 `json:"events"`
-	Bytes  float64 `json:"bytes"`
-}
-
 // TopStreams lists the heaviest streams, by "writes" or by "size".
 func (a *Admin) TopStreams(ctx context.Context, by string, limit int) ([]HeavyStream, error) {
 	type list struct {

@@ -2,12 +2,6 @@ package client
 
 import "context"
 
-// Cluster identifies a cluster. Its name is only a label, which several clusters may share.
-type Cluster struct {
-	Name string `json:"name"`
-	ID   string `json:"id"`
-}
-
 // Cluster asks a node to which cluster it belongs. The result is zero if the node runs release 0.6 or
 // earlier, has not joined yet, or does not accept the client's login.
 func (c *Client) Cluster(ctx context.Context) (Cluster, error) {

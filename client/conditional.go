@@ -41,17 +41,6 @@ func (cond Condition) version() (string, error) {
 	return version, nil
 }
 
-// Errors of conditional writes, for errors.Is. After any other error nothing was written.
-var (
-	// ErrConditionFailed says that the version was another. The error is also a *Problem with the current one.
-	ErrConditionFailed = errors.New("the condition does not hold")
-	// ErrOutcomeUnknown says that the write may have been applied, or may yet be: a stalled node can
-	// apply it even after a read at level "serial" has shown it absent. To settle the outcome, fence the
-	// write: send another one with the same Condition that makes it false for good, such as PutIf of
-	// the value that was read. At most one of the two is applied. Match "*" cannot be fenced.
-	ErrOutcomeUnknown = errors.New("the write may have been applied")
-)
-
 // PutIf is Put with a condition. It returns v with its new Version and Timestamp.
 //
 // It is sent again only while it surely was not applied: a second attempt could not tell the

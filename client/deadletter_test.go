@@ -29,10 +29,11 @@ func pickedLetters(_ *testing.T, given struct {
 	for _, ev := range given.Events {
 		p.add(&ev)
 	}
-	letters, done := p.pick()
+	older := olderLetters{}
+	letters, done := p.pick(older)
 	var ids [][]string
 	for _, l := range letters {
-		ids = append(ids, append(l.older, l.ID))
+		ids = append(ids, append(older[l], l.ID))
 	}
 	return map[string]any{"letters": ids, "done": done}
 }

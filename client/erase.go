@@ -18,16 +18,6 @@ func (c *Client) EraseStream(ctx context.Context, stream, level string) (at int6
 	return a.Timestamp, err
 }
 
-// Waiting is a node that may still have something of a stream that was deleted, and why.
-type Waiting struct {
-	Node string `json:"node"`
-	Why  string `json:"why"`
-	// Missed is a stream that the erasure of a prefix has not deleted, for example because its
-	// first event was still in a hint. Waiting does not help: erase again. For EventsErased it is
-	// the id of such an event.
-	Missed string `json:"missed,omitempty"`
-}
-
 // Erased lists the nodes that may still have events on their disks that a stream had when it was
 // deleted; none: they are gone. Nodes rewrite their files only while somebody asks.
 func (c *Client) Erased(ctx context.Context, stream string, at int64) ([]Waiting, error) {

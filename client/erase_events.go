@@ -9,31 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"time"
 )
-
-// EventSelection says which events to erase. The query travels only in the bodies of requests, and no
-// node logs, lists or stores it.
-type EventSelection struct {
-	Query  string `json:"query"` // a LogQL log query
-	Tenant string `json:"-"`     // as in QueryOptions
-	// From is inclusive, and To exclusive. A zero time is no limit.
-	From time.Time `json:"from,omitzero"`
-	To   time.Time `json:"to,omitzero"`
-}
-
-// StoredMatch is a version of an event that matches on at least one node.
-type StoredMatch struct {
-	Table  uint32 `json:"table"`
-	Undo   bool   `json:"undo,omitempty"` // the table is a copy that is kept for undo
-	Stream string `json:"stream"`
-	ID     string `json:"id"`
-	// Timestamp is that of the tombstone which deletes this version, and no later one.
-	Timestamp int64 `json:"timestamp"`
-	// Error is the label __error__. Such an event may match only because a filter could not be applied.
-	Error string `json:"error,omitempty"`
-	Line  string `json:"line,omitempty"` // the beginning of the line, for a few matches
-}
 
 // EventErasure is the plan for erasing the matches of a query.
 type EventErasure struct {
@@ -46,16 +22,6 @@ type EventErasure struct {
 	// The slice is nil only if the node runs release 0.6.
 	Warnings []ErasureWarning
 }
-
-// ErasureWarning is a warning on the query of an erasure, in two wordings.
-type ErasureWarning struct {
-	Text     string `json:"text"`     // may quote the query and events
-	Redacted string `json:"redacted"` // quotes neither, and so may go to a log
-}
-
-// ReasonWideErasure is the Problem.Reason for the query of an erasure that probably matches more than it
-// is meant to. The detail gives the deliberate spelling, and quotes nothing of the query.
-const ReasonWideErasure = "wide_erasure"
 
 // ErrTooManyMatches is the error of PlanEventErasure for a query that exceeds its limit.
 var ErrTooManyMatches = errors.New("client: the query matches more events than the limit")

@@ -9,9 +9,9 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"time"
 
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // Event is one event. ID and Time are set by the client if they are not given.
@@ -23,37 +23,6 @@ type Event struct {
 	Seq    *uint64         `json:"seq,omitempty"` // place among events of the same time, such as an offset; needs Key
 	Type   string          `json:"type,omitempty"`
 	Data   json.RawMessage `json:"data"`
-}
-
-// Appended is what became of a write: of an event, with its id and time, or of anything else.
-type Appended struct {
-	ID        string   `json:"id,omitempty"`
-	Time      string   `json:"time,omitempty"`
-	Timestamp int64    `json:"timestamp,omitempty"`  // of the write, in microseconds
-	Behind    int64    `json:"behind_ms,omitempty"`  // how far a client's own timestamp lies behind, if far
-	MayDouble bool     `json:"may_double,omitempty"` // if the request is repeated
-	Acks      int      `json:"acks"`
-	Replicas  int      `json:"replicas"`
-	Receipt   *Receipt `json:"receipt,omitempty"`
-}
-
-// Receipt says what happened to a request (receipt=1).
-type Receipt struct {
-	Version   uint64           `json:"catalog_version"`
-	Timestamp int64            `json:"timestamp,omitempty"` // of a write, in microseconds
-	Latency   float64          `json:"latency_ms"`
-	Replicas  []ReplicaReceipt `json:"replicas"`
-	Repaired  bool             `json:"repaired"`
-	Hinted    bool             `json:"hinted"`
-}
-
-// ReplicaReceipt is one replica's part.
-type ReplicaReceipt struct {
-	Node    string `json:"node"`
-	Outcome string `json:"outcome"`
-	// Latency is the time in milliseconds from the start of the request to this replica's response.
-	// It is 0 if there was none yet, or the coordinator runs release 0.2.
-	Latency float64 `json:"latency_ms,omitempty"`
 }
 
 // streamPath makes the path of a stream's resource; the name goes into the query,
@@ -137,7 +106,7 @@ func (c *Client) AppendBatch(ctx context.Context, events []Event, level string) 
 	case err == nil:
 		var s summary
 		return len(events), answer.decode(&s)
-	case errors.As(err, &p) && p.body != nil:
+	case errors.As(err, &p) && apitypes.BodyOf(p) != nil:
 		return readSummary(p, err)
 	}
 	return 0, err
@@ -146,7 +115,7 @@ func (c *Client) AppendBatch(ctx context.Context, events []Event, level string) 
 // readSummary reads the summary of a batch that was not accepted whole.
 func readSummary(p *Problem, err error) (int, error) {
 	var s summary
-	if json.Unmarshal(p.body, &s) != nil {
+	if json.Unmarshal(apitypes.BodyOf(p), &s) != nil {
 		return 0, err
 	}
 	withDoubt := func(cause *Problem) *Problem {
@@ -292,6 +261,3 @@ func set(query url.Values, name, value string) {
 func setLevel(query url.Values, name, level string) { set(query, name, level) }
 
 func contentType(t string) map[string]string { return map[string]string{"Content-Type": t} }
-
-// FormatTime writes a time as events carry it.
-func FormatTime(t time.Time) string { return string(event.AppendTime(nil, t)) }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // problemPrefix begins the type of every problem of the HTTP API.
@@ -16,7 +18,7 @@ var errForeignSuccess = errors.New("client: the response is not from a Dunlin no
 // Its status says nothing about what the cluster would do with the request.
 func foreign(err error) bool {
 	p, ok := errors.AsType[*Problem](err)
-	return ok && !strings.HasPrefix(p.Type, problemPrefix) && !isSummary(p.body)
+	return ok && !strings.HasPrefix(p.Type, problemPrefix) && !isSummary(apitypes.BodyOf(p))
 }
 
 func isSummary(body []byte) bool {

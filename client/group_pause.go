@@ -8,15 +8,6 @@ import (
 	"time"
 )
 
-// GroupPause says that a consumer group delivers no events.
-type GroupPause struct {
-	Since time.Time `json:"since"`
-	// Until is zero if the pause lasts until UnpauseGroup.
-	Until time.Time `json:"until,omitzero"`
-	// Warning is a sentence, if retention may delete waiting events before the workers have caught up.
-	Warning string `json:"warning,omitempty"`
-}
-
 // PauseGroup stops a group's deliveries for some time, or with 0 until UnpauseGroup. It replaces an earlier
 // pause. Within seconds, the workers finish their batches and stand by; UnownedParts then equals Parts.
 // A pause needs feature level 9, and a node of release 0.6 responds with status 404.

@@ -66,12 +66,6 @@ func (c *Client) Delete(ctx context.Context, bucket, key, level string) error {
 	return c.delete(ctx, path, query, level)
 }
 
-// Key is a key in a list.
-type Key struct {
-	Bucket string `json:"bucket"`
-	Name   string `json:"key"`
-}
-
 // KeyOptions say which keys to list, and from how many replicas.
 type KeyOptions struct {
 	Bucket string // empty: all buckets

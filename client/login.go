@@ -25,16 +25,6 @@ type Login struct {
 	CASource string
 }
 
-// The variables that LoginFromEnvironment reads, beside DUNLIN_INSECURE. The last one names a file.
-const (
-	UserVariable     = "DUNLIN_USER"
-	PasswordVariable = "DUNLIN_PASSWORD"
-	CAVariable       = "DUNLIN_CA"
-)
-
-// NodeVariable gives the addresses of nodes to the dunlin command.
-const NodeVariable = "DUNLIN_NODE"
-
 // LoginFromEnvironment finds a login as the command dunlin does.
 func LoginFromEnvironment() (l Login, err error) {
 	l.User, l.Password = os.Getenv(UserVariable), os.Getenv(PasswordVariable)
@@ -65,14 +55,6 @@ func (l *Login) Transport() (*http.Transport, error) {
 
 // NeedsTLS reports whether there is a secret that must not go to a host in the clear.
 func (l *Login) NeedsTLS(host string) bool { return nodehttp.Login(*l).NeedsTLS(host) }
-
-// Files that a node writes into its data directory.
-const (
-	KeyFile        = "admin.key"   // makes its reader the node's administrator, until the node stops
-	URLFile        = "admin.url"   // where the key is good
-	CAFile         = "ca.pem"      // what clients trust
-	FirstLoginFile = "first-login" // what the founder of a protected cluster has shown
-)
 
 // Local is a node on this machine, as its data directory tells of it.
 type Local struct {

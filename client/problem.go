@@ -10,72 +10,14 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/nodehttp"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
-
-// Problem is an error that a node answered (RFC 9457).
-type Problem struct {
-	Type           string `json:"type"`
-	Title          string `json:"title"`
-	Status         int    `json:"status"`
-	Detail         string `json:"detail"`
-	Reason         string `json:"reason,omitempty"`           // tells apart problems of one type; releases up to 0.5 send none
-	Field          string `json:"field,omitempty"`            // what of the request is wrong
-	Line           int    `json:"line,omitempty"`             // of an error in a query, from 1
-	Column         int    `json:"column,omitempty"`           // of an error in a query, in characters from 1
-	Limit          int    `json:"limit,omitempty"`            // bytes that would be accepted
-	Need           *int   `json:"need,omitempty"`             // replicas that the level needs; nil, as the next two: it is not about that
-	Alive          *int   `json:"alive,omitempty"`            // replicas that could be asked
-	Got            *int   `json:"got,omitempty"`              // replicas that answered
-	Datacenter     string `json:"datacenter,omitempty"`       // where they are too few, if the level counts by datacenter
-	MayHaveApplied bool   `json:"may_have_applied,omitempty"` // the write may be stored, or yet be, also by an earlier attempt
-	DiskFull       bool   `json:"disk_full,omitempty"`        // a replica has refused it because its disk is full
-	RateLimited    bool   `json:"rate_limited,omitempty"`     // the user is over its write rate limit
-	RetryAfter     int    `json:"retry_after,omitempty"`      // seconds
-	Version        string `json:"version,omitempty"`          // the current one, if a condition has failed; empty: nothing is stored
-
-	body []byte // the answer, when it is no problem in JSON
-}
-
-// Values of Problem.Reason. Later releases may add more.
-const (
-	// ReasonLogQuery: the route evaluates a metric query at one instant, and was given a log query.
-	ReasonLogQuery = "log_query"
-	// ReasonMergeUnfinished: a merge of tables has begun and failed. The detail says how to end it.
-	ReasonMergeUnfinished = "merge_unfinished"
-)
-
-// Error says what the node said.
-func (p *Problem) Error() string {
-	if p.Detail == "" {
-		return fmt.Sprintf("%d %s", p.Status, p.Title)
-	}
-	return fmt.Sprintf("%s (%d)", p.Detail, p.Status)
-}
-
-// Is reports whether the problem is ErrConditionFailed.
-func (p *Problem) Is(target error) bool {
-	return target == ErrConditionFailed && p.Status == http.StatusPreconditionFailed
-}
-
-// Retryable reports whether another attempt may succeed.
-func (p *Problem) Retryable() bool {
-	switch p.Status {
-	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		return true
-	}
-	return false
-}
-
-// Denied reports whether the caller was not let in, or lacks a right.
-func (p *Problem) Denied() bool {
-	return p.Status == http.StatusUnauthorized || p.Status == http.StatusForbidden
-}
 
 // newProblem reads the answer of a failed request.
 func newProblem(status int, h http.Header, body []byte) *Problem {
 	p := &Problem{}
 	if text, ok := nodehttp.DecodeProblem(h, body, p); !ok {
-		p = &Problem{Detail: text, body: body}
+		p = apitypes.ForeignProblem(text, body)
 	}
 	p.Status = status
 	if p.Title == "" {

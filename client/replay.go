@@ -145,7 +145,7 @@ func (r *Replay) prepare(ctx context.Context) error {
 	for letters := range slices.Chunk(r.Letters, groupsync.ForgetMax) {
 		var forget groupsync.Forget
 		for i := range letters {
-			forget.Keys = append(forget.Keys, letters[i].key(r.group))
+			forget.Keys = append(forget.Keys, keyOfLetter(r.group, &letters[i]))
 		}
 		_, err := r.c.doGroup(ctx, &request{method: http.MethodPost, path: "/forget"}, r.group, forget)
 		if p, ok := errors.AsType[*Problem](err); ok && rejected(err) && p.Status == http.StatusNotFound {
@@ -188,7 +188,7 @@ func (r *Replay) parkAgain(ctx context.Context, picked *DeadLetter, letter whole
 	letter.Group = r.group
 	letter.Attempts++
 	letter.Error = cutError(failure)
-	next := groupsync.Letter{Key: picked.key(r.group), Time: r.c.cfg.Now().UTC().Truncate(time.Microsecond)}
+	next := groupsync.Letter{Key: keyOfLetter(r.group, picked), Time: r.c.cfg.Now().UTC().Truncate(time.Microsecond)}
 	old, err := event.ParseID(picked.ID)
 	if err == nil && !next.Time.After(old.Time()) { // this clock is behind the worker's
 		next.Time = old.Time().Add(time.Microsecond)
@@ -216,7 +216,7 @@ func (r *Replay) record(ctx context.Context, picked *DeadLetter) error {
 func (r *Replay) finish(ctx context.Context, picked *DeadLetter, outcome groupsync.Record) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deadLetterTimeout)
 	defer cancel()
-	for _, id := range slices.Concat(picked.older, []string{picked.ID}) {
+	for _, id := range slices.Concat(r.older[*picked], []string{picked.ID}) {
 		parsed, err := event.ParseID(id)
 		if err != nil {
 			return fmt.Errorf("the letter's id %w", err)

@@ -26,20 +26,6 @@ type ReplayOptions struct {
 	OnError func(error)
 }
 
-// DeadLetter describes a dead letter, without its event's data.
-type DeadLetter struct {
-	ID    string `json:"id"`
-	Time  string `json:"time"`
-	Error string `json:"error"`
-	// Stream and EventID are those of the failed event. They are empty if the letter is malformed.
-	Stream  string `json:"stream"`
-	EventID string `json:"event_id"`
-	// DeadLetterStream is the stream that has the letter.
-	DeadLetterStream string `json:"dead_letter_stream,omitempty"`
-
-	older []string // the ids of earlier letters of the same event, which are replayed with this letter
-}
-
 // Replay is the dead letters that PlanReplay has picked. Handle or Append replays them, and Dismiss gives them up.
 type Replay struct {
 	// Letters has one letter for each event, in the order of the events' first picked letters.
@@ -52,7 +38,11 @@ type Replay struct {
 	c       *Client
 	group   string
 	options ReplayOptions
+	older   olderLetters
 }
+
+// olderLetters has, for a picked letter, the ids of its event's earlier letters, which are replayed with it.
+type olderLetters map[DeadLetter][]string
 
 // PlanReplay reads a group's dead letters at a quorum, and changes nothing.
 func (c *Client) PlanReplay(ctx context.Context, group string, o ReplayOptions) (*Replay, error) {
@@ -66,7 +56,7 @@ func (c *Client) PlanReplay(ctx context.Context, group string, o ReplayOptions) 
 	if err != nil {
 		return nil, err
 	}
-	r := &Replay{Streams: streams, c: c, group: group, options: o}
+	r := &Replay{Streams: streams, c: c, group: group, options: o, older: olderLetters{}}
 	for _, stream := range streams {
 		p := letterPicker{group: group, stream: stream, options: o, replayed: map[string]bool{}}
 		for ev, err := range c.Events(ctx, stream, ReadOptions{From: o.From, To: o.To, Level: "quorum"}) {
@@ -75,7 +65,7 @@ func (c *Client) PlanReplay(ctx context.Context, group string, o ReplayOptions) 
 			}
 			p.add(&ev)
 		}
-		letters, done := p.pick()
+		letters, done := p.pick(r.older)
 		r.Letters = append(r.Letters, letters...)
 		r.Done += done
 	}
@@ -128,16 +118,17 @@ func (p *letterPicker) add(ev *Event) {
 }
 
 // pick takes the newest letter of an event that has several, as after a seek.
-func (p *letterPicker) pick() (letters []DeadLetter, done int) {
+func (p *letterPicker) pick(older olderLetters) (letters []DeadLetter, done int) {
 	places := map[string]int{}
 	for _, letter := range p.matching {
-		key := letter.key(p.group)
+		key := keyOfLetter(p.group, &letter)
 		place, seen := places[key]
 		switch {
 		case p.replayed[letter.ID] && !p.options.Again:
 			done++
 		case seen && letter.Stream != "":
-			letter.older = slices.Concat(letters[place].older, []string{letters[place].ID})
+			older[letter] = slices.Concat(older[letters[place]], []string{letters[place].ID})
+			delete(older, letters[place])
 			letters[place] = letter
 		default:
 			places[key] = len(letters)
@@ -147,7 +138,7 @@ func (p *letterPicker) pick() (letters []DeadLetter, done int) {
 	return letters, done
 }
 
-func (l *DeadLetter) key(group string) string {
+func keyOfLetter(group string, l *DeadLetter) string {
 	return letterKey(group, &Event{Stream: l.Stream, ID: l.EventID})
 }
 

@@ -8,15 +8,6 @@ import (
 	"strconv"
 )
 
-// Stream is a stream in a list. Without details only its name is set.
-type Stream struct {
-	Name   string `json:"stream"`
-	Last   string `json:"last"` // the time of its last event; empty: none can be read at present
-	Events uint64 `json:"events"`
-	Bytes  uint64 `json:"bytes"` // of its events
-	About  bool   `json:"about"` // Events and Bytes are estimates
-}
-
 // ListOptions say which streams to list.
 type ListOptions struct {
 	Prefix  string // that names begin with

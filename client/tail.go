@@ -42,38 +42,6 @@ type Tailed struct {
 	Error string  `json:",omitempty"`
 }
 
-// Mark says how far a reader of events has come.
-type Mark struct {
-	// Complete is the time up to which everything that was asked for has come; empty: none is
-	// known yet.
-	Complete string `json:"complete,omitempty"`
-	// After is where to go on, at any node.
-	After string `json:"after"`
-	// Waiting says what stands still; nil: nothing does.
-	Waiting *Standing `json:"waiting,omitempty"`
-	// Uncovered lists the quorum writes that the tail can miss for good, because the events have
-	// replicas in several datacenters; nil: there are none.
-	Uncovered *Uncovered `json:"uncovered,omitempty"`
-	// Warning says why the tail will probably have no events, or that it begins before a retention
-	// cutoff. Only a response's first mark has it.
-	Warning string `json:"warning,omitempty"`
-}
-
-// Uncovered is the writes whose quorum need not overlap with that of a tail. A tail at each_quorum
-// has none. Writes below a quorum are not listed: only a tail at level all covers them.
-type Uncovered struct {
-	// Levels are some of each_quorum, quorum and local_quorum.
-	Levels []string `json:"levels"`
-	// Datacenters limit local_quorum to the writes through their nodes.
-	Datacenters []string `json:"datacenters,omitempty"`
-}
-
-// Standing is what is not complete because nodes are away.
-type Standing struct {
-	Nodes  []string `json:"nodes"`
-	Ranges int      `json:"ranges"` // of 1024
-}
-
 // Tail follows events in the order in which they were written, until ctx ends or a node says
 // that the options are wrong. If the connection breaks, Tail resumes from the last mark, at any
 // node, and the events after that mark come again. Those before it do not, unless they were written

@@ -11,11 +11,11 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/bounds"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/measure/usage"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/query/tenancy"
 	"github.com/dunlindb/dunlin/login"
 )
@@ -253,10 +253,10 @@ func (w *answer) text(status int, body []byte) error {
 }
 
 // written answers a write, as json would: most requests come here.
-func (w *answer) written(status int, a *client.Appended) error {
+func (w *answer) written(status int, a *apitypes.Appended) error {
 	if a.Receipt != nil || w.warnings != nil {
 		return w.json(status, struct {
-			*client.Appended
+			*apitypes.Appended
 			Warnings []string `json:"warnings,omitempty"`
 		}{a, w.warnings})
 	}
@@ -325,7 +325,7 @@ func (a *API) fail(out *answer, r *http.Request, err error) {
 }
 
 // problem writes a problem as the whole answer.
-func (w *answer) problem(r *http.Request, p client.Problem) {
+func (w *answer) problem(r *http.Request, p apitypes.Problem) {
 	h := w.Header()
 	media, body := problemBody(r, p)
 	h.Set("Content-Type", media)
@@ -338,7 +338,7 @@ func (w *answer) problem(r *http.Request, p client.Problem) {
 }
 
 // problemBody is a problem in the form that the request's protocol has for errors.
-func problemBody(r *http.Request, p client.Problem) (media string, body []byte) {
+func problemBody(r *http.Request, p apitypes.Problem) (media string, body []byte) {
 	if isOTLP(r) && r.Method == http.MethodPost {
 		return logsError(r, p)
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/bounds"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
@@ -21,6 +20,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/conc/workers"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore"
 	"github.com/dunlindb/dunlin/internal/diagnose/rejects"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/query/running"
 	"github.com/dunlindb/dunlin/login"
@@ -57,7 +57,7 @@ type Env struct {
 	// View is the catalog's present view; nil before this node joined a cluster.
 	View func() *schema.View
 	// Cluster identifies the cluster; zero before this node has joined one. Nil: GET / does not name it.
-	Cluster func() client.Cluster
+	Cluster func() apitypes.Cluster
 	// Physical reads the wall clock, for events that name no time.
 	Physical func() time.Time
 	// IDs makes the ids of events that bring none; its incarnation is drawn at

@@ -15,9 +15,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/test/apispec"
 	"github.com/dunlindb/dunlin/internal/test/kit"
@@ -233,7 +233,7 @@ func (f *front) metric(name string, label ...string) float64 {
 type summary struct {
 	Accepted, Failed int
 	Errors           []any
-	Error            *client.Problem
+	Error            *apitypes.Problem
 }
 
 // TestLevelsByDatacenter: they are levels of writes and reads.

@@ -4,11 +4,11 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/rows"
 )
 
@@ -74,7 +74,7 @@ func (a *API) postStreamEvents(w *answer, r *http.Request) error {
 }
 
 // write makes one write of one row, which add adds.
-func (a *API) write(ctx context.Context, w *answer, opts coordinator.WriteOptions, add func(*coordinator.Write, *rows.Maker) error) (*client.Appended, error) {
+func (a *API) write(ctx context.Context, w *answer, opts coordinator.WriteOptions, add func(*coordinator.Write, *rows.Maker) error) (*apitypes.Appended, error) {
 	if err := w.allowed(); err != nil {
 		return nil, err
 	}
@@ -107,5 +107,5 @@ func (a *API) write(ctx context.Context, w *answer, opts coordinator.WriteOption
 		}
 	}
 	group := result.Row(0)
-	return &client.Appended{Timestamp: int64(timestamp), Behind: w.behind, Acks: group.Acks, Replicas: group.Replicas, Receipt: problem.NewReceipt(group.Receipt)}, nil
+	return &apitypes.Appended{Timestamp: int64(timestamp), Behind: w.behind, Acks: group.Acks, Replicas: group.Replicas, Receipt: problem.NewReceipt(group.Receipt)}, nil
 }

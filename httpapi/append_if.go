@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
@@ -90,7 +90,7 @@ func (a *API) appendIf(w *answer, r *http.Request, media string) (err error) {
 }
 
 // store succeeds if it has applied the append, or an earlier request has stored the same events.
-func (c *conditionalAppend) store(w *answer, r *http.Request) (decision, *client.Appended, error) {
+func (c *conditionalAppend) store(w *answer, r *http.Request) (decision, *apitypes.Appended, error) {
 	o, out, err := c.api.update(w, r, &c.update)
 	if err != nil || o.applied {
 		return o, out, err

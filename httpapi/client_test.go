@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // sharedRequests counts the requests in which a client has batched appends.
@@ -69,7 +70,7 @@ func TestBatchedAppendsEqualSingleOnes(t *testing.T) {
 		single := f.goClient(login, func(c *client.Config) { c.Batching = client.BatchingOff })
 
 		const calls = 200
-		var results [calls]client.Appended
+		var results [calls]apitypes.Appended
 		var errs [calls]error
 		var callers sync.WaitGroup
 		for i := range calls {
@@ -88,8 +89,8 @@ func TestBatchedAppendsEqualSingleOnes(t *testing.T) {
 			stored, _ := single.Event(t.Context(), stream, got.ID, "") // compared below
 			want, err := single.Append(t.Context(), stream, ev, "all")
 			if err != nil || errs[i] != nil {
-				gotProblem, _ := errors.AsType[*client.Problem](errs[i])
-				wantProblem, _ := errors.AsType[*client.Problem](err)
+				gotProblem, _ := errors.AsType[*apitypes.Problem](errs[i])
+				wantProblem, _ := errors.AsType[*apitypes.Problem](err)
 				if gotProblem == nil || wantProblem == nil || gotProblem.Type != wantProblem.Type || gotProblem.Field != wantProblem.Field {
 					t.Errorf("%s, call %d: %v, alone %v", grant, i, errs[i], err)
 				}

@@ -4,9 +4,9 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/survey"
@@ -123,11 +123,11 @@ func deletedAt(q query) (hlc.Timestamp, error) {
 
 func (w *answer) erasure(waiting []survey.Waiting) error {
 	state := struct {
-		Erased  bool             `json:"erased"`
-		Waiting []client.Waiting `json:"waiting"`
-	}{len(waiting) == 0, make([]client.Waiting, len(waiting))}
+		Erased  bool               `json:"erased"`
+		Waiting []apitypes.Waiting `json:"waiting"`
+	}{len(waiting) == 0, make([]apitypes.Waiting, len(waiting))}
 	for i, one := range waiting {
-		state.Waiting[i] = client.Waiting{Node: one.Node.String(), Why: one.Why, Missed: one.Missed}
+		state.Waiting[i] = apitypes.Waiting{Node: one.Node.String(), Why: one.Why, Missed: one.Missed}
 	}
 	return w.json(http.StatusOK, state)
 }

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
 	"github.com/dunlindb/dunlin/internal/query/logql"
@@ -45,16 +45,16 @@ const (
 
 // erasureQuery is what a search and a check have in common.
 type erasureQuery struct {
-	client.EventSelection
+	apitypes.EventSelection
 	Began hlc.Timestamp `json:"began"`
 }
 
 // erasurePage is the response to a search.
 type erasurePage struct {
-	Matches    []client.StoredMatch    `json:"matches"`
-	Unsearched []client.Waiting        `json:"unsearched"`
-	Next       []byte                  `json:"next"`
-	Warnings   []client.ErasureWarning `json:"warnings"` // of the last page
+	Matches    []apitypes.StoredMatch    `json:"matches"`
+	Unsearched []apitypes.Waiting        `json:"unsearched"`
+	Next       []byte                    `json:"next"`
+	Warnings   []apitypes.ErasureWarning `json:"warnings"` // of the last page
 }
 
 // searchErasure lists matches that an erasure has to delete.
@@ -112,14 +112,14 @@ func (a *API) findErasurePage(w *answer, r *http.Request, selection survey.Selec
 }
 
 func newErasurePage(found survey.MatchPage, liveTable uint32) erasurePage {
-	page := erasurePage{Matches: []client.StoredMatch{}, Unsearched: []client.Waiting{}, Next: found.Next, Warnings: []client.ErasureWarning{}}
+	page := erasurePage{Matches: []apitypes.StoredMatch{}, Unsearched: []apitypes.Waiting{}, Next: found.Next, Warnings: []apitypes.ErasureWarning{}}
 	for _, m := range found.Matches {
-		page.Matches = append(page.Matches, client.StoredMatch{
+		page.Matches = append(page.Matches, apitypes.StoredMatch{
 			Table: m.Table, Undo: m.Table != liveTable, Stream: m.Stream, ID: m.ID, Timestamp: m.Timestamp, Error: m.Failure, Line: m.Line,
 		})
 	}
 	for _, place := range found.Unsearched {
-		page.Unsearched = append(page.Unsearched, client.Waiting{Node: place.Node.String(), Why: place.Why})
+		page.Unsearched = append(page.Unsearched, apitypes.Waiting{Node: place.Node.String(), Why: place.Why})
 	}
 	return page
 }
@@ -229,7 +229,7 @@ func parseSecretQuery(rules logql.Rules, tenant, text string) (*logql.Program, e
 }
 
 func wideErasure(why string) *problem.InputError {
-	return &problem.InputError{Field: "query", Reason: "may match more than you mean: " + why, Code: client.ReasonWideErasure}
+	return &problem.InputError{Field: "query", Reason: "may match more than you mean: " + why, Code: apitypes.ReasonWideErasure}
 }
 
 // eventTime limits a time to those that events can have.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/httpapi/internal/describe"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 	"github.com/dunlindb/dunlin/internal/query/logql/causes"
@@ -27,7 +27,7 @@ type erasureSampler struct {
 	program   *logql.Program
 }
 
-func (s erasureSampler) warnings(ctx context.Context, found bool) []client.ErasureWarning {
+func (s erasureSampler) warnings(ctx context.Context, found bool) []apitypes.ErasureWarning {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer time.AfterFunc(erasureSampleTime, cancel).Stop() // a deadline would count as a timeout of replicas
@@ -49,9 +49,9 @@ func (s erasureSampler) warnings(ctx context.Context, found bool) []client.Erasu
 			return pushed || err != nil
 		}
 	}
-	warnings := []client.ErasureWarning{}
+	warnings := []apitypes.ErasureWarning{}
 	for _, warning := range causes.ErasureWarnings(s.program, result) {
-		warnings = append(warnings, client.ErasureWarning(warning))
+		warnings = append(warnings, apitypes.ErasureWarning(warning))
 	}
 	return warnings
 }

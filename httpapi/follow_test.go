@@ -17,6 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
@@ -24,13 +25,13 @@ import (
 )
 
 // lines reads an answer of events and marks.
-func readTail(t *testing.T, body string) (data []string, last client.Mark) {
+func readTail(t *testing.T, body string) (data []string, last apitypes.Mark) {
 	t.Helper()
 	for line := range strings.Lines(body) {
 		var x struct {
 			ID, Stream string
 			Data       json.RawMessage
-			client.Mark
+			apitypes.Mark
 		}
 		if err := json.Unmarshal([]byte(line), &x); err != nil {
 			t.Fatalf("%s: %v", line, err)
@@ -255,7 +256,7 @@ func partOfTwo(t *testing.T, f *front) string {
 // TestSentAgainWithTheIDOfTheAnswer: an event stays at the place at which it was acknowledged first.
 func TestSentAgainWithTheIDOfTheAnswer(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *front, _ *pipeListener) {
-		var first client.Appended
+		var first apitypes.Appended
 		if err := json.Unmarshal([]byte(f.post("s", `{"data":1}`).body), &first); err != nil {
 			t.Fatal(err)
 		}

@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/httpapi/tail/cursor"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore"
 	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/rows"
 )
 
@@ -49,18 +49,18 @@ func (c *groupCall) get() (any, error) {
 	}
 	g := c.store.Show(c.r.Context(), row)
 	// A worker can name any stream, so the right to use the group does not cover the letters' texts.
-	g.DeadLetters.Newest = slices.DeleteFunc(g.DeadLetters.Newest, func(l client.DeadLetter) bool { return c.checkRead(l.DeadLetterStream) != nil })
+	g.DeadLetters.Newest = slices.DeleteFunc(g.DeadLetters.Newest, func(l apitypes.DeadLetter) bool { return c.checkRead(l.DeadLetterStream) != nil })
 	return g, nil
 }
 
 // createdGroup is the response to a PUT.
 type createdGroup struct {
-	client.Group
+	apitypes.Group
 	Created bool `json:"created"`
 }
 
 func (c *groupCall) create() (any, error) {
-	var given client.GroupConfig
+	var given apitypes.GroupConfig
 	if err := c.readJSON(&given); err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (c *groupCall) create() (any, error) {
 }
 
 // checkExisting refuses to create a group that exists, unless the caller may use it and has given its settings.
-func (c *groupCall) checkExisting(row *groupstore.Row, config client.GroupConfig) error {
+func (c *groupCall) checkExisting(row *groupstore.Row, config apitypes.GroupConfig) error {
 	if err := c.w.confineGroup(row); err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func (c *groupCall) checkExisting(row *groupstore.Row, config client.GroupConfig
 }
 
 // checkConfig returns the normalized configuration, if the caller may create such a group.
-func (c *groupCall) checkConfig(given client.GroupConfig) (client.GroupConfig, error) {
+func (c *groupCall) checkConfig(given apitypes.GroupConfig) (apitypes.GroupConfig, error) {
 	read := access.Grant{Right: access.Read, On: access.Streams(given.Prefix)}
 	switch limit := c.w.api.cfg.KeyBytes; {
 	case len(given.Prefix) > limit:
@@ -129,7 +129,7 @@ func (c *groupCall) checkConfig(given client.GroupConfig) (client.GroupConfig, e
 }
 
 func (c *groupCall) set() (any, error) {
-	var change client.GroupChange
+	var change apitypes.GroupChange
 	if err := c.readJSON(&change); err != nil {
 		return nil, err
 	}
@@ -177,7 +177,7 @@ func (c *groupCall) drop() (any, error) {
 }
 
 func (c *groupCall) seek() (any, error) {
-	var seek client.GroupSeek
+	var seek apitypes.GroupSeek
 	if err := c.readJSON(&seek); err != nil {
 		return nil, err
 	}
@@ -207,7 +207,7 @@ func (c *groupCall) resume() (any, error) {
 	c.notePart(request.Part)
 	return c.update(func(state *group.State, at group.Stamp) (any, error) {
 		resumed, err := state.Resume(request.Part, at)
-		return client.GroupResumed{Parts: resumed}, err
+		return apitypes.GroupResumed{Parts: resumed}, err
 	})
 }
 

@@ -13,12 +13,12 @@ import (
 	"unicode/utf8"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore"
 	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/rows"
 )
@@ -146,7 +146,7 @@ func (c *groupCall) checkStreamNames(field string, names ...string) error {
 }
 
 // describe returns the response to a change.
-func (c *groupCall) describe(state *group.State, at group.Stamp) client.Group {
+func (c *groupCall) describe(state *group.State, at group.Stamp) apitypes.Group {
 	return c.store.Describe(&groupstore.Row{Name: c.name, State: state}, at.Now)
 }
 
@@ -203,20 +203,20 @@ func (c *groupCall) notePart(part int) {
 	}
 }
 
-func (c *groupCall) noteSeek(seek client.GroupSeek) {
+func (c *groupCall) noteSeek(seek apitypes.GroupSeek) {
 	c.notePart(seek.Part)
 	c.subject += " to " + problem.Printable(seek.To)
 }
 
 // notePosition records where a group, or a part other than 0, stood before a seek or a drop.
-func (c *groupCall) notePosition(before client.Group, part int) {
+func (c *groupCall) notePosition(before apitypes.Group, part int) {
 	complete := before.Complete
 	if part >= 1 && part <= len(before.Positions) {
 		complete = before.Positions[part-1].Complete
 	}
 	c.detail = "was at the start"
 	if complete.Unix() > 0 {
-		c.detail = "was complete up to " + client.FormatTime(complete)
+		c.detail = "was complete up to " + apitypes.FormatTime(complete)
 	}
 }
 
@@ -227,7 +227,7 @@ func (c *groupCall) noteUsers(users []string) {
 	}
 }
 
-func (c *groupCall) noteChange(change client.GroupChange) {
+func (c *groupCall) noteChange(change apitypes.GroupChange) {
 	if change.LeaseSeconds != 0 {
 		c.subject += fmt.Sprintf(" lease %ds", change.LeaseSeconds)
 	}
@@ -238,7 +238,7 @@ func (c *groupCall) noteChange(change client.GroupChange) {
 }
 
 func (c *groupCall) audit(change string, err error) {
-	var failure client.Problem
+	var failure apitypes.Problem
 	if err != nil {
 		failure = problem.OfWrite(err)
 	}

@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/internal/describe"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 	"github.com/dunlindb/dunlin/internal/query/loki"
@@ -128,7 +128,7 @@ func noSuchLokiPath(path string) error {
 }
 
 // lokiProblem is problem.Of with the errors of queries.
-func lokiProblem(err error) client.Problem {
+func lokiProblem(err error) apitypes.Problem {
 	switch {
 	case errors.As(err, new(*loki.ParameterError)):
 		return problem.Of(asInputError(err))
@@ -156,7 +156,7 @@ func asInputError(err error) error {
 	}
 	input := problem.BadInput(wrong.Name, wrong.Reason)
 	if errors.Is(wrong.Cause, loki.ErrLogQuery) {
-		input.Code = client.ReasonLogQuery
+		input.Code = apitypes.ReasonLogQuery
 	}
 	if syntax, ok := errors.AsType[*logql.Error](wrong.Cause); ok {
 		input.Line, input.Column = syntax.Line, syntax.Column

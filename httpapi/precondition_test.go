@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // Update decides twice, as after a lost round of Paxos, and commits the first run. It is for one
@@ -248,7 +248,7 @@ func TestAConditionNeedsThePermissionToRead(t *testing.T) {
 
 func TestProblemsSayWhetherAConditionalWriteMayBeApplied(t *testing.T) {
 	timeout := &quorum.TimeoutError{Write: true, Need: 2, Got: 1}
-	for err, want := range map[error]client.Problem{
+	for err, want := range map[error]apitypes.Problem{
 		&coordinator.SerialError{Err: timeout}:                                     {Status: 504},
 		&coordinator.SerialError{Err: timeout, Proposed: true}:                     {Status: 504, MayHaveApplied: true},
 		&coordinator.SerialError{Err: &quorum.UnavailableError{Need: 2, Alive: 1}}: {Status: 503},

@@ -6,11 +6,11 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/internal/push"
 	"github.com/dunlindb/dunlin/httpapi/otlp"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
@@ -58,7 +58,7 @@ func (a *API) postPush(w *answer, r *http.Request) error {
 		return err
 	}
 	bulk.Tell = push.Response
-	bulk.TellError = func(p client.Problem) (string, []byte) { return problemBody(r, p) }
+	bulk.TellError = func(p apitypes.Problem) (string, []byte) { return problemBody(r, p) }
 	return a.serveBulk(w, r, http.NoBody, bulk)
 }
 

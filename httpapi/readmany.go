@@ -14,13 +14,13 @@ import (
 	"unicode/utf8"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/internal/readset"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/rows"
@@ -251,17 +251,17 @@ func valueResult(row *record.Row) ([]byte, error) {
 	return append(result, `"}}`...), nil
 }
 
-func failedResult(p client.Problem, warning string) []byte {
+func failedResult(p apitypes.Problem, warning string) []byte {
 	result, _ := json.Marshal(struct { // no field of a problem can fail
-		Status  int            `json:"status"`
-		Error   client.Problem `json:"error"`
-		Warning string         `json:"warning,omitempty"`
+		Status  int              `json:"status"`
+		Error   apitypes.Problem `json:"error"`
+		Warning string           `json:"warning,omitempty"`
 	}{p.Status, p, warning})
 	return result
 }
 
 // problemOfRead is the problem of one item.
-func (a *API) problemOfRead(err error) client.Problem {
+func (a *API) problemOfRead(err error) apitypes.Problem {
 	switch {
 	case errors.Is(err, readset.ErrFull):
 		return problem.New("overloaded", http.StatusServiceUnavailable, "the response has reached its limit of 4 MiB: ask for this item again")

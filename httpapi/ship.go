@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/rows"
 )
@@ -44,7 +44,7 @@ func (a *API) shipperRequest(r *http.Request, known ...string) (request, error) 
 
 // forSender gives the problem of an error the status that its sender should act on, and a
 // size that it can read.
-func forSender(r *http.Request, p client.Problem, err error) client.Problem {
+func forSender(r *http.Request, p apitypes.Problem, err error) apitypes.Problem {
 	if !ships(r) {
 		return p
 	}

@@ -9,9 +9,9 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog"
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/copyguard"
 	"github.com/dunlindb/dunlin/internal/measure/metric"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/node/internal/roster"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -101,7 +101,7 @@ const kindRecovered = "recovered"
 
 func givenUp(err error) bool {
 	gone, ok := errors.AsType[*document.GoneError](err)
-	return ok && gone.Kind == client.KindRecover
+	return ok && gone.Kind == apitypes.KindRecover
 }
 
 func olderDirectory(err error) bool {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/node/internal/credentials"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/storage"
@@ -25,15 +25,15 @@ func (c Config) joinToken(fs storage.FS) credentials.JoinToken {
 }
 
 // Init makes this node found a cluster. It has been started to join one, as all others were.
-func (n *Node) Init(ctx context.Context) (client.Invitation, error) {
+func (n *Node) Init(ctx context.Context) (apitypes.Invitation, error) {
 	if n.catalog.Rejoining() {
-		return client.Invitation{}, document.Conflictf("this node has started to join a cluster, and will continue as soon as a member responds")
+		return apitypes.Invitation{}, document.Conflictf("this node has started to join a cluster, and will continue as soon as a member responds")
 	}
 	return n.credentials.Found(ctx, n.seeds(), true)
 }
 
 // Invite lets other nodes join for a while.
-func (n *Node) Invite(ctx context.Context, ttl time.Duration) (client.Invitation, error) {
+func (n *Node) Invite(ctx context.Context, ttl time.Duration) (apitypes.Invitation, error) {
 	return n.credentials.Invite(ctx, ttl)
 }
 
@@ -41,23 +41,23 @@ func (n *Node) Invite(ctx context.Context, ttl time.Duration) (client.Invitation
 func (n *Node) RevokeInvitations(ctx context.Context) error { return n.catalog.RevokeInvitations(ctx) }
 
 // Protect has clients of an open cluster log in from now on.
-func (n *Node) Protect(ctx context.Context) (client.AccessChanged, error) {
+func (n *Node) Protect(ctx context.Context) (apitypes.AccessChanged, error) {
 	return n.credentials.Protect(ctx)
 }
 
 // Authority is what clients trust.
-func (n *Node) Authority() (client.Authority, error) { return n.credentials.Authority() }
+func (n *Node) Authority() (apitypes.Authority, error) { return n.credentials.Authority() }
 
 // RotateAuthority makes a new one, which takes over after a while.
-func (n *Node) RotateAuthority(ctx context.Context, after time.Duration) (client.Authority, error) {
+func (n *Node) RotateAuthority(ctx context.Context, after time.Duration) (apitypes.Authority, error) {
 	return n.credentials.RotateAuthority(ctx, after)
 }
 
 // Users lists all users.
-func (n *Node) Users() []client.User { return n.credentials.Users() }
+func (n *Node) Users() []apitypes.User { return n.credentials.Users() }
 
 // ChangeUser adds, changes or drops a user.
-func (n *Node) ChangeUser(ctx context.Context, c client.UserChange) (done client.AccessChanged, err error) {
+func (n *Node) ChangeUser(ctx context.Context, c apitypes.UserChange) (done apitypes.AccessChanged, err error) {
 	return n.credentials.ChangeUser(ctx, c)
 }
 

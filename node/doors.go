@@ -13,10 +13,10 @@ import (
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/certs"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi"
 	"github.com/dunlindb/dunlin/internal/console"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/node/internal/clockplan"
@@ -107,12 +107,12 @@ func (n *Node) openHTTP(cfg httpapi.Config) (*httpapi.API, error) {
 			Permits: n.replica.QueryPermits(), MemoryBudget: n.cfg.Storage.MemoryBudget,
 		},
 		Running: &n.reporter.Running, Unready: n.Unready, Rejects: n.rejects, Rejections: n.reporter,
-		Cluster: func() client.Cluster {
+		Cluster: func() apitypes.Cluster {
 			doc := n.catalog.Document()
 			if doc == nil {
-				return client.Cluster{}
+				return apitypes.Cluster{}
 			}
-			return client.Cluster{Name: doc.Name, ID: doc.Cluster.String()}
+			return apitypes.Cluster{Name: doc.Name, ID: doc.Cluster.String()}
 		},
 	})
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/node/internal/credentials"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -44,7 +44,7 @@ type Env struct {
 	// nil: nobody reads them.
 	Publish func(path, text string) error
 	// Founded hears how others join, once this node has founded a cluster; nil: nobody reads it.
-	Founded func(client.Invitation)
+	Founded func(apitypes.Invitation)
 	// SkipDelay is closed to end Config.ShutdownDelay early; nil: never.
 	SkipDelay <-chan struct{}
 	// Fatal hears that a store must not go on, or that a stop has exceeded its limit: it ends the

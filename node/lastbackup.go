@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/measure/metric"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // RecordBackup records in the catalog that a backup of the whole cluster has just finished.
-func (n *Node) RecordBackup(ctx context.Context, r client.BackupReport) error {
+func (n *Node) RecordBackup(ctx context.Context, r apitypes.BackupReport) error {
 	// A time in the future would silence the alert on old backups.
 	if err := n.unfit(); err != nil {
 		return document.Conflictf("report the backup to another node: %v", err)
@@ -21,12 +21,12 @@ func (n *Node) RecordBackup(ctx context.Context, r client.BackupReport) error {
 }
 
 // LastBackup is the last backup of the whole cluster, or nil if none was recorded.
-func (n *Node) LastBackup() *client.LastBackup {
+func (n *Node) LastBackup() *apitypes.LastBackup {
 	doc := n.catalog.Document()
 	if doc == nil || doc.LastBackup == nil {
 		return nil
 	}
-	return new(client.LastBackup(*doc.LastBackup))
+	return new(apitypes.LastBackup(*doc.LastBackup))
 }
 
 func (n *Node) exportLastBackup() {

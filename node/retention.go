@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/node/internal/expiry"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
@@ -19,8 +19,8 @@ import (
 
 // PlanTable works out what SetTable would delete, and changes nothing. It refuses the settings
 // that SetTable would.
-func (n *Node) PlanTable(ctx context.Context, table string, change schema.Settings) (client.TablePlan, error) {
-	plan := client.TablePlan{Table: table}
+func (n *Node) PlanTable(ctx context.Context, table string, change schema.Settings) (apitypes.TablePlan, error) {
+	plan := apitypes.TablePlan{Table: table}
 	if n.catalog.Document() == nil {
 		return plan, coordinator.ErrNoCatalog
 	}
@@ -57,18 +57,18 @@ func (n *Node) PlanTable(ctx context.Context, table string, change schema.Settin
 		return plan, err
 	}
 	shape := record.Shape{Window: after.Window.Duration()}
-	plan.Deletes = &client.RetentionLoss{
+	plan.Deletes = &apitypes.RetentionLoss{
 		PreviousSeconds:  int64(before.Retention.Duration() / time.Second),
 		RetentionSeconds: int64(after.Retention.Duration() / time.Second),
 		Before:           shape.WindowStart(floor).UTC(),
-		Windows:          []client.LostWindow{},
+		Windows:          []apitypes.LostWindow{},
 		MembersMissing:   missing,
 	}
 	if events := n.View().Builtin(schema.EventsTable); events != nil && events.ID == after.ID {
 		plan.Deletes.GroupsAtRisk = n.consumers.Store.AtRisk(ctx, "", plan.Deletes.Before, nil)
 	}
 	for _, w := range slices.Sorted(maps.Keys(sizes)) {
-		lost := client.LostWindow{Start: shape.WindowStart(w).UTC(), End: shape.WindowStart(w + 1).UTC(), Bytes: sizes[w]}
+		lost := apitypes.LostWindow{Start: shape.WindowStart(w).UTC(), End: shape.WindowStart(w + 1).UTC(), Bytes: sizes[w]}
 		plan.Deletes.Windows = append(plan.Deletes.Windows, lost)
 		plan.Deletes.Bytes += lost.Bytes
 	}
@@ -103,6 +103,6 @@ func (n *Node) newExpirer() *expiry.Expirer {
 	return expiry.New(expiry.Env{
 		Self: n.Self(), Catalog: n.catalog, Replica: n.replica, Coordinator: n.coordinator, Groups: n.consumers.Store, Examine: n.Examine,
 		Now: n.wall.Now, Passed: n.fitness.Passed, Lag: n.fitness.Lag, Stamps: n.fitness.Stamps, MaxSkew: n.cfg.Clock.MaxSkew, Registerer: n.env.Registry,
-		SizeLimit: func(t *schema.Table) *client.SizeLimit { return n.sizeLimiter.Status(t) }, // which is built later
+		SizeLimit: func(t *schema.Table) *apitypes.SizeLimit { return n.sizeLimiter.Status(t) }, // which is built later
 	})
 }

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/node/internal/undo"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/survey"
@@ -57,22 +57,22 @@ func (n *Node) UndoFor(ctx context.Context, tables []uint32) (_ schema.Undo, why
 }
 
 // OfflineTables lists the tables that can be undropped, and those that restores fill.
-func (n *Node) OfflineTables(ctx context.Context) (client.OfflineTables, error) {
+func (n *Node) OfflineTables(ctx context.Context) (apitypes.OfflineTables, error) {
 	return n.undo.OfflineTables(ctx)
 }
 
 // Undrop undoes the DROP TABLE or TRUNCATE of "keyspace.table", or the DROP KEYSPACE of "keyspace",
 // in one catalog version.
-func (n *Node) Undrop(ctx context.Context, name string, options client.UndropOptions) (client.Undropped, error) {
+func (n *Node) Undrop(ctx context.Context, name string, options apitypes.UndropOptions) (apitypes.Undropped, error) {
 	return n.undo.Undrop(ctx, name, options)
 }
 
 // MergeStep copies the next rows of a truncated table into the table that has its name.
-func (n *Node) MergeStep(ctx context.Context, name string, options client.MergeOptions) (client.Merged, error) {
+func (n *Node) MergeStep(ctx context.Context, name string, options apitypes.MergeOptions) (apitypes.Merged, error) {
 	return n.undo.MergeStep(ctx, name, options)
 }
 
 // Forget drops offline tables of "keyspace.table" or "keyspace" for good.
-func (n *Node) Forget(ctx context.Context, name string, options client.ForgetOptions) (client.OfflineTables, error) {
+func (n *Node) Forget(ctx context.Context, name string, options apitypes.ForgetOptions) (apitypes.OfflineTables, error) {
 	return n.undo.Forget(ctx, name, options)
 }

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -138,7 +138,7 @@ func (d *Document) stage(keyspace int) error {
 		return ring.ErrChanging
 	case whole:
 		return nil
-	case c != nil && (c.Kind != client.KindReplication || len(part.Factors) == 0):
+	case c != nil && (c.Kind != apitypes.KindReplication || len(part.Factors) == 0):
 		return ring.ErrChanging
 	case c != nil && d.FeatureLevel() < featureStagedKeyspaces:
 		return nil // as in release 0.2, levels that need the missing replicas fail until the change has finished

@@ -13,13 +13,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/bounds"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
 	"github.com/dunlindb/dunlin/internal/measure/usage"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/rows"
 )
@@ -130,7 +130,7 @@ type Request struct {
 	// Tell makes the answer when all is decided; nil: the summary.
 	Tell func(*Result) (status int, media string, body []byte)
 	// TellError makes the response when not all is decided; nil: the summary.
-	TellError func(client.Problem) (media string, body []byte)
+	TellError func(apitypes.Problem) (media string, body []byte)
 }
 
 // watcher hears what a request with Refuse has lost.

@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // lineError is a line that was not stored, in a summary.
@@ -48,7 +48,7 @@ type Result struct {
 	// Warnings name parameters that are probably missing, or have no effect.
 	Warnings []string `json:"warnings,omitempty"`
 	// Error is why the body was not read to its end.
-	Error *client.Problem `json:"error,omitempty"`
+	Error *apitypes.Problem `json:"error,omitempty"`
 }
 
 // report collects what becomes of lines and answers it in one of the forms. It
@@ -62,9 +62,9 @@ type report struct {
 	begun   bool // the header is sent
 	summary Result
 	request *Request
-	retry   *client.Problem // of the first line that may be tried again
-	through int             // the last line whose fate is known
-	said    int             // the last through that was sent
+	retry   *apitypes.Problem // of the first line that may be tried again
+	through int               // the last line whose fate is known
+	said    int               // the last through that was sent
 	saidAt  time.Time
 	buf     []byte
 	unsent  []string // warnings that wait for a line of the response
@@ -76,7 +76,7 @@ type report struct {
 	cutOff  bool        // because the client did not read
 
 	lastErr     error // whose problem is kept, since lines share errors
-	lastProblem client.Problem
+	lastProblem apitypes.Problem
 	lastText    []byte
 }
 
@@ -203,7 +203,7 @@ func (r *report) lineStored(x *batch, l *line, result *coordinator.GroupResult) 
 }
 
 // lineFailed notes or answers a line with an error.
-func (r *report) lineFailed(l *line, err error) *client.Problem {
+func (r *report) lineFailed(l *line, err error) *apitypes.Problem {
 	if r.lastErr == nil || r.lastErr != err {
 		r.lastErr, r.lastProblem = err, problem.OfWrite(err)
 		if r.request.Refuse {

@@ -6,10 +6,10 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // Answer is Response for a result that has only refusals, which are kept in a stream.
@@ -52,7 +52,7 @@ func response(json bool, result *ingest.Result, stream string) []byte {
 }
 
 // Status is a problem as a google.rpc.Status, which is the body of every error in OTLP.
-func Status(json bool, p client.Problem) []byte {
+func Status(json bool, p apitypes.Problem) []byte {
 	message := strings.ToValidUTF8(p.Detail, "\uFFFD")
 	if !json {
 		return appendNumberAndText(rpcCode(p), message)
@@ -77,7 +77,7 @@ const (
 )
 
 // rpcCode tells the cause, which the HTTP status does not: that is 503 for all that can be mended.
-func rpcCode(p client.Problem) uint64 {
+func rpcCode(p apitypes.Problem) uint64 {
 	switch strings.TrimPrefix(p.Type, problem.TypePrefix) {
 	case "bad-input", "media-type", "method-not-allowed":
 		return invalidArgument

@@ -3,8 +3,8 @@ package problem
 import (
 	"net/http"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 var groupProblems = map[group.Kind]struct {
@@ -20,7 +20,7 @@ var groupProblems = map[group.Kind]struct {
 }
 
 // groupProblem maps a refused request about a consumer group.
-func groupProblem(err *group.Error) client.Problem {
+func groupProblem(err *group.Error) apitypes.Problem {
 	as := groupProblems[err.Kind]
 	p := New(as.kind, as.status, err.Detail)
 	p.Field = err.Field

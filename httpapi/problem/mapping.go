@@ -9,7 +9,6 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/bounds"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/event"
@@ -17,6 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/diagnose/nospace"
 	"github.com/dunlindb/dunlin/internal/measure/usage"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/query/tenancy"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/rows"
@@ -24,7 +24,7 @@ import (
 )
 
 // Of maps every error to what the client is told.
-func Of(err error) client.Problem {
+func Of(err error) apitypes.Problem {
 	if p, ok := requestProblem(err); ok {
 		return p
 	}
@@ -44,7 +44,7 @@ func Of(err error) client.Problem {
 }
 
 // requestProblem maps the faults of requests.
-func requestProblem(err error) (client.Problem, bool) {
+func requestProblem(err error) (apitypes.Problem, bool) {
 	var (
 		input    *InputError
 		field    *event.FieldError
@@ -59,15 +59,15 @@ func requestProblem(err error) (client.Problem, bool) {
 		host     *UnknownHostError
 		skew     *coordinator.SkewedError
 	)
-	of := func(kind string, status int, field, detail string) (client.Problem, bool) {
+	of := func(kind string, status int, field, detail string) (apitypes.Problem, bool) {
 		p := New(kind, status, detail)
 		p.Field = field
 		return p, true
 	}
-	bad := func(field, detail string) (client.Problem, bool) {
+	bad := func(field, detail string) (apitypes.Problem, bool) {
 		return of("bad-input", http.StatusBadRequest, field, detail)
 	}
-	tooLarge := func(field string, limit int) (client.Problem, bool) {
+	tooLarge := func(field string, limit int) (apitypes.Problem, bool) {
 		p := New("too-large", http.StatusRequestEntityTooLarge, err.Error())
 		p.Field, p.Limit = field, limit
 		return p, true
@@ -112,11 +112,11 @@ func requestProblem(err error) (client.Problem, bool) {
 		// Not 421: programs that ship events drop them at a 4xx, and a setting mends this.
 		return of("unknown-host", http.StatusServiceUnavailable, "Host", err.Error())
 	}
-	return client.Problem{}, false
+	return apitypes.Problem{}, false
 }
 
 // callerProblem maps why a caller is not let in.
-func callerProblem(err error) (client.Problem, bool) {
+func callerProblem(err error) (apitypes.Problem, bool) {
 	if limited, ok := errors.AsType[*usage.LimitError](err); ok {
 		p := New("overloaded", http.StatusTooManyRequests, err.Error()) // the type that programs already retry on
 		p.Title = "The user is over its write rate limit"
@@ -132,11 +132,11 @@ func callerProblem(err error) (client.Problem, bool) {
 	case errors.As(err, new(*access.DeniedError)), errors.As(err, new(*tenancy.Error)):
 		return New("no-right", http.StatusForbidden, err.Error()), true
 	}
-	return client.Problem{}, false
+	return apitypes.Problem{}, false
 }
 
 // conditionProblem maps what only conditional writes and serial reads meet.
-func conditionProblem(err error) (client.Problem, bool) {
+func conditionProblem(err error) (apitypes.Problem, bool) {
 	if failed, ok := errors.AsType[*PreconditionError](err); ok {
 		p := New("condition-failed", http.StatusPreconditionFailed, err.Error())
 		p.Field, p.Version = failed.Header, failed.Version
@@ -145,7 +145,7 @@ func conditionProblem(err error) (client.Problem, bool) {
 	if errors.Is(err, coordinator.ErrSerialNeedsUpgrade) {
 		return New("not-implemented", http.StatusNotImplemented, err.Error()), true
 	}
-	return client.Problem{}, false
+	return apitypes.Problem{}, false
 }
 
 // retrySoon is the pause before another try that overloaded nodes ask for when
@@ -153,7 +153,7 @@ func conditionProblem(err error) (client.Problem, bool) {
 const retrySoon = time.Second
 
 // clusterProblem maps what went wrong beyond the request.
-func clusterProblem(err error) (client.Problem, bool) {
+func clusterProblem(err error) (apitypes.Problem, bool) {
 	var (
 		full        *bounds.FullError
 		overloaded  *quorum.OverloadedError
@@ -162,7 +162,7 @@ func clusterProblem(err error) (client.Problem, bool) {
 		skew        *coordinator.SkewedError
 		unknown     *quorum.UnknownTableError
 	)
-	later := func(kind string, status int, pause time.Duration) (client.Problem, bool) {
+	later := func(kind string, status int, pause time.Duration) (apitypes.Problem, bool) {
 		p := New(kind, status, err.Error())
 		p.RetryAfter = max(1, int(math.Ceil(pause.Seconds())))
 		return p, true
@@ -196,7 +196,7 @@ func clusterProblem(err error) (client.Problem, bool) {
 	case isCanceled(err):
 		return New("canceled", http.StatusServiceUnavailable, err.Error()), true
 	}
-	return client.Problem{}, false
+	return apitypes.Problem{}, false
 }
 
 func isCanceled(err error) bool {
@@ -205,7 +205,7 @@ func isCanceled(err error) bool {
 
 // OfWrite is the problem of a failed write: replicas may have applied it even
 // though it failed.
-func OfWrite(err error) client.Problem {
+func OfWrite(err error) apitypes.Problem {
 	p := Of(err)
 	var (
 		unavailable *quorum.UnavailableError

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/rows"
@@ -146,8 +146,8 @@ func (s standing) ranges() (all token.Set) {
 }
 
 // waiting says it to a client that wants some ranges; nil: they are all there.
-func (s standing) waiting(ranges token.Set) *client.Standing {
-	w := client.Standing{Nodes: []string{}}
+func (s standing) waiting(ranges token.Set) *apitypes.Standing {
+	w := apitypes.Standing{Nodes: []string{}}
 	for id, nodes := range s {
 		if !ranges.Has(id) {
 			continue

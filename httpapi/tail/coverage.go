@@ -3,15 +3,15 @@ package tail
 import (
 	"slices"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 )
 
 // uncovered lists the quorum writes that the watermarks of a level do not cover through this node; nil
 // if there are none. During a change of the replication, that is by the old factors and by the new.
-func (t *Tailer) uncovered(read quorum.Level) *client.Uncovered {
+func (t *Tailer) uncovered(read quorum.Level) *apitypes.Uncovered {
 	v := t.env.View()
 	if v == nil {
 		return nil
@@ -45,11 +45,11 @@ type asked struct {
 }
 
 // uncoveredBy lists the quorum writes, through nodes of some datacenters, that a read can miss.
-func uncoveredBy(read asked, replications []ring.Factors, datacenters []string) *client.Uncovered {
+func uncoveredBy(read asked, replications []ring.Factors, datacenters []string) *apitypes.Uncovered {
 	misses := func(write asked) bool {
 		return slices.ContainsFunc(replications, func(f ring.Factors) bool { return !overlap(read, write, f) })
 	}
-	var u client.Uncovered
+	var u apitypes.Uncovered
 	for _, level := range []quorum.Level{quorum.EachQuorum, quorum.Quorum} {
 		if misses(asked{level: level}) {
 			u.Levels = append(u.Levels, level.String())

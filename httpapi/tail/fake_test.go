@@ -20,11 +20,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/bounds"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/tail/cursor"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 	"github.com/dunlindb/dunlin/internal/query/loki"
 	"github.com/dunlindb/dunlin/internal/test/kit"
@@ -228,10 +228,10 @@ type listener struct {
 	after  string         // the last mark's
 	events map[string]int // by id, that came before a mark
 	open   []string       // that came since
-	marks  []client.Mark
+	marks  []apitypes.Mark
 	slow   time.Duration // that a write waits for it
 	// onMark, if set, sees each watermark with the events before it, and reports whether the client hangs up.
-	onMark func(m client.Mark, events []string) (hangUp bool)
+	onMark func(m apitypes.Mark, events []string) (hangUp bool)
 
 	header http.Header
 	status int
@@ -275,7 +275,7 @@ func (l *listener) line(text []byte) (hangUp bool) {
 	}
 	var x struct {
 		ID string
-		client.Mark
+		apitypes.Mark
 	}
 	if err := json.Unmarshal(text, &x); err != nil {
 		panic(fmt.Sprintf("%s: %v", text, err))

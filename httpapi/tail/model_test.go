@@ -11,10 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/tail/cursor"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -99,7 +99,7 @@ func (c *consumer) spans(text string) int {
 	return len(at.Spans)
 }
 
-func (c *consumer) mark(m client.Mark, events []string) (hangUp bool) {
+func (c *consumer) mark(m apitypes.Mark, events []string) (hangUp bool) {
 	if c.q.Batch > 0 && len(events) > c.q.Batch {
 		c.w.t.Errorf("%s got %d events between two watermarks", c, len(events))
 	}

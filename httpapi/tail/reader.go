@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/bounds"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/httpapi/tail/cursor"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
@@ -321,7 +321,7 @@ func (d *reader) addMark() error {
 	if v := d.t.env.View(); v != nil {
 		features = v.Features
 	}
-	m := client.Mark{
+	m := apitypes.Mark{
 		After:     d.hidden.censored(d.cursor).Bounded(features, d.alone.stalled.Or(d.standing.ranges())),
 		Waiting:   d.standing.waiting(d.ranges),
 		Uncovered: d.t.uncovered(d.q.Level),

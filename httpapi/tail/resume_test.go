@@ -5,10 +5,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/tail/cursor"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -73,7 +73,7 @@ func TestWithBatchAWatermarkFollowsEachPage(t *testing.T) {
 		s := newSource(t)
 		n, registry := newNode(t, s, smallPages)
 		most := 0
-		l := &listener{q: Request{Batch: 1000}, onMark: func(_ client.Mark, events []string) bool {
+		l := &listener{q: Request{Batch: 1000}, onMark: func(_ apitypes.Mark, events []string) bool {
 			most = max(most, len(events))
 			return false
 		}}
@@ -97,7 +97,7 @@ func TestASmallBatchReadsLittle(t *testing.T) {
 		n, _ := newNode(t, s, nil)
 		s.burst()
 		time.Sleep(time.Minute)
-		l := &listener{q: Request{Batch: 1}, after: "start", onMark: func(client.Mark, []string) bool { return true }}
+		l := &listener{q: Request{Batch: 1}, after: "start", onMark: func(apitypes.Mark, []string) bool { return true }}
 		for range 10 {
 			l.mustListen(t, n, time.Second)
 		}

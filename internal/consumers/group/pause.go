@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // During a pause, each worker's share of the parts is zero. The workers therefore hand their parts over as
@@ -13,7 +13,7 @@ import (
 // pauseSecondsMax limits a pause with an end, so that its duration cannot overflow.
 const pauseSecondsMax = 365 * 24 * 3600
 
-// Pause is the stored form of client.GroupPause.
+// Pause is the stored form of apitypes.GroupPause.
 type Pause struct {
 	Since time.Time `json:"since"`
 	// Seconds count from Since; 0: the pause lasts until Unpause.
@@ -55,11 +55,11 @@ func (s *State) expirePause(now time.Time) {
 	}
 }
 
-func (s *State) describePause(now time.Time) *client.GroupPause {
+func (s *State) describePause(now time.Time) *apitypes.GroupPause {
 	if !s.Pause.holds(now) {
 		return nil
 	}
-	pause := &client.GroupPause{Since: s.Pause.Since}
+	pause := &apitypes.GroupPause{Since: s.Pause.Since}
 	if s.Pause.Seconds != 0 {
 		pause.Until = s.Pause.Since.Add(s.Pause.duration())
 	}
@@ -68,7 +68,7 @@ func (s *State) describePause(now time.Time) *client.GroupPause {
 
 // PauseWarning says when retention reaches the events that wait for a paused group. It is empty if the
 // pause ends within half of the retention period, which leaves the workers time to catch up.
-func PauseWarning(g *client.Group, now time.Time) string {
+func PauseWarning(g *apitypes.Group, now time.Time) string {
 	kept := time.Duration(g.RetentionSeconds) * time.Second
 	if g.Pause == nil || kept == 0 {
 		return ""

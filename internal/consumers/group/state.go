@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // format is the version of the stored JSON. Another one needs a feature level.
@@ -23,7 +23,7 @@ type State struct {
 	Format int
 	// Table identifies the cluster and the table in which the state was written.
 	Table   string
-	Config  client.GroupConfig
+	Config  apitypes.GroupConfig
 	Creator string
 	Parts   []Part
 	Workers map[string]Worker
@@ -82,7 +82,7 @@ type Stamp struct {
 }
 
 // New returns a group with a normalized configuration, whose parts begin after a cursor.
-func New(config client.GroupConfig, creator, after string, at Stamp) *State {
+func New(config apitypes.GroupConfig, creator, after string, at Stamp) *State {
 	s := &State{Format: format, Config: config, Creator: creator, Parts: make([]Part, config.Parts), Workers: map[string]Worker{}}
 	for i := range s.Parts {
 		s.Parts[i].seek(after, at)

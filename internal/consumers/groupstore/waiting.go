@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore/backlog"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore/deadletters"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -26,7 +26,7 @@ const (
 
 // count is the outcome of counting one group's waiting events.
 type count struct {
-	waiting *client.GroupWaiting // nil: unknown
+	waiting *apitypes.GroupWaiting // nil: unknown
 	of      situation
 	ended   time.Time
 	took    time.Duration
@@ -115,13 +115,13 @@ func (s *Store) summarize(row *Row) monitored {
 	last, _ := s.counts.get(row.Name, g.situation)
 	g.Waiting = last.waiting
 	if !g.situation.behind {
-		g.Waiting = &client.GroupWaiting{Accuracy: client.WaitingEstimated, CountedAt: now.UTC()}
+		g.Waiting = &apitypes.GroupWaiting{Accuracy: apitypes.WaitingEstimated, CountedAt: now.UTC()}
 	}
 	return g
 }
 
 // Show describes a readable group with its dead letters and waiting events, which it counts unless this node just has.
-func (s *Store) Show(ctx context.Context, row *Row) client.Group {
+func (s *Store) Show(ctx context.Context, row *Row) apitypes.Group {
 	g := s.Describe(row, s.Now())
 	streams := row.State.LetterStreams
 	g.DeadLetters = deadletters.Describe(row.Name, streams, s.countLetters(ctx, row.Name, streams, true), s.Now())

@@ -3,8 +3,8 @@ package doctor
 import (
 	"fmt"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // The values of one label from which it is reported. A large Kubernetes cluster has thousands of pods.
@@ -25,14 +25,14 @@ func (e *exam) checkLabels() {
 	if l.Values < labelValuesNoted {
 		return
 	}
-	f := client.Finding{
-		Check: "label-values", Severity: client.SeverityNote,
+	f := apitypes.Finding{
+		Check: "label-values", Severity: apitypes.SeverityNote,
 		Summary: fmt.Sprintf("Label %.64q of tenant %.64q has at least %s", l.Name, l.Tenant, units.Count(l.Values, "value", "values")),
 		Detail: "No label has more among this node's recent streams. Each value makes a stream, and many streams slow queries and lists of labels. " +
 			"No line is dropped for that. If the values are ids of requests or users, have the shipper send them as structured metadata.",
 	}
 	if l.Values >= LabelValuesMax {
-		f.Severity = client.SeverityWarning
+		f.Severity = apitypes.SeverityWarning
 	}
 	e.add(f)
 }

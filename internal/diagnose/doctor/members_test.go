@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -19,7 +19,7 @@ func TestLostNodeGetsFixesThatWork(t *testing.T) {
 		queues  = schema.FeatureQueuedReplication
 	)
 	change := func(kind string, phase ring.Phase) *Change {
-		return &Change{ChangeProgress: client.ChangeProgress{Kind: kind, Phase: string(phase)}}
+		return &Change{ChangeProgress: apitypes.ChangeProgress{Kind: kind, Phase: string(phase)}}
 	}
 	for _, c := range []struct {
 		name   string
@@ -28,10 +28,10 @@ func TestLostNodeGetsFixesThatWork(t *testing.T) {
 		level  schema.FeatureLevel
 		want   []string
 	}{
-		{"a step of replication gives way", []int{3}, change(client.KindReplication, ring.Streaming), queues, []string{replace}},
-		{"not after its cutover", []int{3}, change(client.KindReplication, ring.Flipped), queues, nil},
-		{"not without the queue", []int{3}, change(client.KindReplication, ring.Streaming), queues - 1, nil},
-		{"no other change gives way", []int{3}, change(client.KindDecommission, ring.Streaming), queues, nil},
+		{"a step of replication gives way", []int{3}, change(apitypes.KindReplication, ring.Streaming), queues, []string{replace}},
+		{"not after its cutover", []int{3}, change(apitypes.KindReplication, ring.Flipped), queues, nil},
+		{"not without the queue", []int{3}, change(apitypes.KindReplication, ring.Streaming), queues - 1, nil},
+		{"no other change gives way", []int{3}, change(apitypes.KindDecommission, ring.Streaming), queues, nil},
 		{"two nodes are removed together", []int{3, 4}, nil, queues, []string{replace, remove}},
 	} {
 		s := healthy(kit.Cluster(t, kit.Members(5), 3))
@@ -40,7 +40,7 @@ func TestLostNodeGetsFixesThatWork(t *testing.T) {
 			fact{t, []string{"down", strconv.Itoa(node)}}.applyToNode(s)
 		}
 		findings := Diagnose(s, Options{LoggedIn: true}).Findings
-		first := slices.IndexFunc(findings, func(f client.Finding) bool { return f.Check == "node-down" })
+		first := slices.IndexFunc(findings, func(f apitypes.Finding) bool { return f.Check == "node-down" })
 		var got []string
 		for _, fix := range findings[first].Fixes {
 			got = append(got, fix.Command)

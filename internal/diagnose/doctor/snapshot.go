@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
 	"github.com/dunlindb/dunlin/internal/diagnose/rejects"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -132,10 +132,10 @@ type Snapshot struct {
 	Replacing  ring.NodeID // the dead member that the next joiner replaces, if any
 	Change     *Change     // nil: no topology change is in progress
 	GCBlockers []GCBlocker
-	Groups     []client.Group // consumer groups, as the asked node last read them
+	Groups     []apitypes.Group // consumer groups, as the asked node last read them
 
-	Replication []client.ReplicationChange // that are copying, queued or blocked
-	LastBackup  *Backup                    // nil: none was recorded
+	Replication []apitypes.ReplicationChange // that are copying, queued or blocked
+	LastBackup  *Backup                      // nil: none was recorded
 
 	RecoveryLoss *document.RecoveryLoss // nil: none is recorded
 	Moved        *document.Moved        // nil: the catalog has the asked node's address
@@ -164,7 +164,7 @@ type Member struct {
 
 // Change is a topology change in progress.
 type Change struct {
-	client.ChangeProgress
+	apitypes.ChangeProgress
 	PhaseAge time.Duration
 }
 

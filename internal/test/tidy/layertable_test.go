@@ -83,7 +83,7 @@ var layers = [][]string{
 	3: {
 		"schema",
 		"wire: internode messages",
-		"client",
+		"internal/nodehttp/apitypes: JSON types of nodes and the client",
 		"login: authentication and audit",
 		"cql/wire: the native protocol",
 		"storage/internal/runs: sealed runs",
@@ -96,6 +96,7 @@ var layers = [][]string{
 	},
 	4: {
 		"storage",
+		"client",
 		"sieve: scan filters",
 		"replica/names: the index of streams",
 		"membership: gossip",

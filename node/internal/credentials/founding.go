@@ -10,8 +10,8 @@ import (
 	"github.com/dunlindb/dunlin/catalog"
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/catalog/invite"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -21,12 +21,12 @@ const firstInvitation = 24 * time.Hour
 // Found makes a cluster with this node as its first member, and an invitation for the others
 // if somebody is there to read it, or this node was given the token. A cluster that other
 // machines can reach is protected from its first version on.
-func (s *Issuer) Found(ctx context.Context, seeds []string, read bool) (client.Invitation, error) {
+func (s *Issuer) Found(ctx context.Context, seeds []string, read bool) (apitypes.Invitation, error) {
 	token, lasts, err := s.env.Token.Read()
 	if err != nil {
-		return client.Invitation{}, err
+		return apitypes.Invitation{}, err
 	}
-	i := client.Invitation{Token: token}
+	i := apitypes.Invitation{Token: token}
 	if lasts {
 		i.Token, i.TokenFile = "", s.env.Token.File
 	}
@@ -56,7 +56,7 @@ func (s *Issuer) Found(ctx context.Context, seeds []string, read bool) (client.I
 		return i, err
 	}
 	if !i.Founded {
-		i = client.Invitation{}
+		i = apitypes.Invitation{}
 	}
 	s.address(&i)
 	if i.Founded && s.env.Exposed {
@@ -66,7 +66,7 @@ func (s *Issuer) Found(ctx context.Context, seeds []string, read bool) (client.I
 }
 
 // address says in an invitation where it leads.
-func (s *Issuer) address(i *client.Invitation) {
+func (s *Issuer) address(i *apitypes.Invitation) {
 	d := s.env.Catalog.Document()
 	i.Cluster, i.Join, i.Insecure = d.Name, s.env.Internode, !d.Protected() && s.env.Reachable
 	i.Locations = locationsOf(d)
@@ -74,12 +74,12 @@ func (s *Issuer) address(i *client.Invitation) {
 
 // publishFirstLogin puts a new cluster's secrets into a file, and only its name into the log: logs
 // are copied everywhere.
-func (s *Issuer) publishFirstLogin(i *client.Invitation, p *protection) error {
-	i.First = &client.FirstLogin{
+func (s *Issuer) publishFirstLogin(i *apitypes.Invitation, p *protection) error {
+	i.First = &apitypes.FirstLogin{
 		User: document.FirstAdministrator, Secret: p.secret,
-		File: filepath.Join(s.env.DataDir, client.FirstLoginFile), CAFile: filepath.Join(s.env.DataDir, client.CAFile),
+		File: filepath.Join(s.env.DataDir, apitypes.FirstLoginFile), CAFile: filepath.Join(s.env.DataDir, apitypes.CAFile),
 	}
-	if err := s.publish(client.FirstLoginFile, i.Text()); err != nil {
+	if err := s.publish(apitypes.FirstLoginFile, i.Text()); err != nil {
 		return err
 	}
 	s.env.Logger.Info("authentication is on: the administrator's credentials and the join command were written to a file", "file", i.First.File)
@@ -87,7 +87,7 @@ func (s *Issuer) publishFirstLogin(i *client.Invitation, p *protection) error {
 }
 
 // invitation is what the catalog keeps of an invitation, which gets a token if it has none.
-func (s *Issuer) invitation(i *client.Invitation, ttl time.Duration) (*document.Invitation, error) {
+func (s *Issuer) invitation(i *apitypes.Invitation, ttl time.Duration) (*document.Invitation, error) {
 	if i.Token == "" {
 		var err error
 		if i.Token, err = invite.NewToken(s.env.Entropy); err != nil {
@@ -109,19 +109,19 @@ const (
 )
 
 // Invite lets other nodes join for a while.
-func (s *Issuer) Invite(ctx context.Context, ttl time.Duration) (client.Invitation, error) {
+func (s *Issuer) Invite(ctx context.Context, ttl time.Duration) (apitypes.Invitation, error) {
 	if s.env.Catalog.View() == nil {
-		return client.Invitation{}, catalog.ErrNoCatalog
+		return apitypes.Invitation{}, catalog.ErrNoCatalog
 	}
 	if ttl < invitationMin || ttl > invitationMax {
-		return client.Invitation{}, fmt.Errorf("a join token cannot be valid for %s: give %s to %s",
+		return apitypes.Invitation{}, fmt.Errorf("a join token cannot be valid for %s: give %s to %s",
 			units.FormatDuration(ttl), units.FormatDuration(invitationMin), units.FormatDuration(invitationMax))
 	}
-	var i client.Invitation
+	var i apitypes.Invitation
 	s.address(&i)
 	if d := s.env.Catalog.Document(); d.Replacing != nil {
 		dead, _ := d.Member(*d.Replacing)
-		i.Replaces = &client.ReplacedMember{Node: dead.ID.String(), Zone: dead.Zone, Datacenter: dead.Datacenter}
+		i.Replaces = &apitypes.ReplacedMember{Node: dead.ID.String(), Zone: dead.Zone, Datacenter: dead.Datacenter}
 	}
 	kept, err := s.invitation(&i, ttl)
 	if err != nil {
@@ -132,14 +132,14 @@ func (s *Issuer) Invite(ctx context.Context, ttl time.Duration) (client.Invitati
 
 // locationsOf lists the zones and datacenters that a new node has to choose from; nil if all members
 // are where a node goes by default. A node that does not choose would open a zone or datacenter of its own.
-func locationsOf(d *document.Document) *client.Locations {
+func locationsOf(d *document.Document) *apitypes.Locations {
 	var zones, datacenters []string
 	for _, m := range d.Layout.Members {
 		zones = append(zones, m.Zone)
 		datacenters = append(datacenters, m.Datacenter)
 	}
 	zone, datacenter := d.DefaultLocation()
-	l := &client.Locations{Zones: unlessAllAre(zone, zones), Datacenters: unlessAllAre(datacenter, datacenters)}
+	l := &apitypes.Locations{Zones: unlessAllAre(zone, zones), Datacenters: unlessAllAre(datacenter, datacenters)}
 	if l.Zones == nil && l.Datacenters == nil {
 		return nil
 	}

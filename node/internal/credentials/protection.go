@@ -9,7 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/certs"
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // protection is what an open cluster needs to be protected.
@@ -30,7 +30,7 @@ func (p *protection) apply(d document.Document) (document.Document, error) {
 }
 
 // administrator is the user that was made with the protection; nil: none was.
-func (p *protection) administrator(d *document.Document) *client.User {
+func (p *protection) administrator(d *document.Document) *apitypes.User {
 	for _, u := range d.Users {
 		if slices.ContainsFunc(u.Secrets, p.hash.Equal) {
 			return new(shown(u))
@@ -40,15 +40,15 @@ func (p *protection) administrator(d *document.Document) *client.User {
 }
 
 // Protect has clients of an open cluster log in from now on.
-func (s *Issuer) Protect(ctx context.Context) (client.AccessChanged, error) {
+func (s *Issuer) Protect(ctx context.Context) (apitypes.AccessChanged, error) {
 	p, err := s.newProtection()
 	if err == nil {
 		err = s.env.Catalog.Propose(ctx, p.apply)
 	}
 	if err != nil {
-		return client.AccessChanged{}, err
+		return apitypes.AccessChanged{}, err
 	}
-	done := client.AccessChanged{Protected: true, User: p.administrator(s.env.Catalog.Document()), Unreached: s.unreached(ctx)}
+	done := apitypes.AccessChanged{Protected: true, User: p.administrator(s.env.Catalog.Document()), Unreached: s.unreached(ctx)}
 	if done.User != nil {
 		done.Secret = p.secret
 	}
@@ -58,12 +58,12 @@ func (s *Issuer) Protect(ctx context.Context) (client.AccessChanged, error) {
 var errOpen = document.Conflictf(`this cluster has authentication off, and so has no certificate authority: "dunlin auth on" creates one`)
 
 // Authority is what clients trust.
-func (s *Issuer) Authority() (client.Authority, error) {
+func (s *Issuer) Authority() (apitypes.Authority, error) {
 	all := s.env.Catalog.Authorities().At(s.env.Now())
 	if len(all) == 0 {
-		return client.Authority{}, errOpen
+		return apitypes.Authority{}, errOpen
 	}
-	a := client.Authority{PEM: string(all.PEM())}
+	a := apitypes.Authority{PEM: string(all.PEM())}
 	if len(all) > 1 {
 		a.Next = all[1].From
 	}
@@ -71,17 +71,17 @@ func (s *Issuer) Authority() (client.Authority, error) {
 }
 
 // RotateAuthority makes a new one, which takes over after a while.
-func (s *Issuer) RotateAuthority(ctx context.Context, after time.Duration) (client.Authority, error) {
+func (s *Issuer) RotateAuthority(ctx context.Context, after time.Duration) (apitypes.Authority, error) {
 	if after < 0 || after > 365*24*time.Hour {
-		return client.Authority{}, errors.New("the delay before a new certificate authority takes over is out of range: give 0s to 8760h")
+		return apitypes.Authority{}, errors.New("the delay before a new certificate authority takes over is out of range: give 0s to 8760h")
 	}
 	// By a wrong clock it would take over before clients trust it.
 	if err := s.env.Unfit(); err != nil && after > 0 {
-		return client.Authority{}, document.Conflictf("run the command on another node: %v", err)
+		return apitypes.Authority{}, document.Conflictf("run the command on another node: %v", err)
 	}
 	next, err := certs.NewAuthority(s.env.ClusterName)
 	if err != nil {
-		return client.Authority{}, err
+		return apitypes.Authority{}, err
 	}
 	err = s.env.Catalog.Propose(ctx, func(d document.Document) (document.Document, error) {
 		if !d.Protected() {
@@ -91,7 +91,7 @@ func (s *Issuer) RotateAuthority(ctx context.Context, after time.Duration) (clie
 		return d, nil
 	})
 	if err != nil {
-		return client.Authority{}, err
+		return apitypes.Authority{}, err
 	}
 	a, err := s.Authority()
 	a.Unreached = s.unreached(ctx)

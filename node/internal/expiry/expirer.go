@@ -10,9 +10,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/measure/metric"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
@@ -47,7 +47,7 @@ type Replica interface {
 
 // Groups finds the consumer groups that retention overtakes.
 type Groups interface {
-	AtRisk(ctx context.Context, prefix string, before time.Time, rules schema.StreamRules) client.GroupsAtRisk
+	AtRisk(ctx context.Context, prefix string, before time.Time, rules schema.StreamRules) apitypes.GroupsAtRisk
 	// Watch runs a change that leads to the next schema, and tells the groups that lose events by it.
 	Watch(ctx context.Context, next schema.Schema, change func() error) error
 }
@@ -60,7 +60,7 @@ type Env struct {
 	Coordinator rows.Coordinator
 	Groups      Groups
 	Examine     func(context.Context) (*doctor.Snapshot, error)
-	SizeLimit   func(*schema.Table) *client.SizeLimit // nil for a table without one
+	SizeLimit   func(*schema.Table) *apitypes.SizeLimit // nil for a table without one
 	Now         func() time.Time
 	Passed      func() time.Time               // the confirmed time; zero while there is none
 	Lag         func() time.Duration           // how far an outage or a leap has left the confirmed time behind

@@ -9,7 +9,6 @@ import (
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/antientropy"
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/internal/diagnose/copyguard"
 	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
@@ -17,6 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/diagnose/rejects"
 	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/measure/traffic"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/query/running"
 	"github.com/dunlindb/dunlin/internal/replication/members"
@@ -68,7 +68,7 @@ type Env struct {
 	Peers            func() []transport.PeerStatus
 	Gossip           func(ring.NodeID) membership.Status
 	Reachable, Alive func(ring.NodeID) bool
-	Progress         func(context.Context) (*client.ChangeProgress, error)
+	Progress         func(context.Context) (*apitypes.ChangeProgress, error)
 
 	// This node.
 	Moved       func() *document.Moved
@@ -96,7 +96,7 @@ type Env struct {
 	Cursor      func(lower, upper []byte) (*storage.Cursor, error)
 	Hints       func() []hinted.TargetStatus
 	Retention   func() doctor.Retention
-	Groups      func() []client.Group
+	Groups      func() []apitypes.Group
 	AntiEntropy func() antientropy.Status
 	Move        func() rebalance.State
 }

@@ -3,11 +3,11 @@ package topology
 import (
 	"testing"
 
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 func TestHeldUpChangeHasNoRemainingTime(t *testing.T) {
-	p := client.ChangeProgress{Ranges: 100, Done: 25, BytesTotal: 1000, BytesDone: 250}
+	p := apitypes.ChangeProgress{Ranges: 100, Done: 25, BytesTotal: 1000, BytesDone: 250}
 	if got := remainingSeconds(&p, 10); got != 30 {
 		t.Errorf("%v s remain after a quarter took 10 s, want 30", got)
 	}

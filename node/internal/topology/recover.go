@@ -9,14 +9,14 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog"
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/token"
 )
 
 // Recover makes survivors of a lost majority the only voters, or says what keeps it from that.
-func (t *Manager) Recover(ctx context.Context, r client.RecoverRequest) error {
+func (t *Manager) Recover(ctx context.Context, r apitypes.RecoverRequest) error {
 	survivors, err := t.survivorsOf(r)
 	if err != nil {
 		return err
@@ -29,14 +29,14 @@ func (t *Manager) Recover(ctx context.Context, r client.RecoverRequest) error {
 }
 
 // PlanRecovery says what Recover would lose and suspend, or what keeps it from its work.
-func (t *Manager) PlanRecovery(ctx context.Context, r client.RecoverRequest) (client.RecoveryPlan, error) {
+func (t *Manager) PlanRecovery(ctx context.Context, r apitypes.RecoverRequest) (apitypes.RecoveryPlan, error) {
 	survivors, err := t.survivorsOf(r)
 	if err != nil {
-		return client.RecoveryPlan{}, err
+		return apitypes.RecoveryPlan{}, err
 	}
 	// The check also fetches the newest catalog of any survivor, from which the recovery would start.
 	if err := t.env.Catalog.CheckRecovery(ctx, survivors, r.Reason, t.env.Now(), t.env.Alive); err != nil {
-		return client.RecoveryPlan{}, err
+		return apitypes.RecoveryPlan{}, err
 	}
 	doc := t.env.Catalog.Document()
 	plan, err := doc.PlanRecovery(survivors)
@@ -50,7 +50,7 @@ func (t *Manager) PlanRecovery(ctx context.Context, r client.RecoverRequest) (cl
 	return plan, nil
 }
 
-func (t *Manager) survivorsOf(r client.RecoverRequest) (survivors []ring.NodeID, err error) {
+func (t *Manager) survivorsOf(r apitypes.RecoverRequest) (survivors []ring.NodeID, err error) {
 	doc := t.env.Catalog.Document()
 	if doc == nil {
 		return nil, catalog.ErrNoCatalog
@@ -89,7 +89,7 @@ func (t *Manager) CountRecoveryLoss(ctx context.Context, count func(ranges int))
 // explainRefusal replaces the refusal of a removal or replacement if no majority is alive. The
 // refusal's own advice, such as a lower replication, would need a majority too.
 func (t *Manager) explainRefusal(doc *document.Document, kind string, refusal error) error {
-	givesUp := kind == client.KindRemove || kind == client.KindReplace
+	givesUp := kind == apitypes.KindRemove || kind == apitypes.KindReplace
 	if !givesUp || !errors.As(refusal, new(*document.ConflictError)) {
 		return refusal
 	}

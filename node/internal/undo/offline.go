@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/admin"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -63,22 +63,22 @@ func (p *Policy) newestView(ctx context.Context) (*schema.View, error) {
 }
 
 // OfflineTables lists the tables that can be undropped, and those that restores fill.
-func (p *Policy) OfflineTables(ctx context.Context) (client.OfflineTables, error) {
+func (p *Policy) OfflineTables(ctx context.Context) (apitypes.OfflineTables, error) {
 	v, err := p.newestView(ctx)
 	if err != nil {
-		return client.OfflineTables{}, err
+		return apitypes.OfflineTables{}, err
 	}
 	return p.describeOffline(ctx, offline(v))
 }
 
-func (p *Policy) describeOffline(ctx context.Context, tables []*schema.TableView) (client.OfflineTables, error) {
-	list := client.OfflineTables{Tables: []client.OfflineTable{}}
+func (p *Policy) describeOffline(ctx context.Context, tables []*schema.TableView) (apitypes.OfflineTables, error) {
+	list := apitypes.OfflineTables{Tables: []apitypes.OfflineTable{}}
 	if len(tables) == 0 {
 		return list, nil
 	}
 	held := p.env.Catalog.View().Held()
 	for _, t := range tables {
-		list.Tables = append(list.Tables, client.OfflineTable{
+		list.Tables = append(list.Tables, apitypes.OfflineTable{
 			ID: t.ID, Table: t.ClientName(), Reason: string(t.Offline.Reason), Label: t.Offline.Label, Since: t.Offline.Since, Until: t.Offline.Until,
 			Merging: slices.Contains(held, t.ID),
 		})
@@ -99,14 +99,14 @@ func (p *Policy) describeOffline(ctx context.Context, tables []*schema.TableView
 }
 
 // Forget drops offline tables of "keyspace.table" or "keyspace" for good.
-func (p *Policy) Forget(ctx context.Context, name string, options client.ForgetOptions) (client.OfflineTables, error) {
+func (p *Policy) Forget(ctx context.Context, name string, options apitypes.ForgetOptions) (apitypes.OfflineTables, error) {
 	v, err := p.newestView(ctx)
 	if err != nil {
-		return client.OfflineTables{}, err
+		return apitypes.OfflineTables{}, err
 	}
 	tables, err := findOffline(v, name, options.ID)
 	if err != nil {
-		return client.OfflineTables{}, err
+		return apitypes.OfflineTables{}, err
 	}
 	list, err := p.describeOffline(ctx, tables)
 	if err != nil || options.DryRun {
