@@ -25,7 +25,7 @@ const (
 )
 
 // failures is the jobs with one input that have failed in a row, though they could read their inputs.
-// Store.failing cannot tell that: any small seal that succeeds resets it.
+// scheduler.failing cannot tell that: any small seal that succeeds resets it.
 type failures struct {
 	count int
 	cause error // of the last
@@ -36,7 +36,7 @@ func (f failures) persist(now time.Time) bool {
 	return f.count >= failuresMin && now.Sub(f.at) < failureLife
 }
 
-// backfill is the last call of Store.Backfill. Store.mu guards it.
+// backfill is the last call of Store.Backfill. sourceList.mu guards it.
 type backfill struct {
 	until time.Time
 	rate  int64 // packed bytes a second
@@ -44,12 +44,14 @@ type backfill struct {
 
 // Backfill lets jobs copy the runs of events that Undescribed counts, at a positive number
 // of packed bytes a second. It does not block, and must be repeated while Undescribed has runs.
-func (s *Store) Backfill(rate int64) {
+func (s *Store) Backfill(rate int64) { s.jobs.leaseBackfill(rate) }
+
+func (s *scheduler) leaseBackfill(rate int64) {
 	s.room.Store(s.env.Room())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.backfill = backfill{until: time.Now().Add(backfillLease), rate: rate}
-	conc.Signal(s.wake)
+	conc.Signal(s.wake.worker)
 }
 
 // Undescribed is the runs of events whose synopses were never written, are outdated, or are damaged.
@@ -64,7 +66,9 @@ type Undescribed struct {
 }
 
 // Undescribed does no I/O.
-func (s *Store) Undescribed() (u Undescribed) {
+func (s *Store) Undescribed() Undescribed { return s.jobs.undescribed() }
+
+func (s *scheduler) undescribed() (u Undescribed) {
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,7 +82,7 @@ func (s *Store) Undescribed() (u Undescribed) {
 		}
 		left := 1.0
 		switch j := src.job; {
-		case j != nil && j.output != src && j.output.described == s.synopsisVersion():
+		case j != nil && j.output != src && j.output.described == s.features.SynopsisVersion():
 			left = j.shareLeft()
 			advancing = advancing || left < 1
 		case j != nil:
@@ -97,18 +101,18 @@ func (s *Store) Undescribed() (u Undescribed) {
 }
 
 // lacksSynopses reports whether a copy of a run would give synopses to its events, or newer ones.
-func (s *Store) lacksSynopses(src *source) bool {
-	current := src.described >= s.synopsisVersion() && !src.noSynopses.Load()
-	if src.kind != run || !s.KeepsSynopses() || current {
+func (s *scheduler) lacksSynopses(src *source) bool {
+	current := src.described >= s.features.SynopsisVersion() && !src.noSynopses.Load()
+	if src.kind != run || !s.features.KeepsSynopses() || current {
 		return false
 	}
 	extents := src.extents.Load()
-	return extents == nil || slices.ContainsFunc(*extents, func(e *extent) bool { return s.isEvent(e.window.Lower) })
+	return extents == nil || slices.ContainsFunc(*extents, func(e *extent) bool { return s.features.IsEvent(e.window.Lower) })
 }
 
 // nextBackfill returns the run that a backfill may copy now, or nil. Searches are mostly for recent
 // events, so the newest run comes first. mu is held.
-func (s *Store) nextBackfill(now time.Time) []*source {
+func (s *scheduler) nextBackfill(now time.Time) []*source {
 	hasLargeJob := func(src *source) bool { return src.job != nil && src.job.large }
 	if !now.Before(s.backfill.until) || slices.ContainsFunc(s.list(), hasLargeJob) {
 		return nil
@@ -129,13 +133,13 @@ func (j *job) pace(ctx context.Context) error {
 	}
 	s := j.store
 	s.mu.Lock()
-	written, rate := j.output.volume.packed-j.paced, s.backfill.rate
+	written, rate := j.output.volume.packed-j.paced, s.jobs.backfill.rate
 	s.mu.Unlock()
 	j.paced += written
 	return conc.Sleep(ctx, time.Duration(float64(written)/float64(rate)*float64(time.Second)))
 }
 
-// shareLeft is about the share of its inputs that a job has yet to copy. Store.mu is held.
+// shareLeft is about the share of its inputs that a job has yet to copy. sourceList.mu is held.
 func (j *job) shareLeft() float64 {
 	return max(0, 1-float64(j.output.size)/float64(max(1, sizeOf(j.inputs))))
 }
@@ -151,7 +155,7 @@ func (j *job) endsEarly() bool {
 	room := s.env.Room()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !time.Now().Before(s.backfill.until) {
+	if !time.Now().Before(s.jobs.backfill.until) {
 		return true
 	}
 	rest := int64(j.shareLeft() * float64(packedOf(j.inputs)))

@@ -8,12 +8,12 @@ import (
 // TestRoomCountsNewSynopses: a copy of a run without synopses is larger than the run.
 func TestRoomCountsNewSynopses(t *testing.T) {
 	s := newOld(t)
-	s.remeasure()
+	s.jobs.remeasure()
 	other, old := s.list()[:1], s.list()[1:]
-	if got, want := s.roomFor(other), packedOf(other); got != want {
+	if got, want := s.jobs.roomFor(other), packedOf(other); got != want {
 		t.Errorf("a run without events needs %d bytes, want %d", got, want)
 	}
-	if got, packed := s.roomFor(old), packedOf(old); got < packed+packed/7 {
+	if got, packed := s.jobs.roomFor(old), packedOf(old); got < packed+packed/7 {
 		t.Errorf("a merge of %d bytes without synopses needs only %d", packed, got)
 	}
 	room := max(old[0].packed(), old[1].packed())

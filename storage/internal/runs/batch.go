@@ -4,11 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
 )
@@ -36,7 +34,7 @@ func (s *Store) Batch(b *pebble.Batch) Batch { return Batch{store: s, batch: b} 
 // generation returns the one that the batch writes to; nil before Seal.
 func (b *Batch) generation() *source {
 	if !b.chosen && b.store.Sealing() {
-		b.target = b.store.acquire()
+		b.target = b.store.gens.acquire()
 	}
 	b.chosen = true
 	return b.target
@@ -153,7 +151,7 @@ func (b *Batch) noteAdded() error {
 	if b.added.rows == 0 {
 		return nil
 	}
-	b.store.note(b.target, &b.added)
+	b.store.gens.note(b.target, &b.added)
 	b.added = tally{}
 	return b.store.env.Barrier.restore(b.batch)
 }
@@ -161,7 +159,7 @@ func (b *Batch) noteAdded() error {
 // Close ends the batch, applied or not. It leaves the batch of Pebble open.
 func (b *Batch) Close() {
 	if b.target != nil {
-		b.store.release(b.target)
+		b.store.gens.release(b.target)
 		b.target = nil
 	}
 	if b.commit != nil {
@@ -171,56 +169,13 @@ func (b *Batch) Close() {
 	}
 }
 
-// acquire returns the open generation, which no job takes before release.
-func (s *Store) acquire() *source {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.open == nil {
-		s.open = s.create(generation)
-	}
-	s.open.writers++
-	return s.open
-}
-
-func (s *Store) release(g *source) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	g.arrival.Store(s.env.Arrival())
-	g.writers--
-	if g != s.open && g.writers == 0 {
-		conc.Signal(s.wake)
-	}
-}
-
-// note accounts for rows before they are written to a keyed generation, and closes it if it is full.
-func (s *Store) note(g *source, rows *tally) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.account(g, rows)
-	if g == s.open && g.size >= s.cfg.Generation {
-		s.open = nil
-	}
-}
-
-// account makes a generation cover rows that are about to be written. mu is held.
-func (s *Store) account(g *source, rows *tally) {
-	now := time.Now()
-	g.widen(rows.windows)
-	g.volume.add(rows.volume)
-	g.size += rows.raw
-	if now.Sub(s.written) >= s.cfg.IdleAfter {
-		conc.Signal(s.wake) // a worker must watch for the store to be idle again
-	}
-	s.written = now
-}
-
 // Locate calls f with the physical key under which a logical one is written now, if that is in a
 // generation. f may replace it by its merge, inside Exclusively.
 func (s *Store) Locate(key []byte, f func(physical []byte)) {
 	if !s.Sealing() || !Sealable(key) {
 		return
 	}
-	g := s.acquire()
-	defer s.release(g)
+	g := s.gens.acquire()
+	defer s.gens.release(g)
 	f(g.key(key))
 }

@@ -278,7 +278,7 @@ func (it *Iter) ruledOut(c *child) bool {
 	lacks, err := lacksPartition(iter, src, it.query.partition, &it.scratch)
 	if err != nil { // the packs can do without; but an iterator that has failed may not seek again
 		if pebble.IsCorruptionError(err) {
-			it.store.loseFilter(src)
+			it.store.jobs.loseFilter(src)
 		}
 		_ = iter.Close()
 		it.packs = nil

@@ -253,7 +253,7 @@ func (s *ColumnScan) matchSynopsis(c *runCursor) bool {
 
 // loseSynopses makes all readers ignore the synopses of a cursor's run, until a job has made new ones.
 func (s *ColumnScan) loseSynopses(c *runCursor) {
-	s.iter.store.loseSynopses(c.source)
+	s.iter.store.jobs.loseSynopses(c.source)
 	c.dropSynopses()
 }
 

@@ -7,19 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/record"
 )
-
-// sourceOf returns the source that a span lies in; nil for ordinary keys, or if the source is gone.
-func (s *Store) sourceOf(span PhysicalSpan) *source {
-	for _, src := range s.list() {
-		if bytes.HasPrefix(span.Lower, src.prefix) {
-			return src
-		}
-	}
-	return nil
-}
 
 // InSource reports whether the span lies in a generation or a run.
 func (s PhysicalSpan) InSource() bool { return inSource(s.Lower) }
@@ -120,7 +109,7 @@ func (s *Store) excludes(src *source, partition []byte) bool {
 	defer iter.Close() // lacksPartition has returned its error
 	lacks, err := lacksPartition(iter, src, partition, new(boundsBuffer))
 	if pebble.IsCorruptionError(err) {
-		s.loseFilter(src)
+		s.jobs.loseFilter(src)
 	}
 	return lacks
 }
@@ -136,28 +125,13 @@ func (s *Store) NoteDamagedFile(least []byte) {
 	switch {
 	case src == nil:
 	case src.isBuffered():
-		s.evictSoon(src)
+		s.gens.evictSoon(src)
 	case src.kind != run:
 	case string(Logical(least)) >= synopsisTag:
-		s.loseSynopses(src)
+		s.jobs.loseSynopses(src)
 	case string(Logical(least)) >= reserved:
-		s.loseFilter(src)
+		s.jobs.loseFilter(src)
 	}
-}
-
-// evictSoon ends the writes to a buffered generation. The evictor takes every closed one.
-func (s *Store) evictSoon(g *source) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if g == s.openLogged {
-		s.closeLogged()
-	}
-}
-
-// loseFilter notes that a run's filters or sums cannot be read. A job then copies the run, to make new ones.
-func (s *Store) loseFilter(src *source) {
-	src.noFilter.Store(true)
-	conc.Signal(s.wake)
 }
 
 // Read reads all keys and values of a span, masked or not, and the rows that these point to.

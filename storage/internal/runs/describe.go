@@ -1,9 +1,12 @@
 package runs
 
 import (
+	"github.com/cockroachdb/pebble/v2/sstable"
+
 	"github.com/dunlindb/dunlin/internal/format/synopsis"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
+	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // This file makes the synopses of new packs. synopses.go says what must hold for them.
@@ -78,10 +81,10 @@ func eventOf(row *record.Row) synopsis.Row {
 // describePack writes the synopsis of the pack that the piece is about to write, if that has events.
 // rows has the pack's rows.
 func (p *piece) describePack(rows *pack.Pack) error {
-	if !p.job.store.isEvent(lastKey(rows)) {
+	if !p.job.store.IsEvent(lastKey(rows)) {
 		return nil
 	}
-	return p.writeSynopsis(lastKey(rows), p.job.describer.describe(rows, p.ordinal, p.job.store.synopsisVersion()))
+	return p.writeSynopsis(lastKey(rows), p.job.describer.describe(rows, p.ordinal, p.job.store.SynopsisVersion()))
 }
 
 // copySynopsis is describePack for a pack that is copied from an input. The pack's values are decoded
@@ -89,9 +92,9 @@ func (p *piece) describePack(rows *pack.Pack) error {
 func (p *piece) copySynopsis(c *child, interim bool) error {
 	j, key := p.job, lastKey(c.pack)
 	switch {
-	case !j.store.isEvent(key):
+	case !j.store.IsEvent(key):
 		return nil
-	case j.copied.read(j.store, c.source, key, c.pack.Encoded()) && j.copied.reader.Version() == j.store.synopsisVersion():
+	case j.copied.read(j.store, c.source, key, c.pack.Encoded()) && j.copied.reader.Version() == j.store.SynopsisVersion():
 		j.describer.encoded, _ = synopsis.Rebind(j.describer.encoded[:0], j.copied.encoded, p.ordinal) // read has checked it
 		return p.writeSynopsis(key, j.describer.encoded)
 	case interim:
@@ -105,5 +108,21 @@ func (p *piece) writeSynopsis(key, encoded []byte) error {
 		return nil
 	}
 	p.synopsisBytes += int64(len(encoded))
-	return p.synopses.set(p.job.output.synopsisKey(key), encoded)
+	return p.synopses.Set(p.job.output.synopsisKey(key), encoded)
+}
+
+// synopsisBlockSize is for files that searches read from end to end.
+const synopsisBlockSize = 32 << 10
+
+// newSynopsisTable compresses synopses that have details. Keys, names and dictionaries recur in a
+// block, and removing them pays for most of the details. The filters do not shrink, so the whole
+// block may gain too little for Pebble's own threshold.
+func (j *job) newSynopsisTable() *tablefile.Writer {
+	t := j.store.tables.New(tablefile.Piece)
+	t.BlockSize = synopsisBlockSize
+	if j.store.SynopsisVersion() >= synopsis.Version2 {
+		t.Compression = new(*sstable.FastestCompression)
+		t.Compression.MinReductionPercent = 3
+	}
+	return t
 }

@@ -32,5 +32,19 @@
 //
 // An Iter merges the sources row by row. A ColumnScan reads the runs by columns, for searches.
 //
+// A Store reads and removes rows itself, and has these parts for the rest. Each uses only those above it,
+// and none points to the Store:
+//
+//	dirformat.Features  what the directory's format lets the store write
+//	tablefile.Dir       the files that wait to be ingested
+//	sourceList          the sources, and the mutex for their changing fields
+//	moments             the buffers that a reader sees, and when these and their logs may be freed
+//	loader              makes the sources at a start, and replays buffers
+//	generations         the open generations, to which a Batch writes
+//	scheduler           chooses the seals, merges and backfills, each of which is a job
+//	evictor             replaces closed buffers by pointer blocks
+//
+// Locks are taken in this order: Store.editLock, sourceList.mu, moments.mu.
+//
 // Goroutines: the workers and the evictor, from Start until Stop.
 package runs

@@ -67,12 +67,11 @@ func deleteSpan(b *pebble.Batch, physical PhysicalSpan) error {
 }
 
 // deleteDerived deletes the sums and synopses that describe a source's packs, given the span of their keys.
-func (s *Store) deleteDerived(b *pebble.Batch, src *source, packs Span) error {
-	if _, err := s.deleteSums(b, src, packs); err != nil {
+func (e *edit) deleteDerived(src *source, packs Span) error {
+	if err := e.deleteSumsOf(src, packs); err != nil {
 		return err
 	}
-	_, err := s.deleteSynopses(b, src, packs)
-	return err
+	return e.deleteSynopses(src, packs)
 }
 
 // remove removes sorted, disjoint spans from all sources but one.
@@ -188,7 +187,8 @@ func (e *edit) rewritePack(src *source, iter *pebble.Iterator, spans []Span) err
 			return err
 		}
 	}
-	key, shortened := bytes.Clone(w.LastKey()), w.Finish(nil, e.store.cfg.Level)
+	key := bytes.Clone(w.LastKey())
+	shortened := w.Finish(nil, e.store.cfg.Level)
 	if err := e.renewSynopsis(src, lastKey(p), p.Encoded(), key, shortened); err != nil {
 		return err
 	}
@@ -217,7 +217,7 @@ func (e *edit) announce() {
 			j.invalidate(c.span)
 		}
 	}
-	conc.Signal(s.wake)
+	conc.Signal(s.wake.worker)
 }
 
 // Cut removes a span from ordinary keys and from all sources, readable or not, while nobody
@@ -252,7 +252,7 @@ func (s *Store) Cut(span Span) (garbage []PhysicalSpan, err error) {
 		if err := e.deleteSums(); err != nil {
 			return err
 		}
-		defer s.retry(sources)
+		defer s.jobs.retry(sources)
 		defer e.announce()
 		// Synopses go first, so that a crash leaves none without its pack.
 		if err := s.excise(e.excised); err != nil {
@@ -318,14 +318,4 @@ func (s *Store) checkBounds(span, within PhysicalSpan) error {
 		iter.SeekGE(span.Upper)
 	}
 	return iter.Close() // with the error of the seek
-}
-
-// retry lets jobs take sources again whose damage may be gone.
-func (s *Store) retry(sources []*source) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, src := range sources {
-		src.retryAt = time.Time{}
-	}
-	conc.Signal(s.wake)
 }

@@ -59,7 +59,7 @@ type rangeDeletion struct {
 
 // levelReader walks the readable entries that the files of one level have in a span.
 type levelReader struct {
-	store *Store
+	dir   Directory
 	span  PhysicalSpan
 	whole bool // damage is an error anywhere
 	empty bool // no entry is wanted, so only the bounds of the span are checked
@@ -137,7 +137,7 @@ func (r *levelReader) readFile(info *pebble.SSTableInfo, yield func(entry) bool)
 		}
 		return err
 	}
-	file, err := r.store.openFile(info)
+	file, err := r.dir.open(info)
 	if err != nil {
 		return skipDamage(err)
 	}
@@ -232,8 +232,4 @@ func (r *levelReader) readDeletions(file *sstable.Reader, span PhysicalSpan) err
 		}
 	}
 	return err
-}
-
-func (s *Store) openFile(info *pebble.SSTableInfo) (*sstable.Reader, error) {
-	return Directory{FS: s.env.FS, Path: s.env.Dir, Reader: s.env.Reader}.open(info)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
+	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 	"github.com/dunlindb/dunlin/token"
 )
 
@@ -23,7 +24,7 @@ const (
 
 // filterWriter writes the filters of a run, whose rows it sees in order.
 type filterWriter struct {
-	table  *tableWriter
+	table  *tablefile.Writer
 	prefix []byte
 	last   []byte // window and token of the last row
 	tokens []token.Token
@@ -61,7 +62,7 @@ func (w *filterWriter) flush(until uint32) error {
 	key := binary.BigEndian.AppendUint32(appendFilterKey(nil, w.prefix, w.last[:windowSize]), until)
 	filter := pack.AppendFilter(nil, w.tokens)
 	w.tokens = w.tokens[:0]
-	return w.table.set(key, filter)
+	return w.table.Set(key, filter)
 }
 
 func appendFilterKey(dst, prefix, rest []byte) []byte {

@@ -83,7 +83,7 @@ func openStore(t testing.TB, fs vfs.FS, marks *atomic.Uint64) *testStore {
 		Logs: logs, Charge: s.charge, NoRoomToFree: func() error { return nil }, NoRoomToSeal: func() error { return nil },
 	})
 	must(t, err)
-	must(t, s.removeTemps())
+	must(t, s.tables.RemoveTemps())
 	logs.ReleaseFrom(0)
 	return s
 }
@@ -132,19 +132,19 @@ func (s *testStore) write(sync *pebble.WriteOptions, stage func(*Batch)) {
 func (s *testStore) step(ctx context.Context, idle bool) (ran bool, err error) {
 	now := time.Now()
 	if idle {
-		s.count(func(*Stats) { s.written = time.Time{} })
+		s.jobs.count(func(*Stats) { s.gens.written = time.Time{} })
 	}
-	s.remeasure()
-	j, _ := s.pick(now)
-	if _, due := s.nextEviction(); j == nil && due {
-		_, err = s.tend(ctx)
+	s.jobs.remeasure()
+	j, _ := s.jobs.pick(now)
+	if _, due := s.evictor.next(); j == nil && due {
+		_, err = s.evictor.tend(ctx)
 		return true, err
 	}
 	if j == nil {
 		return false, nil
 	}
 	err = j.run(ctx)
-	s.ended(j, err)
+	s.jobs.ended(j, err)
 	return true, err
 }
 

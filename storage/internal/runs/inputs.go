@@ -10,8 +10,8 @@ import (
 
 // NoteFlush tells the store that the database has flushed memtables. It does not block.
 func (s *Store) NoteFlush() {
-	s.flushes.Add(1)
-	conc.Signal(s.wakeEvictor) // see bufferFlushesMax
+	s.gens.flushes.Add(1)
+	conc.Signal(s.wake.evictor) // see bufferFlushesMax
 }
 
 // inputReader reads a job's inputs for one piece.
@@ -25,14 +25,14 @@ type inputReader struct {
 	exclusively func(func() error) error // runs a function under Store.editLock
 
 	iter    *Iter
-	flushes uint64 // Store.flushes before the last attempt at a snapshot
+	flushes uint64 // generations.flushes before the last attempt at a snapshot
 }
 
 // prepareLogs has the logs of the job's inputs read ahead. The result frees the memory for that.
 func (j *job) prepareLogs() (free func()) {
 	s := j.store
 	s.mu.Lock()
-	memory := s.cfg.ReadAhead / int64(max(1, s.runningSeals())) // a backlog must not take the whole block cache
+	memory := s.cfg.ReadAhead / int64(max(1, s.jobs.runningSeals())) // a backlog must not take the whole block cache
 	share := float64(memory) / float64(max(1, memory, sizeOf(j.inputs)))
 	var sizes []int
 	for _, in := range j.inputs {
@@ -60,16 +60,6 @@ func (j *job) prepareLogs() (free func()) {
 	}
 }
 
-// runningSeals needs mu.
-func (s *Store) runningSeals() (count int) {
-	for _, src := range s.list() {
-		if j := src.job; j != nil && j.output == src && len(j.inputs) > 0 && !j.merges() {
-			count++
-		}
-	}
-	return count
-}
-
 // open takes the first snapshot. Unless that fails, the caller must close r.iter.
 func (r *inputReader) open() error {
 	return r.exclusively(func() error {
@@ -81,7 +71,7 @@ func (r *inputReader) open() error {
 // snapshot replaces r.iter, unless the inputs were edited. Store.editLock is held.
 func (r *inputReader) snapshot(from []byte) error {
 	s := r.job.store
-	r.flushes = s.flushes.Load()
+	r.flushes = s.gens.flushes.Load()
 	if r.job.edited != nil {
 		return nil
 	}
@@ -98,7 +88,7 @@ func (r *inputReader) snapshot(from []byte) error {
 }
 
 // outdated reports whether the snapshot may hold memtables that were flushed.
-func (r *inputReader) outdated() bool { return r.flushes != r.job.store.flushes.Load() }
+func (r *inputReader) outdated() bool { return r.flushes != r.job.store.gens.flushes.Load() }
 
 // renew moves to the current row in a new snapshot.
 func (r *inputReader) renew() error {

@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
+	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // Stats describes a Store. Bytes are raw unless they are called packed.
@@ -43,18 +44,21 @@ func (c *Stats) wrote(merged bool, v volume) {
 }
 
 // count runs f with mu held.
-func (s *Store) count(f func(*Stats)) {
+func (s *scheduler) count(f func(*Stats)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f(&s.stats)
 }
 
 // Stats does no I/O.
-func (s *Store) Stats() Stats {
+func (s *Store) Stats() Stats { return s.jobs.report() }
+
+func (s *scheduler) report() Stats {
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	stats := s.stats
+	stats.UnloggedRows = s.gens.unloggedRows
 	running := map[kind]int{}
 	for _, src := range s.list() {
 		if src.kind != run {
@@ -194,7 +198,7 @@ func (s *Store) Remnants(span Span) (spans []PhysicalSpan, err error) {
 		// the first pack after the span, and may have lost that row; the second is beyond it.
 		for i := 0; part.Packed && i < 2 && splitsLeaf(span.Upper); i++ {
 			end := appendPacksEnd(bytes.Clone(part.Prefix), span.Upper)
-			key, err := s.first(PhysicalSpan{Lower: part.Upper, Upper: end})
+			key, err := firstKey(s.db, PhysicalSpan{Lower: part.Upper, Upper: end})
 			if err != nil {
 				return nil, err
 			}
@@ -216,7 +220,7 @@ const sampledPacks = 16
 func (s *Store) EstimateRows(part Part) (uint64, error) {
 	if InLogged(part.Lower) {
 		onDisk, err := s.db.EstimateDiskUsage(part.Lower, part.Upper)
-		return (onDisk - min(onDisk, blockSize)) / rowlog.PointerSize, err // the estimate has a whole block too many
+		return (onDisk - min(onDisk, tablefile.BlockSize)) / rowlog.PointerSize, err // the estimate has a whole block too many
 	}
 	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: part.Lower, UpperBound: part.Upper})
 	if err != nil {

@@ -14,11 +14,11 @@ import (
 // fastShare is the share of a store's packed bytes that may stay in the fast codec, as a divisor.
 const fastShare = 20
 
-// chooseLevel decides how a new job packs. Store.mu is held.
+// chooseLevel decides how a new job packs. sourceList.mu is held.
 func (j *job) chooseLevel(now time.Time) {
 	s := j.store
 	output := candidate{size: sizeOf(j.inputs), packed: packedOf(j.inputs)}
-	writing := now.Sub(s.written) < s.cfg.IdleAfter
+	writing := !s.gens.idle(now)
 	// Only an extended summary says that a run has such packs.
 	j.interim = s.Extended() && writing && s.cfg.class(output.size) < s.cfg.Merges && !s.cfg.final(output)
 	for _, in := range j.inputs {
@@ -40,7 +40,7 @@ func (j *job) mayBeFast(c *child) bool {
 	return !c.pack.Dense() && slices.Contains(j.fastInputs, c.source)
 }
 
-// fast estimates the bytes that a run has in the fast codec now. Store.mu is held.
+// fast estimates the bytes that a run has in the fast codec now. sourceList.mu is held.
 func (s *source) fast() int64 {
 	if s.volume.fast == 0 {
 		return 0
@@ -49,9 +49,9 @@ func (s *source) fast() int64 {
 }
 
 // settlesAt is when the store settles, unless it is written. A restart is no pause. mu is held.
-func (s *Store) settlesAt() time.Time {
-	if s.written.After(s.opened) {
-		return s.written.Add(s.cfg.SettleAfter)
+func (s *scheduler) settlesAt() time.Time {
+	if s.gens.written.After(s.opened) {
+		return s.gens.written.Add(s.cfg.SettleAfter)
 	}
 	return s.opened.Add(s.cfg.SettleAfter)
 }

@@ -122,12 +122,13 @@ func (s *Store) NewIter(o IterOptions) (*Iter, error) {
 	span := Span{Lower: o.Lower, Upper: o.Upper}.clamp()
 	for {
 		// A list that is the same before and after has every source with keys at that moment.
-		m, sources := s.enter(), s.sources.Load()
+		m := s.moments.enter()
+		sources := s.sources.Load()
 		root, err := s.db.NewIter(&pebble.IterOptions{LowerBound: span.Lower, UpperBound: span.Upper, PointKeyFilters: o.Filters})
-		if err == nil && s.sources.Load() == sources && s.moment.Load() == m && m.agreesWith(root) {
+		if err == nil && s.sources.Load() == sources && s.moments.present.Load() == m && m.agreesWith(root) {
 			return s.newIter(root, *sources, m, true, o), nil
 		}
-		s.leave(m)
+		s.moments.leave(m)
 		if err == nil {
 			err = root.Close()
 		}
@@ -458,7 +459,7 @@ func (it *Iter) Close() error {
 	clear(it.decoded)
 	it.clones, it.unused, it.decoded = it.clones[:0], it.unused[:0], it.decoded[:0]
 	it.search.close(it.store)
-	it.store.leave(it.moment)
+	it.store.moments.leave(it.moment)
 	it.moment, it.ahead = nil, nil
 	it.store, it.root, it.packs, it.sources, it.filters, it.err, it.culprit = nil, nil, nil, nil, nil, nil, nil
 	if cap(it.merged)+it.merger.Retained() <= retainedMax {

@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/conc/elastic"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
+	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // job copies the merged rows of some sources into a new run, and then drops them.
@@ -45,7 +46,7 @@ type job struct {
 	untrimmed int64   // packed bytes that the inputs have too
 	culprit   *source // the input that could not be read
 
-	reached []byte // next, for those who hold Store.mu
+	reached []byte // next, for those who hold sourceList.mu
 
 	// Store.editLock guards the fields below against edits.
 	next   []byte // all rows before this logical key are installed
@@ -68,8 +69,8 @@ func (j *job) invalidate(span Span) {
 }
 
 func (j *job) run(ctx context.Context) error {
-	trailer := j.store.newTable(trailerSuffix)
-	defer trailer.discard()
+	trailer := j.store.tables.New(tablefile.Trailer)
+	defer trailer.Discard()
 	j.filters = filterWriter{table: trailer, prefix: j.output.prefix}
 
 	err := j.copyAll(ctx)
@@ -136,7 +137,7 @@ func (j *job) copyAll(ctx context.Context) error {
 func (j *job) copyPiece(ctx context.Context) error {
 	s := j.store
 	if j.pieceSize > s.cfg.Piece/pieceShrinkMax {
-		return j.copyWith(ctx, s.newWorker(), s.Exclusively)
+		return j.copyWith(ctx, s.jobs.newWorker(), s.Exclusively)
 	}
 	return s.Exclusively(func() error {
 		// This piece does not give way: a committer with a removal may be waiting for it.
@@ -164,14 +165,14 @@ func (j *job) copyWith(ctx context.Context, worker *elastic.Worker, exclusively 
 func (j *job) install(p *piece) error {
 	s := j.store
 	if j.edited != nil && bytes.Compare(j.edited, p.end) < 0 {
-		s.count(func(c *Stats) { c.Conflicts++ })
+		s.jobs.count(func(c *Stats) { c.Conflicts++ })
 		return errEdited
 	}
 	if err := p.bulk.Commit(pebble.Sync); err != nil {
 		return err
 	}
 	if p.rows.rows > 0 {
-		s.count(func(c *Stats) {
+		s.jobs.count(func(c *Stats) {
 			j.output.widen(p.rows.windows)
 			j.output.volume.add(p.rows.volume)
 			j.output.size += p.rows.raw
@@ -181,7 +182,7 @@ func (j *job) install(p *piece) error {
 			s.copied.Add(p.copied)
 		})
 		j.installed = true
-		if err := s.ingest(p.table, p.synopses); err != nil {
+		if err := s.tables.Ingest(p.table, p.synopses); err != nil {
 			return err
 		}
 	}
@@ -192,7 +193,7 @@ func (j *job) install(p *piece) error {
 
 // finish stores the sums, the filters and the summary. Filters may have partitions of a piece that was
 // not installed, but lack none. The summary comes last, since a run without one is copied.
-func (j *job) finish(trailer *tableWriter) error {
+func (j *job) finish(trailer *tablefile.Writer) error {
 	if err := j.finishSums(); err != nil {
 		return err
 	}
@@ -202,13 +203,13 @@ func (j *job) finish(trailer *tableWriter) error {
 	if err := j.filters.endWindow(); err != nil {
 		return err
 	}
-	if err := trailer.set(j.output.key([]byte(summaryTag)), sum.encode(j.store.Extended())); err != nil {
+	if err := trailer.Set(j.output.key([]byte(summaryTag)), sum.encode(j.store.Extended())); err != nil {
 		return err
 	}
-	if err := trailer.close(); err != nil {
+	if err := trailer.Close(); err != nil {
 		return err
 	}
-	return j.store.ingest(trailer)
+	return j.store.tables.Ingest(trailer)
 }
 
 // trimFiles is trim for a job that goes on. It spares the file of each input that is copied in part.
@@ -241,24 +242,24 @@ func (j *job) trim(spared []pebble.SSTableInfo) error {
 	s := j.store
 	s.restartReaders() // or one could find the rows neither in the output nor in the inputs
 	err := s.Exclusively(func() error {
-		b := s.db.NewBatch()
-		defer b.Close()
+		e := edit{store: s, batch: s.db.NewBatch()}
+		defer e.batch.Close()
 		for _, in := range j.inputs {
 			span := j.installedOf(in, spared)
 			if span.empty() {
 				continue
 			}
-			if err := cmp.Or(s.deleteDerived(b, in, span.logical()), deleteSpan(b, span)); err != nil {
+			if err := cmp.Or(e.deleteDerived(in, span.logical()), deleteSpan(e.batch, span)); err != nil {
 				return err
 			}
 		}
-		return b.Commit(pebble.NoSync)
+		return e.batch.Commit(pebble.NoSync)
 	})
 	if err != nil {
 		return err
 	}
 	j.untrimmed = 0
-	s.count(func(*Stats) {
+	s.jobs.count(func(*Stats) {
 		for _, in := range j.inputs {
 			in.edited = true
 		}

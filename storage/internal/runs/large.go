@@ -60,7 +60,8 @@ func (c Config) planLarge(all []candidate, mergeable []int) (jobs [][]int) {
 	return jobs
 }
 
-// large reports whether a job is a large merge, or the copy of a run that is as large. Store.mu is held.
+// large reports whether a job is a large merge, or the copy of a run that is as large.
+// sourceList.mu is held.
 //
 // Size classes follow the memory budget. After a start with more memory, the final runs of a large
 // store may therefore be of a class that is merged again: runs of 5 GiB are final with memtables of
@@ -76,7 +77,7 @@ func (c Config) large(inputs []*source) bool {
 // roomFor is the most disk space that a job takes: what it writes between two trims, a file of each
 // input that it has copied in part, and the synopses that the inputs lack, which no trim makes up for.
 // mu is held.
-func (s *Store) roomFor(inputs []*source) int64 {
+func (s *scheduler) roomFor(inputs []*source) int64 {
 	room := min(packedOf(inputs), s.cfg.Trim+int64(len(inputs)+1)*pieceFileMax)
 	for _, in := range inputs {
 		if s.lacksSynopses(in) {
@@ -92,7 +93,7 @@ func (c Config) pieceFor(size, packed int64) int64 {
 	return max(c.Piece, size/pieces)
 }
 
-// packed estimates the bytes of the packs that a run has now. Store.mu is held.
+// packed estimates the bytes of the packs that a run has now. sourceList.mu is held.
 func (s *source) packed() int64 {
 	if s.volume.raw == 0 {
 		return s.size / assumedRatio

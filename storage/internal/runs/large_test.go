@@ -79,8 +79,8 @@ func TestLargeMergesHoldUpNothing(t *testing.T) {
 	if stats := s.Stats(); stats.Behind || stats.Pending == 0 {
 		t.Errorf("with large merges waiting: %+v", stats)
 	}
-	large, _ := s.pick(time.Now())
-	if second, _ := s.pick(time.Now()); large == nil || !large.large || second != nil {
+	large, _ := s.jobs.pick(time.Now())
+	if second, _ := s.jobs.pick(time.Now()); large == nil || !large.large || second != nil {
 		t.Fatalf("the first job is %+v, and the second %+v", large, second)
 	}
 	for at := range s.cfg.MergeFanIn {
@@ -90,7 +90,7 @@ func TestLargeMergesHoldUpNothing(t *testing.T) {
 	if merged := s.Stats().MergedRows; merged != int64(s.cfg.MergeFanIn) {
 		t.Errorf("%d rows were merged beside the large merge", merged)
 	}
-	s.ended(large, large.run(t.Context()))
+	s.jobs.ended(large, large.run(t.Context()))
 	s.drain(true)
 	s.check(m)
 }
@@ -107,7 +107,7 @@ func TestMoreMemoryMakesNoBacklogOfOldRuns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	restarted.remeasure()
+	restarted.jobs.remeasure()
 	if stats := restarted.Stats(); stats.Behind || stats.Backlog > 0 || stats.Pending == 0 {
 		t.Errorf("after the start: %+v", stats)
 	}
@@ -122,7 +122,7 @@ func TestLargeMergeWaitsForRoom(t *testing.T) {
 	room := packedOf(s.list()) - 1
 	s.env.Room = func() int64 { return room }
 	s.drain(true)
-	if _, recheck := s.pick(time.Now()); recheck <= 0 || s.Stats().MergedRows > 0 || s.Stats().Pending > 0 {
+	if _, recheck := s.jobs.pick(time.Now()); recheck <= 0 || s.Stats().MergedRows > 0 || s.Stats().Pending > 0 {
 		t.Errorf("without room: %+v, and the next look is in %v", s.Stats(), recheck)
 	}
 	room++
@@ -156,7 +156,7 @@ func TestTrimsSplitNoFile(t *testing.T) {
 	}
 	seen := map[string]bool{}
 	s.writing = func() {
-		key, err := s.first(inputs[0].rows())
+		key, err := firstKey(s.db, inputs[0].rows())
 		if err != nil || !firsts[string(key)] {
 			t.Fatalf("an input begins within a file, at %x (%v)", key, err)
 		}

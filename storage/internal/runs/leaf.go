@@ -62,7 +62,7 @@ func (s *Store) IsSealing(l record.Leaf) bool {
 	rows := newQuery(Span{Lower: lower, Upper: upper})
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	idle := time.Since(s.written) >= s.cfg.IdleAfter
+	idle := s.gens.idle(time.Now())
 	return idle && slices.ContainsFunc(s.list(), func(src *source) bool { return src.kind != run && src.job != nil && src.mayHave(&rows) })
 }
 

@@ -13,20 +13,28 @@ import (
 // assumedRatio is raw bytes for each byte on disk, where no summary tells.
 const assumedRatio = 4
 
+// loader makes sources from what an earlier process has left in Pebble and in the logs. It lists none.
+type loader struct {
+	db       *pebble.DB
+	env      *Env
+	moments  *moments // gets the buffers that are replayed
+	lostLogs []uint64 // see Store.LostLogs
+}
+
 // load finds the sources, oldest first. Damage does not fail it: what cannot be read of a source
 // is assumed to be there, so that reads meet the damage and report it. With an error, found has
 // the sources that may hold logs.
-func (s *Store) load() (found []*source, err error) {
-	prefixes, err := s.findPrefixes()
+func (l *loader) load() (found []*source, err error) {
+	prefixes, err := l.findPrefixes()
 	if err != nil {
 		return nil, err
 	}
 	for _, prefix := range prefixes {
 		src := newSource(kind(prefix[1]), binary.BigEndian.Uint32([]byte(prefix[2:])))
 		found = append(found, src)
-		err := s.describe(src)
+		err := l.describe(src)
 		if err == nil && src.kind == logged {
-			err = s.loadLogged(src)
+			err = l.loadLogged(src)
 		}
 		if err != nil {
 			return found, err
@@ -37,8 +45,8 @@ func (s *Store) load() (found []*source, err error) {
 }
 
 // findPrefixes seeks from source to source. The bounds of files name those that begin with damage.
-func (s *Store) findPrefixes() ([]string, error) {
-	levels, err := s.db.SSTables()
+func (l *loader) findPrefixes() ([]string, error) {
+	levels, err := l.db.SSTables()
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +58,7 @@ func (s *Store) findPrefixes() ([]string, error) {
 	}
 	inFiles := slices.Sorted(maps.Keys(found))
 	for from := sourcePrefix(run, 0); from != nil; {
-		key, err := s.first(PhysicalSpan{Lower: from})
+		key, err := firstKey(l.db, PhysicalSpan{Lower: from})
 		next, _ := slices.BinarySearch(inFiles, string(from))
 		switch {
 		case pebble.IsCorruptionError(err) && next < len(inFiles):
@@ -67,9 +75,9 @@ func (s *Store) findPrefixes() ([]string, error) {
 	return slices.Sorted(maps.Keys(found)), nil
 }
 
-// first returns the first physical key of a span; nil if there is none.
-func (s *Store) first(span PhysicalSpan) (key []byte, err error) {
-	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: span.Lower, UpperBound: span.Upper})
+// firstKey returns the first physical key of a span; nil if there is none.
+func firstKey(db *pebble.DB, span PhysicalSpan) (key []byte, err error) {
+	iter, err := db.NewIter(&pebble.IterOptions{LowerBound: span.Lower, UpperBound: span.Upper})
 	if err != nil {
 		return nil, err
 	}
@@ -80,13 +88,13 @@ func (s *Store) first(span PhysicalSpan) (key []byte, err error) {
 }
 
 // describe fills in a source that was found, before it is listed.
-func (s *Store) describe(src *source) error {
-	sum, summarized, err := s.readSummary(src)
+func (l *loader) describe(src *source) error {
+	sum, summarized, err := l.readSummary(src)
 	if err != nil {
 		return err
 	}
-	if !summarized && s.env.Arrival != nil {
-		sum.arrival = s.env.Arrival()
+	if !summarized && l.env.Arrival != nil {
+		sum.arrival = l.env.Arrival()
 	}
 	src.volume = sum.volume
 	src.described = sum.described
@@ -94,7 +102,7 @@ func (s *Store) describe(src *source) error {
 	src.arrival.Store(sum.arrival)
 
 	// The summary is not rewritten when windows are removed, so the keys say which there are.
-	windows, err := s.findWindows(src, sum.windows)
+	windows, err := l.findWindows(src, sum.windows)
 	switch {
 	case err == nil:
 		src.widen(windows)
@@ -105,15 +113,15 @@ func (s *Store) describe(src *source) error {
 	default:
 		src.extents.Store(nil)
 	}
-	src.size = s.measure(src, src.volume)
+	src.size = src.measure(l.db, src.volume)
 	return nil
 }
 
-func (s *Store) readSummary(src *source) (sum summary, ok bool, err error) {
+func (l *loader) readSummary(src *source) (sum summary, ok bool, err error) {
 	if src.kind == generation {
 		return sum, false, nil
 	}
-	value, closer, err := s.db.Get(src.key([]byte(summaryTag)))
+	value, closer, err := l.db.Get(src.key([]byte(summaryTag)))
 	if errors.Is(err, pebble.ErrNotFound) || pebble.IsCorruptionError(err) {
 		return sum, false, nil
 	}
@@ -125,9 +133,9 @@ func (s *Store) readSummary(src *source) (sum summary, ok bool, err error) {
 }
 
 // findWindows seeks from window to window through a source, and takes their bounds from known.
-func (s *Store) findWindows(src *source, known []bounds) (found []bounds, err error) {
+func (l *loader) findWindows(src *source, known []bounds) (found []bounds, err error) {
 	rows := src.rows()
-	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: rows.Lower, UpperBound: rows.Upper})
+	iter, err := l.db.NewIter(&pebble.IterOptions{LowerBound: rows.Lower, UpperBound: rows.Upper})
 	if err != nil {
 		return nil, err
 	}
@@ -153,15 +161,15 @@ func (s *Store) findWindows(src *source, known []bounds) (found []bounds, err er
 // isEmpty reports whether a source is known to have no rows. A purge deletes packs in key order, and
 // each of its batches leads here. So the search begins at the key that it found last: from the start,
 // it would step over all deleted packs every time.
-func (s *Store) isEmpty(src *source) bool {
-	spans := []PhysicalSpan{src.rows()}
-	if seen := src.seenKey.Load(); seen != nil {
-		spans = []PhysicalSpan{{Lower: *seen, Upper: src.rows().Upper}, src.rows()}
+func (s *source) isEmpty(db *pebble.DB) bool {
+	spans := []PhysicalSpan{s.rows()}
+	if seen := s.seenKey.Load(); seen != nil {
+		spans = []PhysicalSpan{{Lower: *seen, Upper: s.rows().Upper}, s.rows()}
 	}
 	for _, span := range spans {
-		key, err := s.first(span)
+		key, err := firstKey(db, span)
 		if key != nil {
-			src.seenKey.Store(&key)
+			s.seenKey.Store(&key)
 		}
 		if key != nil || err != nil {
 			return false
@@ -172,12 +180,12 @@ func (s *Store) isEmpty(src *source) bool {
 
 // measure estimates the raw bytes that are left of what was written to a source. It returns 0
 // only for an empty one.
-func (s *Store) measure(src *source, written volume) int64 {
-	rows := src.rows()
-	if s.isEmpty(src) {
+func (s *source) measure(db *pebble.DB, written volume) int64 {
+	rows := s.rows()
+	if s.isEmpty(db) {
 		return 0
 	}
-	onDisk, err := s.db.EstimateDiskUsage(rows.Lower, rows.Upper)
+	onDisk, err := db.EstimateDiskUsage(rows.Lower, rows.Upper)
 	switch {
 	case err != nil:
 		return max(1, written.raw)

@@ -33,9 +33,9 @@ type loggedState struct {
 	damaged    atomic.Pointer[[]byte]
 	unreported atomic.Bool // a job has met that damage, and nobody else knows
 
-	// Store.mu guards the fields below.
+	// sourceList.mu guards the fields below.
 	firstLog uint64    // it needs no earlier log
-	flushes  uint64    // Store.flushes when it was opened
+	flushes  uint64    // generations.flushes when it was opened
 	sealAt   time.Time // see Config.RemovedAfter; zero: no row was removed
 
 	// The fields below belong to the evictor.
@@ -81,15 +81,6 @@ const (
 	bufferFlushesMax = 4
 )
 
-// LogRows lets batches write to logged generations from now on. Only directory format 7 may have these.
-func (s *Store) LogRows() {
-	s.Extend()
-	s.logging.Store(true)
-}
-
-// LogsRows reports whether LogRows was called.
-func (s *Store) LogsRows() bool { return s.logging.Load() }
-
 // MayLog reports whether Batch.Log takes a row.
 func MayLog(key, value []byte) bool { return len(value) <= bulk.Threshold && Sealable(key) }
 
@@ -120,7 +111,7 @@ func (b *Batch) Logged() (rows, bytes int) {
 // have then become keys of the batch, which is not applied yet.
 func (b *Batch) applyLogged(apply func(*pebble.Batch) error) (ok bool, err error) {
 	s := b.store
-	g, firstLog, ok := s.reserve(b.commit, tallyOf(b.commit))
+	g, firstLog, ok := s.gens.reserve(b.commit, tallyOf(b.commit))
 	if !ok {
 		for _, row := range b.commit.Rows() {
 			if err := b.Merge(row.Key, row.Value, row.Latest); err != nil {
@@ -131,7 +122,7 @@ func (b *Batch) applyLogged(apply func(*pebble.Batch) error) (ok bool, err error
 	}
 
 	applied := false
-	defer func() { s.publish(g, b.commit, applied) }() // also when a fatal error ends the goroutine inside Pebble
+	defer func() { s.gens.publish(g, b.commit, applied) }() // also when a fatal error ends the goroutine inside Pebble
 	if err := s.env.Barrier.restore(b.batch); err != nil {
 		return true, err
 	}
@@ -172,30 +163,30 @@ func (s *source) numbered(tag string, offset uint32) []byte {
 }
 
 // reserve gives a commit its place in the open buffer, and accounts for its rows. If ok, publish must follow.
-func (s *Store) reserve(c *rowlog.Commit, rows *tally) (g buffered, firstLog uint64, ok bool) {
-	if int64(c.Size()) > s.cfg.Buffer+commitMax || len(rows.windows) > commitWindowsMax {
+func (gs *generations) reserve(c *rowlog.Commit, rows *tally) (g buffered, firstLog uint64, ok bool) {
+	if int64(c.Size()) > gs.cfg.Buffer+commitMax || len(rows.windows) > commitWindowsMax {
 		return g, 0, false
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
 	// A backfill may write to more windows than a buffer takes. If that closed the buffer, every few hundred
 	// rows would cost a flush, and a generation that each read must open.
-	if s.openLogged != nil && !s.cfg.takesWindows(s.moment.Load().find(s.openLogged).view, rows.windows) {
-		s.stats.UnloggedRows += rows.rows
+	if gs.openLogged != nil && !gs.cfg.takesWindows(gs.moments.present.Load().find(gs.openLogged).view, rows.windows) {
+		gs.unloggedRows += rows.rows
 		return g, 0, false
 	}
-	for s.openLogged == nil || !s.moment.Load().find(s.openLogged).buffer.Reserve(c) {
-		s.closeLogged()
-		if !s.createLogged() {
-			s.stats.UnloggedRows += rows.rows
+	for gs.openLogged == nil || !gs.moments.present.Load().find(gs.openLogged).buffer.Reserve(c) {
+		gs.closeLogged()
+		if !gs.createLogged() {
+			gs.unloggedRows += rows.rows
 			return g, 0, false
 		}
 	}
-	g = *s.moment.Load().find(s.openLogged)
+	g = *gs.moments.present.Load().find(gs.openLogged)
 	g.source.writers++
-	s.account(g.source, rows)
-	if size, index := g.buffer.Size(); size >= s.cfg.Buffer || index >= s.cfg.indexMax() {
-		s.closeLogged()
+	gs.account(g.source, rows)
+	if size, index := g.buffer.Size(); size >= gs.cfg.Buffer || index >= gs.cfg.indexMax() {
+		gs.closeLogged()
 	}
 	return g, g.source.logged.firstLog, true
 }
@@ -218,81 +209,105 @@ func (c Config) takesWindows(buffer *rowlog.View, windows []bounds) bool {
 }
 
 // createLogged opens a logged generation, and reports whether there was memory for it. mu is held.
-func (s *Store) createLogged() bool {
-	if len(s.moment.Load().buffers) >= buffersMax {
+func (gs *generations) createLogged() bool {
+	if len(gs.moments.present.Load().buffers) >= buffersMax {
 		return false
 	}
-	buffer, err := s.newBuffer(s.lastID + 1)
+	buffer, err := gs.newBuffer(gs.lastID + 1)
 	if err != nil {
 		return false // Pebble's memtable may have room all the same
 	}
-	g := s.create(logged)
-	g.logged.firstEpoch, g.logged.firstLog, g.logged.flushes = s.moment.Load().epoch.number, s.env.Logs.HoldNew(), s.flushes.Load()
-	s.advance(func(m *moment) { m.buffers = append(m.buffers, buffered{source: g, buffer: buffer}) })
-	s.openLogged = g
+	g := gs.create(logged)
+	g.logged.firstEpoch = gs.moments.present.Load().epoch.number
+	g.logged.firstLog = gs.env.Logs.HoldNew() // released by eviction.install
+	g.logged.flushes = gs.flushes.Load()
+	gs.moments.advance(func(m *moment) { m.buffers = append(m.buffers, buffered{source: g, buffer: buffer}) })
+	gs.openLogged = g
 	return true
 }
 
 // newBuffer needs mu.
-func (s *Store) newBuffer(generation uint32) (*rowlog.Buffer, error) {
-	spare := s.spare
+func (gs *generations) newBuffer(generation uint32) (*rowlog.Buffer, error) {
+	spare := gs.spare
 	if spare == nil {
-		return rowlog.NewBuffer(generation, int(s.cfg.Buffer+commitMax), s.env.Charge)
+		return rowlog.NewBuffer(generation, int(gs.cfg.Buffer+commitMax), gs.env.Charge)
 	}
-	s.spare = nil
+	gs.spare = nil
 	return spare.Reuse(generation), nil
 }
 
 // replaceSpare keeps a buffer that nobody reads any more, or nil, and frees the one before.
-func (s *Store) replaceSpare(next *rowlog.Buffer) {
-	s.mu.Lock()
-	if len(s.moment.Load().buffers) < buffersMax || next == nil {
-		s.spare, next = next, s.spare
+func (gs *generations) replaceSpare(next *rowlog.Buffer) {
+	gs.mu.Lock()
+	if len(gs.moments.present.Load().buffers) < buffersMax || next == nil {
+		gs.spare, next = next, gs.spare
 	}
-	s.mu.Unlock()
+	gs.mu.Unlock()
 	if next != nil {
 		next.Free()
 	}
 }
 
 // closeLogged ends the writes to the open logged generation, if there is one. mu is held.
-func (s *Store) closeLogged() {
-	if s.openLogged != nil {
-		s.openLogged = nil
-		conc.Signal(s.wakeEvictor)
+func (gs *generations) closeLogged() {
+	if gs.openLogged != nil {
+		gs.openLogged = nil
+		conc.Signal(gs.wake.evictor)
 	}
 }
 
 // publish shows a commit to readers, if its batch was applied.
-func (s *Store) publish(g buffered, c *rowlog.Commit, applied bool) {
+func (gs *generations) publish(g buffered, c *rowlog.Commit, applied bool) {
 	if applied {
 		g.buffer.Publish(c)
 	} else {
 		g.buffer.Skip(c)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.advance(nil)
-	mark := s.env.Arrival() // after the rows have become visible, so that a later mark may skip them
-	g.buffer.NoteArrival(s.moment.Load().find(g.source).view, mark)
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	gs.moments.advance(nil)
+	mark := gs.env.Arrival() // after the rows have become visible, so that a later mark may skip them
+	g.buffer.NoteArrival(gs.moments.present.Load().find(g.source).view, mark)
 	g.source.arrival.Store(mark)
 	g.source.writers--
-	if g.source != s.openLogged && g.source.writers == 0 {
-		conc.Signal(s.wakeEvictor)
+	if g.source != gs.openLogged && g.source.writers == 0 {
+		conc.Signal(gs.wake.evictor)
 	}
+}
+
+// evictSoon ends the writes to a buffered generation. The evictor takes every closed one.
+func (gs *generations) evictSoon(g *source) {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	if g == gs.openLogged {
+		gs.closeLogged()
+	}
+}
+
+// nextEviction returns the oldest buffered generation that takes no more writes.
+func (gs *generations) nextEviction(diskFull bool) (_ buffered, ok bool) {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	// A buffer keeps Pebble from recycling its logs, and a full disk has no room for new ones.
+	if g := gs.openLogged; g != nil && (gs.flushes.Load()-g.logged.flushes >= bufferFlushesMax || diskFull) {
+		gs.openLogged = nil
+	}
+	for _, g := range gs.moments.present.Load().buffers {
+		if g.source != gs.openLogged && g.source.writers == 0 {
+			return g, true
+		}
+	}
+	return buffered{}, false
+}
+
+func (gs *generations) setRemoval(r *pendingRemoval) {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	gs.moments.advance(func(m *moment) { m.removal = r })
 }
 
 // isBuffered reports whether a source is a logged generation that is not evicted yet.
 func (s *source) isBuffered() bool { return s.kind == logged && s.logged.evicted.Load() == nil }
-
-// isEarly reports whether a generation is to be sealed without waiting for others. mu is held.
-func (s *Store) isEarly(g *source, now time.Time) bool {
-	if g.kind != logged {
-		return g.early
-	}
-	hasRemovedRows := !g.logged.sealAt.IsZero() && !now.Before(g.logged.sealAt)
-	return g.early || hasRemovedRows || s.full.Load() // a full disk needs the room of its logs
-}
 
 // FreeLogs has all generations sealed that need a log up to a number, and those logs deleted. It does
 // not wait. damaged says that one of those generations cannot be sealed before its repair.
@@ -306,15 +321,15 @@ func (s *Store) FreeLogs(last uint64) (damaged bool) {
 		}
 	}
 	s.env.Logs.Discard(last)
-	conc.Signal(s.wake)
-	conc.Signal(s.wakeEvictor)
+	conc.Signal(s.wake.worker)
+	conc.Signal(s.wake.evictor)
 	return damaged
 }
 
 // retireLogs frees the logs of a dropped generation after its last reader. mu is held.
 func (s *Store) retireLogs(g *source) {
 	hasRemovedRows := !g.logged.sealAt.IsZero()
-	s.retire(g, func() {
+	s.moments.retire(g, func() {
 		g.logged.evicted.Load().close()
 		if hasRemovedRows {
 			s.FreeLogs(g.logged.lastLog) // the next generation may have begun in that log
@@ -339,7 +354,7 @@ func closeLogs(logs []*logfile.Held) {
 
 // BufferedBytes returns the bytes that buffers have of a table or a window, given the prefix of its keys.
 func (s *Store) BufferedBytes(prefix []byte) (total uint64) {
-	for _, g := range s.moment.Load().buffers {
+	for _, g := range s.moments.present.Load().buffers {
 		total += uint64(g.view.Bytes(prefix))
 	}
 	return total

@@ -49,7 +49,7 @@ func (s *Store) UnreportedDamage() (keys [][]byte) {
 // Erasures wait for that seal.
 func (s *Store) NoteReadable(span PhysicalSpan) {
 	if g := s.sourceOf(span); g != nil && g.kind == logged {
-		s.retry([]*source{g})
+		s.jobs.retry([]*source{g})
 	}
 }
 

@@ -20,7 +20,7 @@ type bufferRemoval struct {
 // removeFromBuffer adds the key by which a start repeats the removal of some sorted, disjoint spans.
 func (e *edit) removeFromBuffer(src *source, spans []Span) error {
 	// Only an eviction frees a buffer, and that needs Store.editLock.
-	g := e.store.moment.Load().find(src)
+	g := e.store.moments.present.Load().find(src)
 	if g == nil {
 		return nil // it is being created
 	}
@@ -47,9 +47,9 @@ func (e *edit) commit(apply func(*pebble.Batch) error) error {
 		return apply(e.batch)
 	}
 	pending := &pendingRemoval{key: e.removals[0].key, done: make(chan struct{})}
-	e.store.setRemoval(pending)
+	e.store.gens.setRemoval(pending)
 	defer close(pending.done) // also when a fatal error ends the goroutine inside Pebble
-	defer e.store.setRemoval(nil)
+	defer e.store.gens.setRemoval(nil)
 	if err := apply(e.batch); err != nil {
 		return err
 	}

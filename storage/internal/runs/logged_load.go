@@ -15,41 +15,41 @@ import (
 )
 
 // loadLogged gives a logged generation that was found its logs, or makes its buffer again. describe has run.
-func (s *Store) loadLogged(g *source) error {
+func (l *loader) loadLogged(g *source) error {
 	g.early = true // as a keyed generation is, so that restarts do not pile up small ones
-	encoded, closer, err := s.db.Get(g.key([]byte(evictedTag)))
+	encoded, closer, err := l.db.Get(g.key([]byte(evictedTag)))
 	switch {
 	case err == nil:
 		times, logs := decodeEvicted(encoded)
-		return cmp.Or(closer.Close(), s.loadEvicted(g, times, logs))
+		return cmp.Or(closer.Close(), l.loadEvicted(g, times, logs))
 	case errors.Is(err, pebble.ErrNotFound) && !g.unsummarized, pebble.IsCorruptionError(err):
-		return s.loadEvicted(g, nil, nil)
+		return l.loadEvicted(g, nil, nil)
 	case !errors.Is(err, pebble.ErrNotFound):
 		return err
 	}
-	block, err := s.first(g.rows())
+	block, err := firstKey(l.db, g.rows())
 	switch {
 	case block != nil, pebble.IsCorruptionError(err): // a rescue has left out its damaged summary
-		return s.loadEvicted(g, nil, nil)
+		return l.loadEvicted(g, nil, nil)
 	case err != nil:
 		return err
 	}
-	return s.replay(g)
+	return l.replay(g)
 }
 
 // loadEvicted opens a generation's logs. Without times these are unknown, and may be any.
-func (s *Store) loadEvicted(g *source, times *rowlog.Times, numbers []uint64) (err error) {
+func (l *loader) loadEvicted(g *source, times *rowlog.Times, numbers []uint64) (err error) {
 	if times == nil {
-		if numbers, err = s.env.Logs.Numbers(0); err != nil {
+		if numbers, err = l.env.Logs.Numbers(0); err != nil {
 			return err
 		}
 	}
 	state := &evicted{times: times}
 	g.logged.evicted.Store(state)
 	for _, number := range numbers {
-		log, err := s.env.Logs.OpenLog(number)
+		log, err := l.env.Logs.OpenLog(number)
 		if errors.Is(err, fs.ErrNotExist) {
-			s.warnOfMissingLog(number)
+			l.warnOfMissingLog(number)
 			continue // a read of its rows reports damage
 		}
 		if err != nil {
@@ -63,18 +63,18 @@ func (s *Store) loadEvicted(g *source, times *rowlog.Times, numbers []uint64) (e
 }
 
 // warnOfMissingLog may give the number away, since it is of an earlier process (ADR 77).
-func (s *Store) warnOfMissingLog(number uint64) {
-	if s.env.Logger == nil { // the store only reads
+func (l *loader) warnOfMissingLog(number uint64) {
+	if l.env.Logger == nil { // the store only reads
 		return
 	}
-	s.env.Logger.Warn("storage: a log with unsealed rows is missing. If you have moved it, stop the node and put it back. "+
-		"Otherwise only other replicas can supply its rows", "file", s.env.FS.PathJoin(s.env.Dir, logfile.Name(number)))
+	l.env.Logger.Warn("storage: a log with unsealed rows is missing. If you have moved it, stop the node and put it back. "+
+		"Otherwise only other replicas can supply its rows", "file", l.env.FS.PathJoin(l.env.Dir, logfile.Name(number)))
 }
 
 // replay makes the buffer of a generation that an earlier process has not evicted. The generation stays closed.
-func (s *Store) replay(g *source) error {
-	r := rowlog.Replay{Generation: g.id, Unlisted: s.env.Salvaged}
-	err := s.readCommitKeys(g, &r)
+func (l *loader) replay(g *source) error {
+	r := rowlog.Replay{Generation: g.id, Unlisted: l.env.Salvaged}
+	err := l.readCommitKeys(g, &r)
 	keysDamaged := pebble.IsCorruptionError(err)
 	if keysDamaged {
 		r.Unlisted, r.FirstLog = true, 0
@@ -85,7 +85,7 @@ func (s *Store) replay(g *source) error {
 		r.FirstLog = 0
 	}
 	var rows tally
-	buffer, suspect, whole, err := r.Buffer(s.env.Logs, s.env.Charge, func(row rowlog.Row) {
+	buffer, suspect, whole, err := r.Buffer(l.env.Logs, l.env.Charge, func(row rowlog.Row) {
 		suffix, _ := suffixOf(row.Key)
 		rows.addUnsealed(row.Key, suffix, row.Value, row.Latest)
 	})
@@ -93,13 +93,13 @@ func (s *Store) replay(g *source) error {
 		return err
 	}
 	if keysDamaged || !whole {
-		s.lostLogs = append(s.lostLogs, suspect)
+		l.lostLogs = append(l.lostLogs, suspect)
 	}
 	g.widen(rows.windows)
 	g.volume, g.size, g.unsummarized = rows.volume, rows.raw, false
 	g.logged.firstLog = r.FirstLog
-	s.env.Logs.HoldFrom(r.FirstLog)
-	s.advance(func(m *moment) { m.buffers = append(m.buffers, buffered{source: g, buffer: buffer}) })
+	l.env.Logs.HoldFrom(r.FirstLog)
+	l.moments.advance(func(m *moment) { m.buffers = append(m.buffers, buffered{source: g, buffer: buffer}) })
 	return nil
 }
 
@@ -116,10 +116,10 @@ func (s *Store) FindLostBuffers(firstLog uint64) error {
 		if s.sourceOf(g.rows()) != nil {
 			continue
 		}
-		if err := s.describe(g); err != nil {
+		if err := s.loader.describe(g); err != nil {
 			return err
 		}
-		if err := s.replay(g); err != nil {
+		if err := s.loader.replay(g); err != nil {
 			return err
 		}
 		all := append(slices.Clone(s.list()), g)
@@ -130,8 +130,8 @@ func (s *Store) FindLostBuffers(firstLog uint64) error {
 }
 
 // readCommitKeys reads which commits and removals Pebble has recovered of a buffered generation.
-func (s *Store) readCommitKeys(g *source, r *rowlog.Replay) error {
-	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: g.key([]byte(commitTag)), UpperBound: nextPrefix(g.prefix)})
+func (l *loader) readCommitKeys(g *source, r *rowlog.Replay) error {
+	iter, err := l.db.NewIter(&pebble.IterOptions{LowerBound: g.key([]byte(commitTag)), UpperBound: nextPrefix(g.prefix)})
 	if err != nil {
 		return err
 	}
@@ -163,26 +163,8 @@ func addCommitKey(r *rowlog.Replay, key, value []byte) (ok bool) {
 // LostLogs names the logs in which Open has missed rows of a buffered generation. Any leaf may lack rows
 // then, or have rows that were removed. The evidence stays until Start.
 func (s *Store) LostLogs() (names []string) {
-	for _, number := range s.lostLogs {
+	for _, number := range s.loader.lostLogs {
 		names = append(names, logfile.Name(number))
 	}
 	return slices.Compact(names)
-}
-
-// Close frees the buffers and closes the logs. It follows Stop, and the Close of every Iter and Batch.
-// The logs stay held, since Pebble may still be deleting files.
-func (s *Store) Close() {
-	s.env.Logs.HoldFrom(0)
-	s.freeRetired()
-	s.replaceSpare(nil)
-	s.spareSpace.freeAfter(0)
-	for _, g := range s.moment.Load().buffers {
-		g.buffer.Free()
-	}
-	for _, src := range s.list() {
-		if src.kind == logged && !src.isBuffered() {
-			src.logged.evicted.Load().close()
-		}
-	}
-	s.moment.Store(&moment{epoch: new(epoch)})
 }

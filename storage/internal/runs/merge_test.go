@@ -132,7 +132,7 @@ func TestIdleStoreLeavesTheFastCodec(t *testing.T) {
 	s.useCodecs()
 	s.Extend()
 	s.drain(true)
-	if _, recheck := s.pick(time.Now()); !s.storedFast() || recheck <= 0 {
+	if _, recheck := s.jobs.pick(time.Now()); !s.storedFast() || recheck <= 0 {
 		t.Errorf("after a start, fast: %v; the next look is in %v", s.storedFast(), recheck)
 	}
 	s.cfg.SettleAfter = time.Nanosecond
@@ -152,14 +152,14 @@ func TestSettlingWaitsForOtherJobs(t *testing.T) {
 	s.writeStreams(m, 1, 400, 2, 10, 1)
 	s.cfg.SettleAfter = time.Nanosecond
 	later := time.Now().Add(time.Hour)
-	seal, _ := s.pick(later)
+	seal, _ := s.jobs.pick(later)
 	if seal == nil || seal.merges() || !s.storedFast() {
 		t.Fatalf("the first job is %+v; fast: %v", seal, s.storedFast())
 	}
-	if j, _ := s.pick(later); j != nil {
+	if j, _ := s.jobs.pick(later); j != nil {
 		t.Fatal("a run is packed again beside a seal")
 	}
-	s.ended(seal, seal.run(t.Context()))
+	s.jobs.ended(seal, seal.run(t.Context()))
 	s.drain(true)
 	if s.storedFast() {
 		t.Error("an idle store keeps the fast codec")

@@ -85,7 +85,7 @@ func (r *trial) open(disk *crashfs.FS) {
 		}
 		return nil
 	})), &r.marks)
-	r.store.cfg.SettleAfter, r.store.opened = r.store.cfg.IdleAfter, time.Time{}
+	r.store.cfg.SettleAfter, r.store.jobs.opened = r.store.cfg.IdleAfter, time.Time{}
 }
 
 // noteCrash keeps the durable part of the disk for examineCrashes. mu is held.
@@ -229,7 +229,7 @@ func (r *trial) job(evictor bool) {
 	}
 	var err error
 	if evictor {
-		_, err = r.store.tend(ctx)
+		_, err = r.store.evictor.tend(ctx)
 	} else {
 		_, err = r.store.step(ctx, r.random.IntN(10) == 0)
 	}
@@ -257,7 +257,7 @@ func (r *trial) countLogged(s *testStore) {
 	for _, g := range s.list() {
 		replay := rowlog.Replay{}
 		if g.isBuffered() {
-			must(r.t, s.readCommitKeys(g, &replay))
+			must(r.t, s.loader.readCommitKeys(g, &replay))
 		}
 		if g.inherited {
 			r.logs.replayed += len(replay.Commits)

@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
 )
 
@@ -74,23 +75,36 @@ type retired struct {
 	free        func()
 }
 
+// moments has the present moment, and frees what only the readers of earlier ones have used.
+type moments struct {
+	present atomic.Pointer[moment] // replaced under sourceList.mu
+	wake    wakeups
+
+	mu      panics.Mutex // guards the fields below; it is taken after sourceList.mu
+	epochs  []*epoch     // that are over, and may have readers
+	retired []retired
+}
+
+// reset makes a moment without buffers the present one. Nobody else may be using the store.
+func (ms *moments) reset() { ms.present.Store(&moment{epoch: new(epoch)}) }
+
 // enter returns the present moment. leave must follow. The moment may be used only if it is still the
 // present one after this call.
-func (s *Store) enter() *moment {
-	m := s.moment.Load()
+func (ms *moments) enter() *moment {
+	m := ms.present.Load()
 	m.epoch.readers.Add(1)
 	return m
 }
 
-func (s *Store) leave(m *moment) {
+func (ms *moments) leave(m *moment) {
 	if m.epoch.readers.Add(-1) == 0 && m.epoch.over.Load() {
-		conc.Signal(s.wakeEvictor)
+		conc.Signal(ms.wake.evictor)
 	}
 }
 
-// advance replaces the moment by a changed copy, with the newest view of each buffer. mu is held.
-func (s *Store) advance(change func(*moment)) {
-	next := *s.moment.Load()
+// advance replaces the moment by a changed copy, with the newest view of each buffer. sourceList.mu is held.
+func (ms *moments) advance(change func(*moment)) {
+	next := *ms.present.Load()
 	next.buffers = slices.Clone(next.buffers)
 	if change != nil {
 		change(&next)
@@ -98,44 +112,40 @@ func (s *Store) advance(change func(*moment)) {
 	for i := range next.buffers {
 		next.buffers[i].view = next.buffers[i].buffer.View()
 	}
-	s.moment.Store(&next)
-}
-
-func (s *Store) setRemoval(r *pendingRemoval) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.advance(func(m *moment) { m.removal = r })
+	ms.present.Store(&next)
 }
 
 // retire has free called once no reader is left that may use a part of a logged generation. Readers
-// that begin after the call must not need that part. change may be nil. mu is held.
-func (s *Store) retire(g *source, free func(), change func(*moment)) {
-	ended := s.moment.Load().epoch
-	s.advance(func(m *moment) {
+// that begin after the call must not need that part. change may be nil. sourceList.mu is held.
+func (ms *moments) retire(g *source, free func(), change func(*moment)) {
+	ended := ms.present.Load().epoch
+	ms.advance(func(m *moment) {
 		m.epoch = &epoch{number: ended.number + 1}
 		if change != nil {
 			change(m)
 		}
 	})
 	ended.over.Store(true)
-	s.epochs = append(s.epochs, ended)
-	s.retired = append(s.retired, retired{first: g.logged.firstEpoch, last: ended.number, free: free})
-	conc.Signal(s.wakeEvictor)
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	ms.epochs = append(ms.epochs, ended)
+	ms.retired = append(ms.retired, retired{first: g.logged.firstEpoch, last: ended.number, free: free})
+	conc.Signal(ms.wake.evictor)
 }
 
 // freeRetired frees what no reader uses any more.
-func (s *Store) freeRetired() {
+func (ms *moments) freeRetired() {
 	var due []retired
-	s.mu.Lock()
-	s.epochs = slices.DeleteFunc(s.epochs, func(e *epoch) bool { return e.readers.Load() == 0 })
-	s.retired = slices.DeleteFunc(s.retired, func(r retired) bool {
-		used := slices.ContainsFunc(s.epochs, func(e *epoch) bool { return r.first <= e.number && e.number <= r.last })
+	ms.mu.Lock()
+	ms.epochs = slices.DeleteFunc(ms.epochs, func(e *epoch) bool { return e.readers.Load() == 0 })
+	ms.retired = slices.DeleteFunc(ms.retired, func(r retired) bool {
+		used := slices.ContainsFunc(ms.epochs, func(e *epoch) bool { return r.first <= e.number && e.number <= r.last })
 		if !used {
 			due = append(due, r)
 		}
 		return !used
 	})
-	s.mu.Unlock()
+	ms.mu.Unlock()
 	for _, r := range due {
 		r.free()
 	}

@@ -9,16 +9,17 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/conc/elastic"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
+	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // piece is consecutive rows of a job's inputs, ready to be installed.
 type piece struct {
 	job      *job
 	worker   *elastic.Worker
-	table    *tableWriter
-	synopses *tableWriter  // of the table's packs
-	bulk     *pebble.Batch // rows that have grown too large for a pack, as ordinary keys
-	rows     tally         // in the table
+	table    *tablefile.Writer
+	synopses *tablefile.Writer // of the table's packs
+	bulk     *pebble.Batch     // rows that have grown too large for a pack, as ordinary keys
+	rows     tally             // in the table
 	sums     pieceSums
 	end      []byte // the logical key before which it has all rows
 
@@ -35,7 +36,7 @@ type piece struct {
 
 func (j *job) newPiece(worker *elastic.Worker) *piece {
 	s := j.store
-	return &piece{job: j, worker: worker, table: s.newTable(pieceSuffix), synopses: s.newSynopsisTable(), bulk: s.db.NewBatch(), ordinal: j.packs}
+	return &piece{job: j, worker: worker, table: s.tables.New(tablefile.Piece), synopses: j.newSynopsisTable(), bulk: s.db.NewBatch(), ordinal: j.packs}
 }
 
 // build reads the piece from the job's inputs. No snapshot is held during the file's sync.
@@ -59,7 +60,7 @@ func (p *piece) build(ctx context.Context, in *inputReader) error {
 }
 
 // close completes the piece's files.
-func (p *piece) close() error { return cmp.Or(p.table.close(), p.synopses.close()) }
+func (p *piece) close() error { return cmp.Or(p.table.Close(), p.synopses.Close()) }
 
 func (p *piece) fill(ctx context.Context, in *inputReader) error {
 	w := &p.job.writer
@@ -185,13 +186,13 @@ func (p *piece) appendPack(last, encoded []byte, interim bool) error {
 		p.rows.fast += int64(len(encoded))
 	}
 	p.key = append(append(p.key[:0], p.job.output.prefix...), last...)
-	return p.table.set(p.key, encoded)
+	return p.table.Set(p.key, encoded)
 }
 
 // discard frees what is left of the piece, installed or not.
 func (p *piece) discard() {
-	p.table.discard()
-	p.synopses.discard()
+	p.table.Discard()
+	p.synopses.Discard()
 	p.sums.inputs.close()
 	_ = p.bulk.Close() // closing only returns it to its pool
 }

@@ -9,10 +9,10 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
+	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // ErrBadPack is a pack from another store that no job can have written.
@@ -39,7 +39,7 @@ func FirstKey(encoded []byte) ([]byte, error) {
 // rows of a span that was removed since they were read.
 type Reception struct {
 	job     *job
-	trailer *tableWriter
+	trailer *tablefile.Writer
 	piece   *piece
 
 	last   []byte // the logical key of the last row
@@ -54,7 +54,7 @@ func (s *Store) Receive() *Reception {
 	j := &job{store: s, output: s.create(run), pieceSize: receivedPieces * s.cfg.Piece}
 	j.output.job = j
 	s.mu.Unlock()
-	r := &Reception{job: j, trailer: s.newTable(trailerSuffix)}
+	r := &Reception{job: j, trailer: s.tables.New(tablefile.Trailer)}
 	j.filters = filterWriter{table: r.trailer, prefix: j.output.prefix}
 	r.piece = j.newPiece(nil)
 	return r
@@ -187,7 +187,7 @@ func (r *Reception) Install() error {
 // as after a crash.
 func (r *Reception) Close() error {
 	s, output := r.job.store, r.job.output
-	defer r.trailer.discard()
+	defer r.trailer.Discard()
 	r.piece.discard()
 	if !r.job.installed {
 		s.unlist(output)
@@ -196,14 +196,6 @@ func (r *Reception) Close() error {
 	if err := s.env.Stopped(); err != nil {
 		return err
 	}
-	defer s.received(output)
+	defer s.jobs.received(output)
 	return r.job.finish(r.trailer)
-}
-
-// received lets jobs take a run.
-func (s *Store) received(output *source) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	output.job = nil
-	conc.Signal(s.wake)
 }

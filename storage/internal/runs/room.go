@@ -15,13 +15,12 @@ const roomPerKeptLog = 2
 
 // sealIfRoomIsShort has the closed generations sealed early if they are large for the room on the disk.
 // The open ones go on filling, or each commit would become a run.
-func (s *Store) sealIfRoomIsShort(room int64) {
+func (s *scheduler) sealIfRoomIsShort(room int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var waiting []*source
 	for _, src := range s.list() {
-		closed := src != s.open && src != s.openLogged
-		if src.kind != run && closed && src.job == nil && !src.early {
+		if src.kind != run && !s.gens.isOpen(src) && src.job == nil && !src.early {
 			waiting = append(waiting, src)
 		}
 	}
@@ -31,10 +30,10 @@ func (s *Store) sealIfRoomIsShort(room int64) {
 	for _, g := range waiting {
 		g.early = true
 	}
-	conc.Signal(s.wake)
+	conc.Signal(s.wake.worker)
 }
 
 // hasRoomForSpares reports whether the disk can afford logs that only wait to be recycled.
-func (s *Store) hasRoomForSpares(room int64) bool {
-	return roomPerKeptLog*int64(s.env.Logs.Bytes()) <= room
+func (v *evictor) hasRoomForSpares(room int64) bool {
+	return roomPerKeptLog*int64(v.env.Logs.Bytes()) <= room
 }

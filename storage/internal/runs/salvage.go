@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
+	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // Salvage removes the unreadable blocks of a span, and leaves all that is readable there. Nobody may
@@ -48,7 +49,7 @@ func (s *Store) ShowsNothing(span PhysicalSpan) bool {
 		}
 	}
 	return !slices.ContainsFunc(slices.DeleteFunc(parts, PhysicalSpan.empty), func(part PhysicalSpan) bool {
-		key, err := s.first(part)
+		key, err := firstKey(s.db, part)
 		return key != nil || err != nil
 	})
 }
@@ -70,7 +71,7 @@ func (s *Store) replaceFiles(ctx context.Context, span PhysicalSpan, out *salvag
 		}
 		if src := s.sourceOf(span); src != nil {
 			e := edit{store: s, changes: []change{{src, Ordinary()}}}
-			defer s.retry([]*source{src})
+			defer s.jobs.retry([]*source{src})
 			defer e.announce()
 		}
 		return out.install(span)
@@ -83,12 +84,12 @@ func (s *Store) deleteDerivedOfDamage(damaged PhysicalSpan) error {
 	if src == nil {
 		return nil
 	}
-	b := s.db.NewBatch()
-	defer b.Close()
-	if err := s.deleteDerived(b, src, damaged.intersect(src.rows()).logical()); err != nil {
+	e := edit{store: s, batch: s.db.NewBatch()}
+	defer e.batch.Close()
+	if err := e.deleteDerived(src, damaged.intersect(src.rows()).logical()); err != nil {
 		return err
 	}
-	return b.Commit(pebble.Sync)
+	return e.batch.Commit(pebble.Sync)
 }
 
 // flush waits until the files have all that was written.
@@ -111,7 +112,7 @@ type salvaged struct {
 	keep   func(logical []byte) bool
 	whole  bool // no damaged block is skipped
 	empty  bool // the span must show nothing, and its deleted rows, which may be gigabytes, are not read
-	tables []*tableWriter
+	tables []*tablefile.Writer
 	size   int    // of the last table
 	last   []byte // the logical key of the last pack or pointer block
 }
@@ -133,9 +134,10 @@ func (o *salvaged) copy(ctx context.Context, span PhysicalSpan) error {
 	if (InRun(span.Lower) || isPointerBlock(span.Lower)) && pin.Last() && bytes.HasPrefix(pin.Key(), span.Lower[:prefixSize]) {
 		o.last = bytes.Clone(Logical(pin.Key()))
 	}
+	dir := Directory{FS: s.env.FS, Path: s.env.Dir, Reader: s.env.Reader}
 	readers := make([]*levelReader, len(levels))
 	for i, files := range levels {
-		r := &levelReader{store: s, span: span, whole: o.whole, empty: o.empty}
+		r := &levelReader{dir: dir, span: span, whole: o.whole, empty: o.empty}
 		next, stop := iter.Pull(r.entries(files))
 		defer stop()
 		r.next = next
@@ -180,16 +182,16 @@ func (o *salvaged) add(key []byte, operands [][]byte) error {
 		key, value, o.last = g.key(last), rest, last
 	}
 	if o.size >= pieceFileMax {
-		if err := cmp.Or(o.tables[len(o.tables)-1].close(), o.store.env.DiskFull()); err != nil {
+		if err := cmp.Or(o.tables[len(o.tables)-1].Close(), o.store.env.DiskFull()); err != nil {
 			return err
 		}
 		o.size = 0
 	}
 	if o.size == 0 {
-		o.tables = append(o.tables, o.store.newTable(pieceSuffix))
+		o.tables = append(o.tables, o.store.tables.New(tablefile.Piece))
 	}
 	o.size += len(key) + len(value)
-	return o.tables[len(o.tables)-1].set(key, value)
+	return o.tables[len(o.tables)-1].Set(key, value)
 }
 
 // merge combines the values of a key, which begin with the newest, as a read would.
@@ -217,15 +219,15 @@ func (o *salvaged) install(span PhysicalSpan) error {
 		return o.store.excise([]PhysicalSpan{span})
 	}
 	for _, t := range o.tables {
-		if err := t.close(); err != nil {
+		if err := t.Close(); err != nil {
 			return err
 		}
 	}
-	return o.store.ingestInPlaceOf(span, o.tables...)
+	return o.store.tables.IngestInPlaceOf(pebble.KeyRange{Start: span.Lower, End: span.Upper}, o.tables...)
 }
 
 func (o *salvaged) discard() {
 	for _, t := range o.tables {
-		t.discard()
+		t.Discard()
 	}
 }

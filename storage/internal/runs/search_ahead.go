@@ -187,7 +187,7 @@ func (p *aheadPart) copyOf(b []byte) []byte {
 func (a *searchAhead) close(s *Store) {
 	if a.space != nil {
 		s.spareSpace.put(a.space)
-		conc.Signal(s.wakeEvictor) // which frees it
+		conc.Signal(s.wake.evictor) // which frees it
 	}
 	*a = searchAhead{}
 }

@@ -19,10 +19,10 @@ const (
 )
 
 // NoteSearch says that the iterator has served a search, and is about to be closed.
-func (it *Iter) NoteSearch() { it.store.noteSearched(it.walked) }
+func (it *Iter) NoteSearch() { it.store.jobs.noteSearched(it.walked) }
 
 // noteSearched counts the unsealed rows that a search has walked, and asks for an early seal if one is due.
-func (s *Store) noteSearched(rows int) {
+func (s *scheduler) noteSearched(rows int) {
 	if rows == 0 || s.cfg.EarlyBytes == 0 {
 		return
 	}
@@ -47,7 +47,8 @@ func (s *Store) noteSearched(rows int) {
 	for _, g := range waiting {
 		g.early = true
 	}
-	s.open, s.searched = nil, 0
-	s.closeLogged()
-	conc.Signal(s.wake)
+	s.searched = 0
+	s.gens.closeKeyed()
+	s.gens.closeLogged()
+	conc.Signal(s.wake.worker)
 }

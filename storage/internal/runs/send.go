@@ -48,20 +48,11 @@ func (s *Store) Hold(ids []uint32, d time.Duration) {
 	}
 }
 
-// hold keeps jobs away from a run. Store.mu is held.
+// hold keeps jobs away from a run. sourceList.mu is held.
 func (s *source) hold(d time.Duration) {
 	if until := time.Now().Add(d); until.After(s.retryAt) {
 		s.retryAt = until
 	}
-}
-
-func (s *Store) runWithID(id uint32) *source {
-	all := s.list()
-	at, found := slices.BinarySearchFunc(all, id, func(src *source, id uint32) int { return cmp.Compare(src.id, id) })
-	if !found || all[at].kind != run {
-		return nil
-	}
-	return all[at]
 }
 
 // PackRequest asks for the next packs of a run.

@@ -31,10 +31,10 @@ type source struct {
 	noSynopses atomic.Bool   // some of its synopses cannot be read, so readers ignore all
 	// masks are the damaged spans of a run that reads skip, in order. See Store.Mask.
 	masks atomic.Pointer[[]PhysicalSpan]
-	// seenKey is the physical key that Store.isEmpty found last.
+	// seenKey is the physical key that isEmpty found last.
 	seenKey atomic.Pointer[[]byte]
 
-	// Store.mu guards the fields below.
+	// sourceList.mu guards the fields below.
 	volume       volume    // as written
 	size         int64     // raw bytes that it has now, about
 	unsummarized bool      // it was found without a summary
@@ -98,7 +98,7 @@ func (s *source) span(logical Span) PhysicalSpan {
 // rows is the physical span of its rows or packs.
 func (s *source) rows() PhysicalSpan { return s.span(Ordinary()) }
 
-// widen makes the extents cover more rows. Store.mu is held, or the source is not listed yet.
+// widen makes the extents cover more rows. sourceList.mu is held, or the source is not listed yet.
 func (s *source) widen(windows []bounds) {
 	all, shared := *s.extents.Load(), true
 	for i := range windows {

@@ -13,10 +13,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/internal/conc/elastic"
-	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/storage/internal/logfile"
+	"github.com/dunlindb/dunlin/storage/internal/runs/dirformat"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
+	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // Env is what a Store uses of the engine around it. One that only reads needs Logs and Charge.
@@ -59,60 +60,63 @@ type Env struct {
 	EvictionWorker func(backlog func() float64) *elastic.Worker
 }
 
-// Store is the sources in a database. It is safe for concurrent use.
+// Store is the sources in a database. It is safe for concurrent use. The package's comment lists its parts.
 type Store struct {
-	db     *pebble.DB
-	cfg    Config
-	env    Env
-	opened time.Time
-	copied atomic.Int64 // see CopiedRows
+	dirformat.Features
+	sourceList
 
-	sources     atomic.Pointer[[]*source] // replaced under mu; older ones first
-	moment      atomic.Pointer[moment]    // replaced under mu
-	sealing     atomic.Bool
-	logging     atomic.Bool
-	extended    atomic.Bool
-	eventTables atomic.Pointer[[]uint32] // see KeepSynopses
-	temps       atomic.Uint64            // temporary files so far
-	flushes     atomic.Uint64            // calls of NoteFlush
-	room        atomic.Int64             // Env.Room, when a worker last asked
-	full        atomic.Bool              // Env.DiskFull, likewise
-	wake        chan struct{}            // one slot: there may be a job
-	wakeEvictor chan struct{}            // one slot
-	locator     rowlog.Locator           // belongs to the evictor
-	lostLogs    []uint64                 // see LostLogs
-	spareSpace  spareSpace               // of searches
-	stop        context.CancelFunc
-	workers     sync.WaitGroup
+	db   *pebble.DB
+	cfg  Config
+	env  Env
+	wake wakeups
+
+	tables     tablefile.Dir
+	moments    moments
+	loader     loader
+	gens       generations
+	jobs       scheduler
+	evictor    evictor
+	spareSpace spareSpace   // of searches
+	copied     atomic.Int64 // see CopiedRows
+	stop       context.CancelFunc
+	workers    sync.WaitGroup
 
 	// editLock has one slot. It is held while keys of sources are removed or replaced, and while a
 	// piece is installed. It is no mutex, since its holder does I/O.
 	editLock  chan struct{}
 	editor    pack.Writer // belongs to the holder of editLock
 	describer describer   // likewise
+}
 
-	mu       panics.Mutex // guards the fields below, and some of each source
-	lastID   uint32
-	open     *source   // the keyed generation that takes writes; nil until one needs it
-	written  time.Time // when rows were last written
-	searched int64     // unsealed rows that searches have walked: see noteSearched
-	failing  bool      // the last job ended with an error other than damage
-	backfill backfill
-	stats    Stats // the counters
+// wakeups tell a worker or the evictor that it may have work. Each has one slot.
+type wakeups struct{ worker, evictor chan struct{} }
 
-	openLogged *source        // is to logged generations what open is to keyed ones
-	spare      *rowlog.Buffer // that nobody reads any more, for the next one
-	epochs     []*epoch       // that are over, and may have readers
-	retired    []retired
+// assemble connects the parts of a store that has no sources yet.
+func assemble(db *pebble.DB, cfg Config, env Env) *Store {
+	wake := wakeups{worker: make(chan struct{}, 1), evictor: make(chan struct{}, 1)}
+	s := &Store{db: db, cfg: cfg, env: env, wake: wake, editLock: make(chan struct{}, 1), stop: func() {}}
+	s.sourceList = sourceList{features: &s.Features}
+	s.tables = tablefile.Dir{DB: db, FS: env.FS, Path: env.Dir, Options: env.Table, Wrote: env.Wrote}
+	s.moments = moments{wake: wake}
+	s.moments.reset()
+	s.loader = loader{db: db, env: &s.env, moments: &s.moments}
+	s.gens = generations{sourceList: &s.sourceList, cfg: &s.cfg, env: &s.env, moments: &s.moments, wake: wake}
+	s.jobs = scheduler{
+		sourceList: &s.sourceList, cfg: &s.cfg, env: &s.env, db: db, gens: &s.gens, wake: wake, opened: time.Now(),
+		newJob: func() *job { return &job{store: s} },
+	}
+	s.evictor = evictor{
+		sourceList: &s.sourceList, cfg: &s.cfg, env: &s.env, db: db, gens: &s.gens, wake: wake, jobs: &s.jobs,
+		tables: &s.tables, moments: &s.moments, spareSpace: &s.spareSpace, exclusively: s.Exclusively,
+		locator: rowlog.Locator{Keeper: env.Logs, LeastBytes: cfg.Buffer / leastLogShare},
+	}
+	return s
 }
 
 // Open finds the sources of a database. Close must follow.
 func Open(db *pebble.DB, cfg Config, env Env) (*Store, error) {
-	s := &Store{db: db, cfg: cfg, env: env, opened: time.Now(), wake: make(chan struct{}, 1), editLock: make(chan struct{}, 1), stop: func() {}}
-	s.wakeEvictor = make(chan struct{}, 1)
-	s.locator = rowlog.Locator{Keeper: env.Logs, LeastBytes: cfg.Buffer / leastLogShare}
-	s.moment.Store(&moment{epoch: new(epoch)})
-	found, err := s.load()
+	s := assemble(db, cfg, env)
+	found, err := s.loader.load()
 	s.sources.Store(&found)
 	if err != nil {
 		s.Close()
@@ -127,20 +131,44 @@ func Open(db *pebble.DB, cfg Config, env Env) (*Store, error) {
 	return s, nil
 }
 
-// Seal makes batches write the rows of windowed tables to generations from now on.
-func (s *Store) Seal() { s.sealing.Store(true) }
-
-// Sealing reports whether Seal was called.
-func (s *Store) Sealing() bool { return s.sealing.Load() }
-
-// Extend is Seal, and also lets new runs have all that directory format 5 adds.
-func (s *Store) Extend() {
-	s.Seal()
-	s.extended.Store(true)
+// Start removes the temporary files of an earlier process, and starts the workers and the evictor.
+func (s *Store) Start() error {
+	if err := s.tables.RemoveTemps(); err != nil {
+		return err
+	}
+	s.env.Logs.ReleaseFrom(0)
+	ctx, cancel := context.WithCancel(context.Background())
+	s.stop = cancel
+	s.workers.Go(func() { s.evictor.run(ctx) })
+	for range s.cfg.Workers + 1 {
+		s.workers.Go(func() { s.jobs.work(ctx) })
+	}
+	return nil
 }
 
-// Extended reports whether Extend was called.
-func (s *Store) Extended() bool { return s.extended.Load() }
+// Stop ends the workers. Jobs keep what they have installed.
+func (s *Store) Stop() {
+	s.stop()
+	s.workers.Wait()
+}
+
+// Close frees the buffers and closes the logs. It follows Stop, and the Close of every Iter and Batch.
+// The logs stay held, since Pebble may still be deleting files.
+func (s *Store) Close() {
+	s.env.Logs.HoldFrom(0)
+	s.moments.freeRetired()
+	s.gens.replaceSpare(nil)
+	s.spareSpace.freeAfter(0)
+	for _, g := range s.moments.present.Load().buffers {
+		g.buffer.Free()
+	}
+	for _, src := range s.list() {
+		if src.kind == logged && !src.isBuffered() {
+			src.logged.evicted.Load().close()
+		}
+	}
+	s.moments.reset()
+}
 
 // Exclusively runs f while no key of a source is removed or replaced, and no job adds to ordinary
 // keys. Whoever reads a physical key and writes it back must do so inside f.
@@ -148,19 +176,6 @@ func (s *Store) Exclusively(f func() error) error {
 	s.editLock <- struct{}{}
 	defer func() { <-s.editLock }() // also when a fatal error ends the goroutine inside Pebble
 	return f()
-}
-
-func (s *Store) list() []*source { return *s.sources.Load() }
-
-// create lists a new, empty source. mu is held.
-func (s *Store) create(k kind) *source {
-	s.lastID++
-	src := newSource(k, s.lastID)
-	src.created = time.Now()
-	src.described = s.synopsisVersion()
-	all := append(slices.Clone(s.list()), src)
-	s.sources.Store(&all)
-	return src
 }
 
 // drop removes a source whose rows are all durable elsewhere.
@@ -183,15 +198,4 @@ func (s *Store) unlist(src *source) {
 	if src.kind == logged {
 		s.retireLogs(src)
 	}
-}
-
-// restartReaders makes each NewIter that is under way begin again.
-//
-// Pebble gives a new iterator its files first, and its sequence number afterwards. One that is
-// held up in between can lack an ingested file, and yet see a deletion that was written later.
-func (s *Store) restartReaders() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	same := s.list()
-	s.sources.Store(&same)
 }

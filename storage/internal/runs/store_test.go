@@ -115,7 +115,7 @@ func TestRowThatOutgrowsPacks(t *testing.T) {
 	}
 	s.drain(true)
 	s.check(m)
-	if first, err := s.first(Ordinary().ordinary()); err != nil || !bytes.Equal(first, key) || s.Stats().SealedRows != 19 {
+	if first, err := firstKey(s.db, Ordinary().ordinary()); err != nil || !bytes.Equal(first, key) || s.Stats().SealedRows != 19 {
 		t.Errorf("the first ordinary key is %x (%v); %+v", first, err, s.Stats())
 	}
 }
@@ -268,7 +268,7 @@ func TestUnknownPackIsKept(t *testing.T) {
 	s, m := newStore(t), model{}
 	s.fill(m, 0, 0, 10)
 	s.drain(true)
-	key, err := s.first(s.list()[0].rows())
+	key, err := firstKey(s.db, s.list()[0].rows())
 	must(t, err)
 	must(t, s.db.Set(key, []byte{0x7f, 1, 2, 3}, pebble.NoSync))
 	failures := 0
@@ -284,7 +284,7 @@ func TestUnknownPackIsKept(t *testing.T) {
 	if it.First(); !errors.Is(it.Close(), record.ErrCorrupt) {
 		t.Error("a read does not report it")
 	}
-	if left, _ := s.first(PhysicalSpan{Lower: key}); failures != 1 || !bytes.Equal(left, key) || s.Stats().MergedRows == 0 {
+	if left, _ := firstKey(s.db, PhysicalSpan{Lower: key}); failures != 1 || !bytes.Equal(left, key) || s.Stats().MergedRows == 0 {
 		t.Errorf("%d jobs failed, the pack is at %x; %+v", failures, left, s.Stats())
 	}
 }
@@ -311,7 +311,7 @@ func TestRemovingALeafReadsNoPack(t *testing.T) {
 		m.remove(leaf)
 	}
 	for key, value := range stored {
-		if first, _ := s.first(keySpan([]byte(key)).ordinary()); first != nil {
+		if first, _ := firstKey(s.db, keySpan([]byte(key)).ordinary()); first != nil {
 			must(t, s.db.Set(first, value, pebble.NoSync))
 		}
 	}
@@ -348,7 +348,7 @@ func TestRemnantsHaveOldPacks(t *testing.T) {
 	s.drain(true)
 	src, keys := s.list()[0], m.keys(Span{})
 	for _, key := range []string{keys[3], keys[200], keys[390]} {
-		old, err := s.first(src.span(Span{Lower: []byte(key), Upper: []byte(reserved)}))
+		old, err := firstKey(s.db, src.span(Span{Lower: []byte(key), Upper: []byte(reserved)}))
 		must(t, err)
 		s.write(pebble.NoSync, func(b *Batch) { must(t, errors.Join(b.Delete([]byte(key)), b.Delete(Logical(old)))) })
 		remnants, err := s.Remnants(keySpan([]byte(key)))
@@ -377,7 +377,7 @@ func TestBarrierIsRestored(t *testing.T) {
 		}
 		s.env.Barrier.CompactionEnded(pebble.CompactionInfo{Input: []pebble.LevelInfo{input}})
 		s.fill(model{}, 1, 0, 1)
-		if first, _ := s.first(PhysicalSpan{}); string(first) == barrierKey != c.want {
+		if first, _ := firstKey(s.db, PhysicalSpan{}); string(first) == barrierKey != c.want {
 			t.Errorf("after %q in level %d the first key is %x", c.files, c.level, first)
 		}
 	}

@@ -22,7 +22,7 @@ const (
 	summaryDetailed  = 4 // and with those of version 2; only in directory format 7
 )
 
-// summarize describes a run or a logged generation that this process has written. Store.mu is held.
+// summarize describes a run or a logged generation that this process has written. sourceList.mu is held.
 func (s *source) summarize() summary {
 	sum := summary{volume: s.volume, arrival: s.arrival.Load(), described: s.described}
 	for _, e := range *s.extents.Load() {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
+	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // A job makes the sums of its output. A seal hashes each row. A merge adds up the sums of its inputs,
@@ -222,21 +223,21 @@ func (j *job) finishSums() error {
 // storeSums stores the first pending sums. Store.editLock is held throughout, since the file would
 // bring back a sum that an edit had deleted in between.
 func (j *job) storeSums(count int) error {
-	table := j.store.newTable(trailerSuffix)
-	defer table.discard()
+	table := j.store.tables.New(tablefile.Trailer)
+	defer table.Discard()
 	var value []byte
 	var err error
 	for i := range j.sums.pending[:count] {
 		if l := &j.sums.pending[i]; l.holds() {
 			value = l.sum.append(value[:0])
-			err = table.set(j.output.sums(Span{Lower: l.leaf[:]}).Lower, value) // errors are final
+			err = table.Set(j.output.sums(Span{Lower: l.leaf[:]}).Lower, value) // errors are final
 		}
 	}
 	j.sums.pending = slices.Delete(j.sums.pending, 0, count)
-	if err = cmp.Or(err, table.close()); err != nil {
+	if err = cmp.Or(err, table.Close()); err != nil {
 		return err
 	}
-	return j.store.ingest(table)
+	return j.store.tables.Ingest(table)
 }
 
 // forget voids the pending sums of the leaves that a span reaches into. Store.editLock is held.

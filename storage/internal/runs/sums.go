@@ -142,14 +142,15 @@ func (s *source) sums(leaves Span) PhysicalSpan {
 	return PhysicalSpan{Lower: slices.Concat(s.prefix, tag, leaves.Lower), Upper: slices.Concat(s.prefix, tag, leaves.Upper)}
 }
 
-// deleteSums deletes a source's sums of all leaves that a span reaches into, and returns where they
-// were. The batch must remove no row of the source outside these leaves.
-func (s *Store) deleteSums(b *pebble.Batch, src *source, span Span) (garbage []PhysicalSpan, err error) {
-	if src.kind != run || !s.Extended() || span.empty() {
-		return nil, nil
+// deleteSumsOf deletes a source's sums of all leaves that a span reaches into. The batch must remove no
+// row of the source outside these leaves.
+func (e *edit) deleteSumsOf(src *source, span Span) error {
+	if src.kind != run || !e.store.Extended() || span.empty() {
+		return nil
 	}
 	sums := src.sums(span.leafKeys())
-	return []PhysicalSpan{sums}, deleteSpan(b, sums)
+	e.garbage = append(e.garbage, sums)
+	return deleteSpan(e.batch, sums)
 }
 
 // deleteSums deletes the sums that the changes so far make false.
@@ -161,11 +162,9 @@ func (e *edit) deleteSums() error {
 			continue
 		}
 		last = change{c.source, leaves}
-		garbage, err := e.store.deleteSums(e.batch, c.source, c.span)
-		if err != nil {
+		if err := e.deleteSumsOf(c.source, c.span); err != nil {
 			return err
 		}
-		e.garbage = append(e.garbage, garbage...)
 	}
 	return nil
 }
@@ -192,7 +191,7 @@ func (r *sumReader) read(src *source, leaf leafKey) (sum Sum, ok bool) {
 		value, r.err = r.iter.ValueAndErr()
 	}
 	if pebble.IsCorruptionError(r.err) {
-		r.store.loseFilter(src) // the copy that follows makes new sums too
+		r.store.jobs.loseFilter(src) // the copy that follows makes new sums too
 	}
 	if found || r.err != nil {
 		return decodeSum(value)

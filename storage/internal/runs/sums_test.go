@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/runs/dirformat"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 )
 
@@ -129,7 +130,7 @@ func (s *summed) mergeAll() {
 	s.cfg.MergeFanIn = 100
 	s.drain(true)
 	for _, src := range s.list() {
-		s.loseFilter(src)
+		s.jobs.loseFilter(src)
 	}
 	s.drain(true)
 }
@@ -213,7 +214,8 @@ func TestRemovalCostsOneSumUntilAMerge(t *testing.T) {
 
 func TestMergeGivesSumsToOldRuns(t *testing.T) {
 	s := newSummed(t)
-	s.extended.Store(false)
+	s.Features = dirformat.Features{}
+	s.Seal()
 	s.fill()
 	s.drain(true)
 	s.Extend()

@@ -7,9 +7,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/format/synopsis"
-	"github.com/dunlindb/dunlin/record"
 )
 
 // A run stores a synopsis beside each pack of events, so that a search need not open the pack.
@@ -21,36 +19,6 @@ import (
 // pack between two others, and a pack that it shortens keeps its ordinal. So no pack lies between two
 // synopses whose ordinals are consecutive. Between other synopses, and beyond the first and the last,
 // only the packs can tell.
-
-// KeepSynopses is Extend, and also gives synopses to the new packs of some tables of events, in place
-// of those of the last call. Only directory format 6 may have synopses.
-func (s *Store) KeepSynopses(tables []uint32) {
-	s.Extend()
-	tables = slices.Clone(tables)
-	s.eventTables.Store(&tables)
-}
-
-// KeepsSynopses reports whether KeepSynopses was called. Without that no run has a synopsis.
-func (s *Store) KeepsSynopses() bool { return s.eventTables.Load() != nil }
-
-// synopsisVersion returns the version that new synopses get; 0: none. Version 2 comes with directory
-// format 7, as logged rows do. Release 0.5 would take it for damage, and copy each run.
-func (s *Store) synopsisVersion() synopsis.Version {
-	switch {
-	case !s.KeepsSynopses():
-		return 0
-	case s.LogsRows():
-		return synopsis.Version2
-	}
-	return synopsis.Version1
-}
-
-// isEvent reports whether a logical key is of a table whose packs get synopses.
-func (s *Store) isEvent(key []byte) bool {
-	tables := s.eventTables.Load()
-	table, _ := record.KeyTable(key)
-	return tables != nil && slices.Contains(*tables, table)
-}
 
 // synopsisKey returns where a run stores the synopsis of a pack, given the pack's logical key.
 func (s *source) synopsisKey(pack []byte) []byte {
@@ -68,13 +36,6 @@ func packOfSynopsis(key []byte) []byte { return key[prefixSize+len(synopsisTag):
 // packHash binds a synopsis to the bytes of its pack. It is part of the format.
 func packHash(encoded []byte) uint64 { return xxhash.Sum64(encoded) }
 
-// loseSynopses notes that some synopses of a run cannot be read. Readers then ignore all of them, and
-// a job copies the run to make new ones.
-func (s *Store) loseSynopses(src *source) {
-	src.noSynopses.Store(true)
-	conc.Signal(s.wake)
-}
-
 // storedSynopsis reads single synopses. The zero value is ready.
 type storedSynopsis struct {
 	encoded []byte
@@ -89,7 +50,7 @@ func (r *storedSynopsis) read(s *Store, src *source, key, pack []byte) bool {
 	}
 	value, closer, err := s.db.Get(src.synopsisKey(key))
 	if pebble.IsCorruptionError(err) {
-		s.loseSynopses(src)
+		s.jobs.loseSynopses(src)
 	}
 	if err != nil {
 		return false
@@ -99,21 +60,14 @@ func (r *storedSynopsis) read(s *Store, src *source, key, pack []byte) bool {
 	return r.reader.Open(r.encoded) && r.reader.PackHash() == packHash(pack)
 }
 
-// deleteSynopses deletes a source's synopses of the packs whose keys lie in a span, and returns where
-// they were. It reads nothing.
-func (s *Store) deleteSynopses(b *pebble.Batch, src *source, packs Span) (garbage []PhysicalSpan, err error) {
-	if src.kind != run || !s.KeepsSynopses() || packs.empty() {
-		return nil, nil
+// deleteSynopses deletes a source's synopses of the packs whose keys lie in a span. It reads nothing.
+func (e *edit) deleteSynopses(src *source, packs Span) error {
+	if src.kind != run || !e.store.KeepsSynopses() || packs.empty() {
+		return nil
 	}
 	synopses := src.synopses(packs)
-	return []PhysicalSpan{synopses}, deleteSpan(b, synopses)
-}
-
-// deleteSynopses deletes the synopses of the packs that the edit removes, given the span of their keys.
-func (e *edit) deleteSynopses(src *source, packs Span) error {
-	garbage, err := e.store.deleteSynopses(e.batch, src, packs)
-	e.garbage = append(e.garbage, garbage...)
-	return err
+	e.garbage = append(e.garbage, synopses)
+	return deleteSpan(e.batch, synopses)
 }
 
 // cutSynopses is deleteSynopses for a Cut, which excises them, so that their files go together with those of
@@ -138,14 +92,14 @@ func (e *edit) cutSynopses(src *source, packs Span) error {
 func (e *edit) renewSynopsis(src *source, oldKey, oldPack, key, shortened []byte) error {
 	s := e.store
 	var old storedSynopsis
-	if !s.isEvent(key) || !old.read(s, src, oldKey, oldPack) {
+	if !s.IsEvent(key) || !old.read(s, src, oldKey, oldPack) {
 		return nil
 	}
 	rows, err := s.editor.ReadBack(shortened)
 	if err != nil {
 		return errors.Join(errMismatch, err)
 	}
-	encoded := s.describer.describe(rows, old.reader.Ordinal(), s.synopsisVersion())
+	encoded := s.describer.describe(rows, old.reader.Ordinal(), s.SynopsisVersion())
 	if encoded == nil {
 		return nil
 	}

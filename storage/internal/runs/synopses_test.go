@@ -195,7 +195,7 @@ func TestInterimPacksGetSynopsesWhenTheySettle(t *testing.T) {
 	if census := s.checkSynopses(); census.bare == 0 || s.Undescribed().Runs > 0 {
 		t.Fatalf("interim runs have the packs %+v, and are reported as %+v", census, s.Undescribed())
 	}
-	s.opened = time.Time{}
+	s.jobs.opened = time.Time{}
 	s.drain(true)
 	s.expectDescribed()
 }

@@ -1,18 +1,22 @@
 package runs
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
+)
 
 // A pack's key is that of its last row, so a seek for any other row has a key between two blocks.
 func TestSeekBetweenPacksReadsOneBlock(t *testing.T) {
 	s := newStore(t)
-	table := s.newTable(pieceSuffix)
-	defer table.discard()
-	const packSize = 2 * blockSize
+	table := s.tables.New(tablefile.Piece)
+	defer table.Discard()
+	const packSize = 2 * tablefile.BlockSize
 	for _, key := range []string{"a-last", "m-last", "x-last"} {
-		must(t, table.set([]byte(key), make([]byte, packSize)))
+		must(t, table.Set([]byte(key), make([]byte, packSize)))
 	}
-	must(t, table.close())
-	must(t, s.ingest(table))
+	must(t, table.Close())
+	must(t, s.tables.Ingest(table))
 
 	it, err := s.db.NewIter(nil)
 	must(t, err)

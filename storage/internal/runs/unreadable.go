@@ -54,7 +54,7 @@ func (s *Store) NoteUnreadable(key []byte) (logical []byte, err error) {
 	if src := s.sourceOf(PhysicalSpan{Lower: key}); src != nil {
 		span = src.span(rows)
 	}
-	_, err = s.first(span)
+	_, err = firstKey(s.db, span)
 	return slices.Clone(rows.Lower), err
 }
 

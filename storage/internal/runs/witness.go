@@ -27,7 +27,7 @@ type Witness struct {
 // unless the partition's header hides that row. The bounds lie in one partition. Whatever cannot be read
 // proves nothing, and is left to the read that follows. A seek must follow.
 func (w *Witness) Proves(it *Iter, now int64) bool {
-	if it.plain || it.query.partition == nil || !it.store.isEvent(it.query.partition) {
+	if it.plain || it.query.partition == nil || !it.store.IsEvent(it.query.partition) {
 		return false
 	}
 	clear(w.ruledOut)
