@@ -33,7 +33,7 @@ type ScanOptions struct {
 
 // ScanCounts says what has become of the rows of a ColumnScan.
 type ScanCounts struct {
-	Batched  int // were given to the visitor in batches
+	Batched  int // were given to the visitor in selections
 	Unopened int // of those, the rows whose packs were not read
 	Rejected int // lack the words, in a source or a pack that may have a match
 	Skipped  int // lie in packs in whose text the words are missing
@@ -47,7 +47,7 @@ type ScanCounts struct {
 // But a pack has only fragments. Another source may overwrite or delete one of its rows, and after a
 // crash or during a job the same row exists twice. So each row that may matter goes one of three ways:
 //
-//   - In a batch, if the scan can prove that the fragment is the whole row, and is visible as it stands.
+//   - In a selection, if the scan can prove that the fragment is the whole row, and is visible as it stands.
 //   - As a listed row with its fragment, if the scan can only prove that the fragment is whole.
 //   - As a listed key, which the caller reads from all sources. That is always right, only slow.
 //
@@ -69,7 +69,7 @@ type ScanCounts struct {
 //
 // # Steps
 //
-// A batch cannot be taken back, and a search must be able to say "all rows before this key, and no
+// A selection cannot be taken back, and a search must be able to say "all rows before this key, and no
 // others". So the scan goes in steps, each of which ends at such a key. No pack spans two leaves, so a
 // step ends with its leaf, at no cost. A step that must end sooner, say after u, cuts the packs at the
 // cursors: it takes the rows of B1 and A2 up to u, and leaves their other rows to the next step.
@@ -95,13 +95,13 @@ type ColumnScan struct {
 	queue    []*runCursor // those that stand at a pack, sorted by its key
 	unsealed unsealedCursor
 
-	overlap overlap
-	census  census
-	shadows shadowFinder
-	batch   batch
-	listed  rowList
-	load    load
-	cost    cost
+	overlap   overlap
+	census    census
+	shadows   shadowFinder
+	selection selection
+	listed    rowList
+	load      load
+	cost      cost
 
 	unfinished bool // Begin or Step has not succeeded: after a panic, any field may be half changed
 }
@@ -119,7 +119,7 @@ func (it *Iter) NewColumnScan(o ScanOptions) *ColumnScan {
 	s.ScanOptions, s.ScanCounts, s.iter, s.span, s.cost = o, ScanCounts{}, it, span, 0
 	s.filter = synopsis.NewQuery(o.Words)
 	s.overlap.window = s.overlap.window[:0]
-	s.batch.begin(s)
+	s.selection.begin(s)
 	return s
 }
 
@@ -160,7 +160,7 @@ func (s *ColumnScan) failed(err error) error {
 	return &DamageError{At: bytes.Clone(s.at), Err: err}
 }
 
-// Step covers the keys up to next, or all that are left if next is nil. It gives batches to the visitor,
+// Step covers the keys up to next, or all that are left if next is nil. It gives selections to the visitor,
 // and leaves the other rows in Listed. It calls stop after each pack or row, and ends soon after stop has
 // returned true. It always advances. The results are valid until the next Step or Begin.
 //
@@ -228,7 +228,7 @@ func (s *ColumnScan) takeLeast() error {
 	if err := s.takePack(c, nil); err != nil {
 		return err
 	}
-	rows := s.batch.pack.Header.Rows
+	rows := s.selection.pack.Header.Rows
 	if c.described { // the pack may be unread
 		rows = c.reader.Rows()
 	}
@@ -290,7 +290,7 @@ func (s *ColumnScan) resumeKey() []byte {
 // tokenOf returns the token of a key or a bound in a window.
 func tokenOf(key []byte) token.Token { return token.FromOrdinal(leading(key[windowSize:])) }
 
-// Listed returns the rows of the last step that were in no batch, in the order of their keys. During a
+// Listed returns the rows of the last step that were in no selection, in the order of their keys. During a
 // step it returns those so far, in any order. Each is of a wanted partition, and in the span.
 func (s *ColumnScan) Listed() []ListedRow { return s.listed.rows }
 
@@ -300,7 +300,7 @@ func (s *ColumnScan) WalkIsCheaper() bool { return s.load.walkIsCheaper() }
 // TakeWork returns the work since the last call, in small rows. Of the listed rows it includes
 // only the work of listing them.
 func (s *ColumnScan) TakeWork() int {
-	s.cost += costOf(s.batch.pack.TakeEffort())
+	s.cost += costOf(s.selection.pack.TakeEffort())
 	work := s.cost / workCost
 	s.cost -= work * workCost
 	return int(work)
@@ -312,7 +312,7 @@ func (s *ColumnScan) Close() {
 		c.close()
 	}
 	_ = cmp.Or(s.unsealed.close(), s.shadows.close())
-	s.batch.release()
+	s.selection.release()
 	s.census.pack.Release()
 	s.listed.release()
 	s.ScanOptions, s.iter, s.filter = ScanOptions{}, nil, nil

@@ -120,7 +120,7 @@ func (c *census) pass(cursor *runCursor, rows int) {
 // completeCensus notes each pack that may share a key with the pack that is being taken, and is
 // open. A pack that ends before the first row of that pack shares none, and stays unread.
 func (s *ColumnScan) completeCensus() error {
-	census, first := &s.census, s.batch.pack.Header.First
+	census, first := &s.census, s.selection.pack.Header.First
 	from, _ := slices.BinarySearchFunc(census.passed, first, func(p passedPack, key []byte) int { return bytes.Compare(p.key, key) })
 	for _, p := range census.passed[from:] {
 		census.rows -= p.rows
@@ -130,7 +130,7 @@ func (s *ColumnScan) completeCensus() error {
 	}
 	census.passed = census.passed[:from]
 	for _, c := range s.inLeaf() {
-		if !c.contested || c.noted || c == s.batch.cursor {
+		if !c.contested || c.noted || c == s.selection.cursor {
 			continue
 		}
 		if err := s.notePack(c.source, c.key); err != nil {

@@ -11,7 +11,7 @@ import (
 // This file spares packs by the details that synopses have from version 2 on. Where a detail is
 // missing or cannot decide, the pack's own columns do.
 
-// details are the decoded parts of a batch's synopsis.
+// details are the decoded parts of a selection's synopsis.
 type details struct {
 	seconds                    []int64            // nil: missing
 	streams                    columns.Dictionary // without values: missing
@@ -29,41 +29,41 @@ func (r timeRange) intersect(o timeRange) timeRange {
 }
 
 // Seconds implements columns.Details.
-func (b *batch) Seconds(ofLines bool) (_ []int64, ok bool) {
-	seconds, ok := b.seconds()
-	return seconds, ok && (!ofLines || b.cursor.reader.SecondsHoldForLines())
+func (sel *selection) Seconds(ofLines bool) (_ []int64, ok bool) {
+	seconds, ok := sel.seconds()
+	return seconds, ok && (!ofLines || sel.cursor.reader.SecondsHoldForLines())
 }
 
-func (b *batch) seconds() (_ []int64, ok bool) {
-	d := &b.details
-	if b.cursor.described && !d.triedSeconds {
-		d.seconds, _ = b.cursor.reader.Seconds()
+func (sel *selection) seconds() (_ []int64, ok bool) {
+	d := &sel.details
+	if sel.cursor.described && !d.triedSeconds {
+		d.seconds, _ = sel.cursor.reader.Seconds()
 		d.triedSeconds = true
-		b.scan.cost += cost(len(d.seconds)) * codeCost
+		sel.scan.cost += cost(len(d.seconds)) * codeCost
 	}
 	return d.seconds, d.seconds != nil
 }
 
 // Lengths implements columns.Details.
-func (b *batch) Lengths() (_ []int64, ok bool) {
-	if !b.cursor.described {
+func (sel *selection) Lengths() (_ []int64, ok bool) {
+	if !sel.cursor.described {
 		return nil, false
 	}
-	b.scan.cost += cost(b.size()) * codeCost
-	return b.cursor.reader.Lengths()
+	sel.scan.cost += cost(sel.size()) * codeCost
+	return sel.cursor.reader.Lengths()
 }
 
 // MetadataKeys implements columns.Details.
-func (b *batch) MetadataKeys() (_ [][]byte, ok bool) {
-	if !b.cursor.described {
+func (sel *selection) MetadataKeys() (_ [][]byte, ok bool) {
+	if !sel.cursor.described {
 		return nil, false
 	}
-	return b.cursor.reader.MetadataKeys()
+	return sel.cursor.reader.MetadataKeys()
 }
 
 // named reports whether the synopsis names the rows' streams, which are then in the details.
-func (b *batch) named() bool {
-	c, d := b.cursor, &b.details
+func (sel *selection) named() bool {
+	c, d := sel.cursor, &sel.details
 	if c.described && !d.triedStreams {
 		d.triedStreams = true
 		if last, err := record.ParseKey(c.key); err == nil {
@@ -75,13 +75,13 @@ func (b *batch) named() bool {
 
 // keepSpanBySeconds is keepSpan without the pack. It changes nothing, and returns false, if the span
 // begins or ends within the second of some row.
-func (s *ColumnScan) keepSpanBySeconds(b *batch) bool {
-	seconds, ok := b.seconds()
+func (s *ColumnScan) keepSpanBySeconds(sel *selection) bool {
+	seconds, ok := sel.seconds()
 	if !ok {
 		return false
 	}
-	all, bounds := b.cursor.times(), noTimes
-	for _, row := range b.rows {
+	all, bounds := sel.cursor.times(), noTimes
+	for _, row := range sel.rows {
 		switch at := timesOfSecond(seconds[row]).intersect(all); {
 		case s.span.surrounds(at):
 			bounds = bounds.join(at)
@@ -89,20 +89,20 @@ func (s *ColumnScan) keepSpanBySeconds(b *batch) bool {
 			return false
 		}
 	}
-	b.rows = slices.DeleteFunc(b.rows, func(row uint16) bool { return !bounds.meets(timesOfSecond(seconds[row])) })
-	b.times = bounds
+	sel.rows = slices.DeleteFunc(sel.rows, func(row uint16) bool { return !bounds.meets(timesOfSecond(seconds[row])) })
+	sel.times = bounds
 	return true
 }
 
-// aloneInItsSeconds reports whether no other source has a row in the second of any of a batch's rows.
+// aloneInItsSeconds reports whether no other source has a row in the second of any of a selection's rows.
 // A pack may span hours, and one late event would otherwise have it read.
-func (s *ColumnScan) aloneInItsSeconds(b *batch) bool {
-	seconds, ok := b.seconds()
+func (s *ColumnScan) aloneInItsSeconds(sel *selection) bool {
+	seconds, ok := sel.seconds()
 	if !ok {
 		return false
 	}
 	previous := int64(-1)
-	for _, row := range b.rows {
+	for _, row := range sel.rows {
 		if seconds[row] == previous {
 			continue
 		}

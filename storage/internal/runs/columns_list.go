@@ -12,7 +12,7 @@ const (
 	listedBytesMax = 256 << 10
 )
 
-// ListedRow is a row that a ColumnScan has put into no batch.
+// ListedRow is a row that a ColumnScan has put into no selection.
 type ListedRow struct {
 	Key []byte
 	// Fragment is the whole row. If it is nil, the row must be read from all sources.

@@ -19,20 +19,20 @@ func (s *ColumnScan) takePack(c *runCursor, end []byte) error {
 	if c.described && s.excludes(c, end == nil) {
 		return nil
 	}
-	b := &s.batch
-	b.turnTo(c)
-	err := s.decide(b, end)
+	sel := &s.selection
+	sel.turnTo(c)
+	err := s.decide(sel, end)
 	if errors.Is(err, errStale) { // nothing has come of the synopsis yet
-		b.turnTo(c)
-		err = s.decide(b, end)
+		sel.turnTo(c)
+		err = s.decide(sel, end)
 	}
 	switch {
 	case errors.Is(err, errNoPack):
 		return nil
 	case errors.Is(err, errNoColumns):
-		err = s.listKeys(b, end)
+		err = s.listKeys(sel, end)
 	case err == nil:
-		err = s.deliver(b)
+		err = s.deliver(sel)
 	}
 	if errors.Is(err, pack.ErrCorrupt) {
 		return undecodable(err)
@@ -58,54 +58,54 @@ func (s *ColumnScan) excludes(c *runCursor, last bool) bool {
 }
 
 // decide finds the rows of a pack that may matter, and their fates. It calls neither Batch nor lists a row.
-func (s *ColumnScan) decide(b *batch, end []byte) error {
-	if err := s.selectKeys(b, end); err != nil {
+func (s *ColumnScan) decide(sel *selection, end []byte) error {
+	if err := s.selectKeys(sel, end); err != nil {
 		return err
 	}
 	// Names cost least in a synopsis, and more than times in a pack.
 	first, second := (*ColumnScan).keepSpan, (*ColumnScan).keepWanted
-	if !s.AllStreams && b.named() {
+	if !s.AllStreams && sel.named() {
 		first, second = second, first
 	}
-	for _, stage := range [...]func(*ColumnScan, *batch) error{
+	for _, stage := range [...]func(*ColumnScan, *selection) error{
 		first, second, (*ColumnScan).keepMatches, (*ColumnScan).markShared, (*ColumnScan).markUnproven,
 	} {
-		if len(b.rows) == 0 {
+		if len(sel.rows) == 0 {
 			break
 		}
-		if err := stage(s, b); err != nil {
+		if err := stage(s, sel); err != nil {
 			return err
 		}
 	}
 	// Listing needs the pack. So will a visitor that has needed the last pack, and reading this pack
 	// now finds a stale synopsis in time.
-	if b.marked || (b.needsPacks && len(b.rows) > 0) {
-		return b.open()
+	if sel.marked || (sel.needsPacks && len(sel.rows) > 0) {
+		return sel.open()
 	}
 	return nil
 }
 
 // selectKeys begins with the rows between the cursor's from and end. Only a pack that straddles one of
 // these has its keys built.
-func (s *ColumnScan) selectKeys(b *batch, end []byte) error {
-	c := b.cursor
+func (s *ColumnScan) selectKeys(sel *selection, end []byte) error {
+	c := sel.cursor
 	if !c.described || len(c.from) > 0 || end != nil {
-		if err := b.open(); err != nil {
+		if err := sel.open(); err != nil {
 			return err
 		}
 	}
-	first, limit := 0, b.size()
-	if b.opened && end != nil && bytes.Compare(b.pack.Header.First, end) >= 0 {
+	first, limit := 0, sel.size()
+	if sel.opened && end != nil && bytes.Compare(sel.pack.Header.First, end) >= 0 {
 		limit = 0
-	} else if b.opened && (end != nil || bytes.Compare(b.pack.Header.First, c.from) < 0) {
-		keys, err := b.pack.Keys()
+	} else if sel.opened && (end != nil || bytes.Compare(sel.pack.Header.First, c.from) < 0) {
+		keys, err := sel.pack.Keys()
 		if err != nil {
 			return err
 		}
 		first, limit = rowsBetween(keys, c.from, end)
 	}
-	b.selectRows(first, limit)
-	s.load.met += len(b.rows)
+	sel.selectRows(first, limit)
+	s.load.met += len(sel.rows)
 	return nil
 }
 
@@ -118,26 +118,26 @@ func rowsBetween(p *pack.Pack, from, end []byte) (first, limit int) {
 	return first, limit
 }
 
-// keepSpan removes the rows outside the span, and sets the batch's times.
-func (s *ColumnScan) keepSpan(b *batch) error {
-	c := b.cursor
+// keepSpan removes the rows outside the span, and sets the selection's times.
+func (s *ColumnScan) keepSpan(sel *selection) error {
+	c := sel.cursor
 	if c.described && s.span.surrounds(c.times()) {
-		b.times = c.times()
+		sel.times = c.times()
 		return nil
 	}
-	if s.keepSpanBySeconds(b) {
+	if s.keepSpanBySeconds(sel) {
 		return nil
 	}
-	times, err := b.rawTimes()
+	times, err := sel.rawTimes()
 	if err != nil {
 		return err
 	}
-	kept, bounds := b.rows[:0], noTimes
-	for _, row := range b.rows {
+	kept, bounds := sel.rows[:0], noTimes
+	for _, row := range sel.rows {
 		at := timeRange{uint64(times[row]), uint64(times[row])}
 		inside := s.span.surrounds(at)
 		if !inside && s.span.times.meets(at) { // the rest of the id decides
-			rests, err := b.pack.Rests()
+			rests, err := sel.pack.Rests()
 			if err != nil {
 				return err
 			}
@@ -147,21 +147,21 @@ func (s *ColumnScan) keepSpan(b *batch) error {
 			kept, bounds = append(kept, row), bounds.join(at)
 		}
 	}
-	b.rows, b.times = kept, bounds
+	sel.rows, sel.times = kept, bounds
 	return nil
 }
 
 // keepWanted removes the rows of unwanted streams.
-func (s *ColumnScan) keepWanted(b *batch) error {
+func (s *ColumnScan) keepWanted(sel *selection) error {
 	if s.AllStreams {
 		return nil
 	}
-	streams, err := b.streams()
+	streams, err := sel.streams()
 	if err != nil {
 		return err
 	}
 	stream, wanted := -1, false
-	b.rows = slices.DeleteFunc(b.rows, func(row uint16) bool {
+	sel.rows = slices.DeleteFunc(sel.rows, func(row uint16) bool {
 		if code := int(streams.Codes[row]); code != stream {
 			stream, wanted = code, s.Visitor.Wants(streams.Values[code])
 			s.cost += wantsCost
@@ -173,172 +173,172 @@ func (s *ColumnScan) keepWanted(b *batch) error {
 
 // keepMatches removes the rows whose data lacks the words. That only saves the visitor work, so it is not
 // worth decompressing a pack that the visitor can judge by its synopsis, as for | json | status="500".
-func (s *ColumnScan) keepMatches(b *batch) (err error) {
-	if s.Words == nil || b.sparesData && b.cursor.described {
+func (s *ColumnScan) keepMatches(sel *selection) (err error) {
+	if s.Words == nil || sel.sparesData && sel.cursor.described {
 		return nil
 	}
-	if err := b.open(); err != nil {
+	if err := sel.open(); err != nil {
 		return err
 	}
-	before := len(b.rows)
-	if b.rows, err = b.pack.KeepMatches(b.rows, DataColumn, s.Words); len(b.rows) == 0 {
+	before := len(sel.rows)
+	if sel.rows, err = sel.pack.KeepMatches(sel.rows, DataColumn, s.Words); len(sel.rows) == 0 {
 		s.Skipped += before
 	} else {
-		s.Rejected += before - len(b.rows)
+		s.Rejected += before - len(sel.rows)
 	}
 	return err
 }
 
 // markShared applies rules 1 and 2.
-func (s *ColumnScan) markShared(b *batch) error {
-	contested := s.contests(b.times)
-	if !contested && !s.census.unsealed.meets(b.times) {
+func (s *ColumnScan) markShared(sel *selection) error {
+	contested := s.contests(sel.times)
+	if !contested && !s.census.unsealed.meets(sel.times) {
 		return nil
 	}
-	if !b.opened && s.aloneInItsSeconds(b) {
+	if !sel.opened && s.aloneInItsSeconds(sel) {
 		return nil
 	}
-	times, err := b.rawTimes()
+	times, err := sel.rawTimes()
 	if err != nil {
 		return err
 	}
 	var rests []int64
-	for _, row := range b.rows {
+	for _, row := range sel.rows {
 		at := uint64(times[row])
 		if !s.census.unsealed.has(at) && !(contested && s.contests(timeRange{at, at})) {
 			continue
 		}
 		if rests == nil {
-			if rests, err = s.prepareCensus(b, contested); err != nil {
+			if rests, err = s.prepareCensus(sel, contested); err != nil {
 				return err
 			}
 		}
 		s.cost += idCost
-		if s.census.hasOther(b.cursor.source, times[row], rests[row]) {
-			b.mark(row, asKey)
+		if s.census.hasOther(sel.cursor.source, times[row], rests[row]) {
+			sel.mark(row, asKey)
 		}
 	}
 	return nil
 }
 
 // prepareCensus returns the rests of a pack's ids, once the census can be asked for these ids.
-func (s *ColumnScan) prepareCensus(b *batch, contested bool) ([]int64, error) {
+func (s *ColumnScan) prepareCensus(sel *selection, contested bool) ([]int64, error) {
 	if contested {
 		if err := s.completeCensus(); err != nil {
 			return nil, err
 		}
 	}
-	return b.pack.Rests()
+	return sel.pack.Rests()
 }
 
 // markUnproven applies rules 3 to 6.
-func (s *ColumnScan) markUnproven(b *batch) error {
-	if s.OnlyRows || b.latest() >= s.RecentFrom || !fitsNanos(b.times) {
-		for _, row := range b.rows {
-			b.mark(row, asFragment)
+func (s *ColumnScan) markUnproven(sel *selection) error {
+	if s.OnlyRows || sel.latest() >= s.RecentFrom || !fitsNanos(sel.times) {
+		for _, row := range sel.rows {
+			sel.mark(row, asFragment)
 		}
 		return nil
 	}
-	if err := s.markIrregular(b); err != nil {
+	if err := s.markIrregular(sel); err != nil {
 		return err
 	}
-	return s.markShadowed(b)
+	return s.markShadowed(sel)
 }
 
-func (s *ColumnScan) markIrregular(b *batch) (err error) {
-	if c := b.cursor; c.described && c.reader.Plain() && c.reader.Expires() > s.Now {
+func (s *ColumnScan) markIrregular(sel *selection) (err error) {
+	if c := sel.cursor; c.described && c.reader.Plain() && c.reader.Expires() > s.Now {
 		return nil
 	}
-	if err := b.open(); err != nil {
+	if err := sel.open(); err != nil {
 		return err
 	}
-	b.irregular, err = b.pack.AppendIrregular(b.irregular[:0], b.rows, s.Now)
-	for _, row := range b.irregular {
-		b.mark(row, asFragment)
+	sel.irregular, err = sel.pack.AppendIrregular(sel.irregular[:0], sel.rows, s.Now)
+	for _, row := range sel.irregular {
+		sel.mark(row, asFragment)
 	}
 	return err
 }
 
-func (s *ColumnScan) markShadowed(b *batch) error {
-	if !s.shadows.times.meets(b.times) {
+func (s *ColumnScan) markShadowed(sel *selection) error {
+	if !s.shadows.times.meets(sel.times) {
 		return nil
 	}
-	streams, err := b.streams()
+	streams, err := sel.streams()
 	if err != nil {
 		return err
 	}
 	stream, covered := -1, noTimes
-	for _, row := range b.rows {
+	for _, row := range sel.rows {
 		if code := int(streams.Codes[row]); code != stream {
 			stream, covered = code, s.shadows.of(streams.Values[code])
 			s.cost += idCost
 		}
-		if !covered.meets(b.times) {
+		if !covered.meets(sel.times) {
 			continue
 		}
-		times, err := b.rawTimes()
+		times, err := sel.rawTimes()
 		if err != nil {
 			return err
 		}
 		if covered.has(uint64(times[row])) {
-			b.mark(row, asFragment)
+			sel.mark(row, asFragment)
 		}
 	}
 	return nil
 }
 
 // deliver lists the rows that are marked, and gives the others to the visitor.
-func (s *ColumnScan) deliver(b *batch) error {
-	if b.marked {
-		if err := s.listMarked(b); err != nil {
+func (s *ColumnScan) deliver(sel *selection) error {
+	if sel.marked {
+		if err := s.listMarked(sel); err != nil {
 			return err
 		}
 	}
-	if len(b.rows) == 0 {
+	if len(sel.rows) == 0 {
 		return nil
 	}
-	b.needsPacks = false
-	work, err := s.Visitor.Batch(b)
+	sel.needsPacks = false
+	work, err := s.Visitor.Batch(sel)
 	s.cost += cost(work) * workCost
-	b.sparesData = (b.sparesData || b.cursor.described) && !b.askedData
-	s.Batched += len(b.rows)
-	if !b.opened {
-		s.Unopened += len(b.rows)
+	sel.sparesData = (sel.sparesData || sel.cursor.described) && !sel.askedData
+	s.Batched += len(sel.rows)
+	if !sel.opened {
+		s.Unopened += len(sel.rows)
 	}
 	return err
 }
 
-func (s *ColumnScan) listMarked(b *batch) error {
-	keys, err := b.pack.Keys()
+func (s *ColumnScan) listMarked(sel *selection) error {
+	keys, err := sel.pack.Keys()
 	if err != nil {
 		return err
 	}
-	kept := b.rows[:0]
-	for _, row := range b.rows {
-		if b.fates[row] == inBatch {
+	kept := sel.rows[:0]
+	for _, row := range sel.rows {
+		if sel.fates[row] == selected {
 			kept = append(kept, row)
 			continue
 		}
 		var fragment []byte
-		if b.fates[row] == asFragment && s.listed.hasRoom() {
-			if fragment, err = b.pack.Value(int(row)); err != nil {
+		if sel.fates[row] == asFragment && s.listed.hasRoom() {
+			if fragment, err = sel.pack.Value(int(row)); err != nil {
 				return err
 			}
 		}
 		s.listed.add(keys.Key(int(row)), fragment)
 		s.cost += rowCost
 	}
-	b.rows = kept
+	sel.rows = kept
 	return nil
 }
 
 // listKeys lists the rows of a pack that has no columns, all for a read from all sources.
-func (s *ColumnScan) listKeys(b *batch, end []byte) error {
-	p, err := b.pack.Keys()
+func (s *ColumnScan) listKeys(sel *selection, end []byte) error {
+	p, err := sel.pack.Keys()
 	if err != nil {
 		return err
 	}
-	first, limit := rowsBetween(p, b.cursor.from, end)
+	first, limit := rowsBetween(p, sel.cursor.from, end)
 	s.load.met += limit - first
 	for row := first; row < limit; row++ {
 		k, err := record.ParseKey(p.Key(row))

@@ -25,13 +25,13 @@ import (
 // Extents are read after the snapshot and only ever widen, so they cover each row of the snapshot. A
 // run without extents has all times.
 //
-// A whole row goes into a batch if all of these hold too:
+// A whole row goes into a selection if all of these hold too:
 //
 //  3. The row is plain, and has not expired. Otherwise only record.Row.Visible knows what is left of it.
 //  4. No partition or range tombstone covers the row's time (shadows). Whether such a tombstone hides
-//     the row depends on timestamps, which a batch does not decode.
+//     the row depends on timestamps, which a selection does not decode.
 //  5. No row of the pack is recent. Replicas list recent events by key, since some replica may not have
-//     them yet, and a batch has no keys.
+//     them yet, and a selection has no keys.
 //  6. The times of the pack can be stated in Unix nanoseconds. Otherwise they would wrap around, and
 //     lie outside Batch.Bounds.
 //
@@ -43,7 +43,7 @@ import (
 type fate uint8
 
 const (
-	inBatch    fate = iota
+	selected   fate = iota
 	asFragment      // listed with its fragment
 	asKey           // listed for a read from all sources
 )

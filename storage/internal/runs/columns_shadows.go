@@ -94,7 +94,8 @@ func (f *shadowFinder) seek(s *ColumnScan, key []byte) bool {
 	}
 	if !f.moved || f.valid && bytes.Compare(f.iter.Key(), key) < 0 {
 		s.cost += seekCost
-		f.valid, f.moved = f.iter.SeekGE(key), true
+		f.valid = f.iter.SeekGE(key)
+		f.moved = true
 	}
 	return f.iter.Error() == nil
 }

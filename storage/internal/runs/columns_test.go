@@ -311,7 +311,7 @@ func (q *eventSearch) Batch(b columns.Batch) (work int, err error) {
 	if q.OnlyRows || len(b.Rows()) == 0 {
 		q.t.Fatalf("a batch of %d rows for the plan %+v", len(b.Rows()), q.Plan)
 	}
-	if latest := b.(*batch).latest(); latest >= q.RecentFrom {
+	if latest := b.(*selection).latest(); latest >= q.RecentFrom {
 		q.t.Fatalf("a batch has a row of %d, and rows are recent from %d", latest, q.RecentFrom)
 	}
 	kinds, err := b.Types()
@@ -500,7 +500,7 @@ func TestColumnScanEqualsWalk(t *testing.T) {
 				w.compare(w.drawSearch())
 				w.compare(w.drawSearch())
 				if detailed {
-					w.checkWitness()
+					w.checkProver()
 				}
 			}
 		})

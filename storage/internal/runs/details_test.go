@@ -11,15 +11,15 @@ import (
 	"github.com/dunlindb/dunlin/record"
 )
 
-// proves asks a witness for the events of a stream between two ticks.
+// proves asks a prover for the events of a stream between two ticks.
 func (w *eventWorld) proves(stream string, from, to, now int64) bool {
 	it := w.iter(IterOptions{Lower: eventKey(stream, eventSuffix(from, 0)), Upper: eventKey(stream, eventSuffix(to, 0))})
 	defer it.Close()
-	return new(Witness).Proves(it, now)
+	return new(Prover).Proves(it, now)
 }
 
 // One event in the tick 5500 shares its pack with a stream that has all other seconds.
-func TestWitnessProvesOnlyLiveRows(t *testing.T) {
+func TestProverProvesOnlyLiveRows(t *testing.T) {
 	const written, now = eventEpoch * 1e6, eventEpoch + 10
 	stream, neighbor := eventStreams()[0], eventStreams()[1]
 	key := eventKey(stream, eventSuffix(5500, 1))
@@ -80,8 +80,8 @@ func newDetailedWorld(t *testing.T) *eventWorld {
 	return w
 }
 
-// checkWitness requires a live row wherever a witness proves one, in short spans around events.
-func (w *eventWorld) checkWitness() {
+// checkProver requires a live row wherever a prover proves one, in short spans around events.
+func (w *eventWorld) checkProver() {
 	for range 20 {
 		k, _ := record.ParseKey(draw(w, w.keys...))
 		tick := int64(timeOf(k.Suffix)-timeOf(eventSuffix(0, 0))) / eventTick
@@ -101,7 +101,7 @@ func (w *eventWorld) checkWitness() {
 		}
 		must(w.t, it.Close())
 		if !live {
-			w.t.Fatalf("%s has no live row from tick %d to %d, but a witness proves one", stream, from, to)
+			w.t.Fatalf("%s has no live row from tick %d to %d, but a prover proves one", stream, from, to)
 		}
 	}
 }

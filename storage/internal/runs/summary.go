@@ -92,7 +92,8 @@ func decodeSummary(b []byte) (_ summary, ok bool) {
 		s.fast = int64(in.number())
 	}
 	for len(in.rest) > 0 {
-		window, count := [windowSize]byte(in.take(windowSize)), uint64(1)
+		window := [windowSize]byte(in.take(windowSize))
+		count := uint64(1)
 		if b[0] >= summaryRanges {
 			count = in.number()
 		}

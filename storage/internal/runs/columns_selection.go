@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 )
 
-// The reasons for which batch.open yields no columns.
+// The reasons for which selection.open yields no columns.
 var (
 	// errStale is no damage of rows, so it must put no range into quarantine. It ends a search only if the
 	// visitor has already used the synopsis, and that takes a bug in the job that has written the synopsis.
@@ -19,18 +19,18 @@ var (
 	errNoColumns = errors.New("the keys of a pack are not those of events")
 )
 
-// batch is the pack that a ColumnScan is taking, and those of its rows that are still in question. Once
+// selection is the pack that a ColumnScan is taking, and those of its rows that are still in question. Once
 // only whole and visible rows are left, it is the visitor's columns.Batch.
 //
 // Each column comes from the synopsis if that has it. The pack is read when a column needs it.
-type batch struct {
+type selection struct {
 	scan   *ColumnScan
 	cursor *runCursor
 	pack   pack.Columns
 	opened bool // pack has the cursor's pack
-	// needsPacks says that the visitor has asked its last batch for a column that synopses lack.
+	// needsPacks says that the visitor has asked its last selection for a column that synopses lack.
 	needsPacks bool
-	// sparesData says that the visitor has had a batch with a synopsis, and has asked none for its data.
+	// sparesData says that the visitor has had a selection with a synopsis, and has asked none for its data.
 	sparesData, askedData bool
 
 	rows   []uint16
@@ -49,36 +49,36 @@ type batch struct {
 }
 
 var (
-	_ columns.Batch   = (*batch)(nil)
-	_ columns.Details = (*batch)(nil)
+	_ columns.Batch   = (*selection)(nil)
+	_ columns.Details = (*selection)(nil)
 )
 
-func (b *batch) begin(s *ColumnScan) {
-	b.scan, b.needsPacks = s, !s.OnlyRows
-	b.sparesData, b.askedData = false, false
+func (sel *selection) begin(s *ColumnScan) {
+	sel.scan, sel.needsPacks = s, !s.OnlyRows
+	sel.sparesData, sel.askedData = false, false
 }
 
-func (b *batch) release() {
-	b.pack.Release()
-	b.pack.TakeEffort()
-	b.cursor, b.details = nil, details{}
-	clear(b.data[:cap(b.data)])
-	clear(b.typeOf[:cap(b.typeOf)])
-	clear(b.types.Values[:cap(b.types.Values)])
+func (sel *selection) release() {
+	sel.pack.Release()
+	sel.pack.TakeEffort()
+	sel.cursor, sel.details = nil, details{}
+	clear(sel.data[:cap(sel.data)])
+	clear(sel.typeOf[:cap(sel.typeOf)])
+	clear(sel.types.Values[:cap(sel.types.Values)])
 }
 
-func (b *batch) turnTo(c *runCursor) {
-	b.cursor, b.opened, b.marked, b.rows = c, false, false, b.rows[:0]
-	b.details = details{}
-	b.has.nanos, b.has.ids, b.has.data, b.has.types = false, false, false, false
+func (sel *selection) turnTo(c *runCursor) {
+	sel.cursor, sel.opened, sel.marked, sel.rows = c, false, false, sel.rows[:0]
+	sel.details = details{}
+	sel.has.nanos, sel.has.ids, sel.has.data, sel.has.types = false, false, false, false
 }
 
 // open reads the pack, once.
-func (b *batch) open() error {
-	if b.opened {
+func (sel *selection) open() error {
+	if sel.opened {
 		return nil
 	}
-	s, c := b.scan, b.cursor
+	s, c := sel.scan, sel.cursor
 	encoded, err := s.read(c)
 	switch {
 	case err != nil:
@@ -88,30 +88,30 @@ func (b *batch) open() error {
 		return errStale
 	case !c.loaded:
 		return errNoPack
-	case !b.pack.Open(encoded, s.span.first, s.span.last):
+	case !sel.pack.Open(encoded, s.span.first, s.span.last):
 		return errNoColumns
-	case c.described && b.pack.Header.Rows != c.reader.Rows(): // one number indexes the columns of both
+	case c.described && sel.pack.Header.Rows != c.reader.Rows(): // one number indexes the columns of both
 		s.loseSynopses(c)
 		return errStale
 	}
-	b.opened = true
+	sel.opened = true
 	return nil
 }
 
 // size returns the number of the pack's rows. The pack is described or opened.
-func (b *batch) size() int {
-	if b.opened {
-		return b.pack.Header.Rows
+func (sel *selection) size() int {
+	if sel.opened {
+		return sel.pack.Header.Rows
 	}
-	return b.cursor.reader.Rows()
+	return sel.cursor.reader.Rows()
 }
 
 // latest returns the greatest record.Latest of the pack's rows. The pack is described or opened.
-func (b *batch) latest() int64 {
-	if b.opened {
-		return b.pack.Header.Latest
+func (sel *selection) latest() int64 {
+	if sel.opened {
+		return sel.pack.Header.Latest
 	}
-	return b.cursor.reader.Latest()
+	return sel.cursor.reader.Latest()
 }
 
 // ascending has the numbers of all rows that a pack can have.
@@ -122,75 +122,77 @@ var ascending = func() (rows [pack.RowsMax]uint16) {
 	return rows
 }()
 
-func (b *batch) selectRows(first, limit int) { b.rows = append(b.rows[:0], ascending[first:limit]...) }
+func (sel *selection) selectRows(first, limit int) {
+	sel.rows = append(sel.rows[:0], ascending[first:limit]...)
+}
 
 // mark raises the fate of a row.
-func (b *batch) mark(row uint16, f fate) {
-	if !b.marked {
-		b.fates, b.marked = resize(b.fates, b.size()), true
-		clear(b.fates)
+func (sel *selection) mark(row uint16, f fate) {
+	if !sel.marked {
+		sel.fates, sel.marked = resize(sel.fates, sel.size()), true
+		clear(sel.fates)
 	}
-	b.fates[row] = max(b.fates[row], f)
+	sel.fates[row] = max(sel.fates[row], f)
 }
 
 func resize[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }
 
-func (b *batch) rawTimes() ([]int64, error) {
-	if err := b.open(); err != nil {
+func (sel *selection) rawTimes() ([]int64, error) {
+	if err := sel.open(); err != nil {
 		return nil, err
 	}
-	return b.pack.Times()
+	return sel.pack.Times()
 }
 
-func (b *batch) streams() (columns.Dictionary, error) {
-	if b.named() {
-		return b.details.streams, nil
+func (sel *selection) streams() (columns.Dictionary, error) {
+	if sel.named() {
+		return sel.details.streams, nil
 	}
-	if err := b.open(); err != nil {
+	if err := sel.open(); err != nil {
 		return columns.Dictionary{}, err
 	}
-	return b.pack.Partitions()
+	return sel.pack.Partitions()
 }
 
 // Rows implements columns.Batch.
-func (b *batch) Rows() []uint16 { return b.rows }
+func (sel *selection) Rows() []uint16 { return sel.rows }
 
 // Bounds implements columns.Batch.
-func (b *batch) Bounds() (least, greatest int64) {
-	return unixNanos(b.times.least), unixNanos(b.times.greatest)
+func (sel *selection) Bounds() (least, greatest int64) {
+	return unixNanos(sel.times.least), unixNanos(sel.times.greatest)
 }
 
 // Times implements columns.Batch.
-func (b *batch) Times() ([]int64, error) {
-	b.needsPacks = true
-	times, err := b.rawTimes()
-	if err != nil || b.has.nanos {
-		return b.nanos, err
+func (sel *selection) Times() ([]int64, error) {
+	sel.needsPacks = true
+	times, err := sel.rawTimes()
+	if err != nil || sel.has.nanos {
+		return sel.nanos, err
 	}
-	nanos := resize(b.nanos, len(times))
+	nanos := resize(sel.nanos, len(times))
 	for row, time := range times {
 		nanos[row] = unixNanos(uint64(time))
 	}
-	b.nanos, b.has.nanos = nanos, true
+	sel.nanos, sel.has.nanos = nanos, true
 	return nanos, nil
 }
 
 // IDs implements columns.Batch.
-func (b *batch) IDs() ([][16]byte, error) {
-	b.needsPacks = true
-	times, err := b.rawTimes()
-	if err != nil || b.has.ids {
-		return b.ids, err
+func (sel *selection) IDs() ([][16]byte, error) {
+	sel.needsPacks = true
+	times, err := sel.rawTimes()
+	if err != nil || sel.has.ids {
+		return sel.ids, err
 	}
-	rests, err := b.pack.Rests()
+	rests, err := sel.pack.Rests()
 	if err != nil {
 		return nil, err
 	}
-	b.ids, b.has.ids = resize(b.ids, len(times)), true
-	for _, row := range b.rows {
-		b.ids[row] = idOf(uint64(times[row]), uint64(rests[row]))
+	sel.ids, sel.has.ids = resize(sel.ids, len(times)), true
+	for _, row := range sel.rows {
+		sel.ids[row] = idOf(uint64(times[row]), uint64(rests[row]))
 	}
-	return b.ids, nil
+	return sel.ids, nil
 }
 
 // idOf restores a timeuuid from the halves of its key, in which the time begins with its highest bits,
@@ -202,51 +204,51 @@ func idOf(time, rest uint64) (id [16]byte) {
 }
 
 // Streams implements columns.Batch.
-func (b *batch) Streams() (columns.Dictionary, error) {
-	b.needsPacks = b.needsPacks || !b.named()
-	return b.streams()
+func (sel *selection) Streams() (columns.Dictionary, error) {
+	sel.needsPacks = sel.needsPacks || !sel.named()
+	return sel.streams()
 }
 
 // Types implements columns.Batch.
-func (b *batch) Types() (_ columns.Dictionary, err error) {
-	if c := b.cursor; c.described {
+func (sel *selection) Types() (_ columns.Dictionary, err error) {
+	if c := sel.cursor; c.described {
 		if types, ok := c.reader.Types(); ok {
-			b.scan.cost += cost(b.size()) * codeCost
+			sel.scan.cost += cost(sel.size()) * codeCost
 			return types, nil
 		}
 	}
-	b.needsPacks = true
-	if err := b.open(); err != nil || b.has.types {
-		return b.types.Dictionary, err
+	sel.needsPacks = true
+	if err := sel.open(); err != nil || sel.has.types {
+		return sel.types.Dictionary, err
 	}
-	if b.typeOf, err = b.pack.Cells(b.typeOf, b.rows, TypeColumn); err != nil {
+	if sel.typeOf, err = sel.pack.Cells(sel.typeOf, sel.rows, TypeColumn); err != nil {
 		return columns.Dictionary{}, err
 	}
-	b.types.build(b.typeOf, b.rows)
-	b.has.types = true
-	b.scan.cost += cost(len(b.rows)) * 2 * stringCost
-	return b.types.Dictionary, nil
+	sel.types.build(sel.typeOf, sel.rows)
+	sel.has.types = true
+	sel.scan.cost += cost(len(sel.rows)) * 2 * stringCost
+	return sel.types.Dictionary, nil
 }
 
 // Data implements columns.Batch.
-func (b *batch) Data() (_ [][]byte, err error) {
-	b.needsPacks = true
-	b.askedData = b.askedData || b.cursor.described
-	if err := b.open(); err != nil || b.has.data {
-		return b.data, err
+func (sel *selection) Data() (_ [][]byte, err error) {
+	sel.needsPacks = true
+	sel.askedData = sel.askedData || sel.cursor.described
+	if err := sel.open(); err != nil || sel.has.data {
+		return sel.data, err
 	}
-	b.data, err = b.pack.Cells(b.data, b.rows, DataColumn)
-	b.has.data = err == nil
-	return b.data, err
+	sel.data, err = sel.pack.Cells(sel.data, sel.rows, DataColumn)
+	sel.has.data = err == nil
+	return sel.data, err
 }
 
 // Field implements columns.Batch.
-func (b *batch) Field(label string) (_ columns.Dictionary, ok bool) {
-	if !b.cursor.described {
+func (sel *selection) Field(label string) (_ columns.Dictionary, ok bool) {
+	if !sel.cursor.described {
 		return columns.Dictionary{}, false
 	}
-	b.scan.cost += cost(b.size()) * codeCost
-	return b.cursor.reader.Field(label)
+	sel.scan.cost += cost(sel.size()) * codeCost
+	return sel.cursor.reader.Field(label)
 }
 
 // dictionaryBuilder makes a dictionary of a column of strings.

@@ -8,37 +8,40 @@ import (
 	"github.com/dunlindb/dunlin/record"
 )
 
-// A Witness looks for the stream in so many runs, and reads so many synopses. Each costs a seek, and
+// A Prover looks for the stream in so many runs, and reads so many synopses. Each costs a seek, and
 // the work is lost if the row must be read after all.
-const witnessRuns, witnessSynopses = 8, 2
+const proverRuns, proverSynopses = 8, 2
 
-// Witness proves from synopses that a stream has a live row, so that a listing decodes no pack.
+// Prover proves from synopses that a stream has a live row, so that a listing decodes no pack.
 // The zero value is ready, and belongs to one goroutine.
 //
 // The proof is rules 1 to 3 of columns_rules.go. The synopsis says that a row of the stream is plain,
 // has not expired, and lies in some second. No other source has both that second and that stream, and the
 // bounds have no ordinary key. So no tombstone and no newer version of that row exists.
-type Witness struct {
+type Prover struct {
 	reader   synopsis.Reader
 	ruledOut map[*child]bool // the answers of the runs' filters for the present stream
 }
 
+// Witness is the former name of Prover, which package storage still uses.
+type Witness = Prover
+
 // Proves reports whether the bounds of an iterator certainly have a row that is live at a Unix second,
 // unless the partition's header hides that row. The bounds lie in one partition. Whatever cannot be read
 // proves nothing, and is left to the read that follows. A seek must follow.
-func (w *Witness) Proves(it *Iter, now int64) bool {
+func (p *Prover) Proves(it *Iter, now int64) bool {
 	if it.plain || it.query.partition == nil || !it.store.IsEvent(it.query.partition) {
 		return false
 	}
-	clear(w.ruledOut)
+	clear(p.ruledOut)
 	read := 0
 	// The oldest runs come first. They are the largest, and so their packs have the fewest streams.
-	for _, c := range it.children[:min(len(it.children), witnessRuns)] {
-		if read == witnessSynopses || !c.packed() || !c.source.hasDetails() || w.lacksStream(it, c) {
+	for _, c := range it.children[:min(len(it.children), proverRuns)] {
+		if read == proverSynopses || !c.packed() || !c.source.hasDetails() || p.lacksStream(it, c) {
 			continue
 		}
 		read++
-		if w.provesByRun(it, c, now) {
+		if p.provesByRun(it, c, now) {
 			return it.lacksOrdinaryKeys()
 		}
 	}
@@ -46,16 +49,16 @@ func (w *Witness) Proves(it *Iter, now int64) bool {
 }
 
 // lacksStream asks a run's filter, once. That may move the iterator from which the reader has its synopsis.
-func (w *Witness) lacksStream(it *Iter, c *child) bool {
-	lacks, known := w.ruledOut[c]
+func (p *Prover) lacksStream(it *Iter, c *child) bool {
+	lacks, known := p.ruledOut[c]
 	if known || !c.packed() {
 		return lacks
 	}
-	if w.ruledOut == nil {
-		w.ruledOut = map[*child]bool{}
+	if p.ruledOut == nil {
+		p.ruledOut = map[*child]bool{}
 	}
-	w.ruledOut[c] = it.ruledOut(c)
-	return w.ruledOut[c]
+	p.ruledOut[c] = it.ruledOut(c)
+	return p.ruledOut[c]
 }
 
 // hasDetails reports whether readers can expect synopses of version 2 in a run, and may read all its packs.
@@ -63,9 +66,9 @@ func (s *source) hasDetails() bool {
 	return s.described >= synopsis.Version2 && !s.noSynopses.Load() && s.masks.Load() == nil
 }
 
-func (w *Witness) provesByRun(it *Iter, c *child, now int64) bool {
-	key, found := w.openFirst(it, c.source)
-	if !found || !w.reader.Plain() || w.reader.Expires() <= now {
+func (p *Prover) provesByRun(it *Iter, c *child, now int64) bool {
+	key, found := p.openFirst(it, c.source)
+	if !found || !p.reader.Plain() || p.reader.Expires() <= now {
 		return false
 	}
 	last, lastErr := record.ParseKey(key)
@@ -73,15 +76,15 @@ func (w *Witness) provesByRun(it *Iter, c *child, now int64) bool {
 	if lastErr != nil || wantedErr != nil || len(last.Suffix) != idSuffixSize {
 		return false
 	}
-	streams, _ := w.reader.Streams(last.Partition)
+	streams, _ := p.reader.Streams(last.Partition)
 	code := slices.IndexFunc(streams.Values, func(name []byte) bool { return bytes.Equal(name, wanted.Partition) })
 	if code < 0 {
 		return false
 	}
-	seconds, _ := w.reader.Seconds()
+	seconds, _ := p.reader.Seconds()
 	marks := idSpan{first: last.Suffix[0]}
 	for row, second := range seconds {
-		if int(streams.Codes[row]) == code && w.hasAlone(it, c, marks.coarse(timesOfSecond(second))) {
+		if int(streams.Codes[row]) == code && p.hasAlone(it, c, marks.coarse(timesOfSecond(second))) {
 			return true
 		}
 	}
@@ -89,7 +92,7 @@ func (w *Witness) provesByRun(it *Iter, c *child, now int64) bool {
 }
 
 // openFirst opens a run's first synopsis that may describe rows in the bounds, and returns the key of its pack.
-func (w *Witness) openFirst(it *Iter, src *source) (key []byte, found bool) {
+func (p *Prover) openFirst(it *Iter, src *source) (key []byte, found bool) {
 	iter, err := it.packIter()
 	if err != nil {
 		return nil, false
@@ -108,21 +111,21 @@ func (w *Witness) openFirst(it *Iter, src *source) (key []byte, found bool) {
 		it.packs = nil
 		return nil, false
 	}
-	if !w.reader.Open(encoded) {
+	if !p.reader.Open(encoded) {
 		return nil, false
 	}
 	return packOfSynopsis(iter.Key()), true
 }
 
 // hasAlone reports whether some times of extents lie inside the bounds, and only one child has the stream then.
-func (w *Witness) hasAlone(it *Iter, c *child, times timeRange) bool {
+func (p *Prover) hasAlone(it *Iter, c *child, times timeRange) bool {
 	n := len(it.query.partition)
 	if times.least <= leading(it.query.Lower[n:]) || times.greatest >= leading(it.query.Upper[n:]) {
 		return false
 	}
 	return !slices.ContainsFunc(it.children, func(other *child) bool {
 		hasTimes := other.source != nil && (other.extent == nil || other.extent.overlaps(times))
-		return other != c && hasTimes && !w.lacksStream(it, other)
+		return other != c && hasTimes && !p.lacksStream(it, other)
 	})
 }
 
