@@ -345,17 +345,8 @@ bench-wide: bin/scale/dunlin ## CPU for an event with 3, 12 and 30 nodes, at the
 	$(GO) build -C scripts/compare -o ../../bin/wide ./wide
 	bin/wide $(ARGS)
 
-.PHONY: bench-groups
-bench-groups: build ## server CPU for an event of a consumer group, a plain tail and a JetStream consumer: ARGS=-h
-	$(GO) build -C scripts/compare -o ../../bin/compare/ ./groups github.com/nats-io/nats-server/v2
-	bin/compare/groups $(ARGS)
-
-.PHONY: bench-inline
-bench-inline: build ## server CPU for a small SELECT that runs inline, and for one that does not: ARGS=-h
-	$(GO) run -C scripts/compare ./inline $(ARGS)
-
 .PHONY: bench-deployment
-bench-deployment: build ## bytes between nodes, many committers, a slow replica, a budget of 8 GiB, an event's whole life, and (as root) a network with delays: BASELINE=binary ARGS=-h
+bench-deployment: build ## bytes between nodes, a budget of 8 GiB, an event's whole life, and (as root) a network with delays: BASELINE=binary ARGS=-h
 	$(GO) build -C scripts/compare -o ../../bin/deployment ./deployment
 	bin/deployment $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
 

@@ -31,18 +31,6 @@ func measureTraffic(ctx context.Context, o *options) error {
 	return compare(ctx, o, pushes, plain, compressed)
 }
 
-// measureCommitters has a budget whose memtables put off the first seal, which committers do not affect.
-func measureCommitters(ctx context.Context, o *options) error {
-	with := func(title, binary, committers string) variant {
-		return variant{title, binary, 1, []string{"--replication-factor=1", "--memory-budget=8GiB", "--storage-committers=" + committers}}
-	}
-	variants := []variant{with("1 committer", o.dunlin, "1"), with("16 committers", o.dunlin, "16")}
-	if o.baseline != "" {
-		variants = append(variants, with("baseline, 1 committer", o.baseline, "1"), with("baseline, 16 committers", o.baseline, "16"))
-	}
-	return compare(ctx, o, batches, variants...)
-}
-
 // cluster is a variant that runs, and what was measured of it.
 type cluster struct {
 	*servers.Dunlin

@@ -1,5 +1,5 @@
-// Deployment measures the costs that a small machine hides: the bytes between nodes, the
-// committers of many cores, a replica that falls behind, a large memory budget, and the work that follows a write.
+// Deployment measures the costs that a small machine hides: the bytes between nodes,
+// a large memory budget, the work that follows a write, and a network with delays.
 package main
 
 import (
@@ -32,12 +32,10 @@ type options struct {
 }
 
 var parts = map[string]func(context.Context, *options) error{
-	"traffic":    measureTraffic,
-	"committers": measureCommitters,
-	"overload":   measureOverload,
-	"budget":     measureBudget,
-	"life":       measureLife,
-	"reads":      measureReads,
+	"traffic": measureTraffic,
+	"budget":  measureBudget,
+	"life":    measureLife,
+	"reads":   measureReads,
 
 	"network-zones": measureZones,
 	"network-far":   measureFar,

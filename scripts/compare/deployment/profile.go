@@ -47,20 +47,6 @@ func profileDuring(ctx context.Context, nodes *servers.Dunlin, work func() error
 	return profile.Merge(slices.Concat(parts...))
 }
 
-// cpuIn adds up the samples whose stacks pass through a package or its sub-packages.
-func cpuIn(p *profile.Profile, pkg string) (sum time.Duration) {
-	const nanoseconds = 1 // the index of that value in a CPU profile
-	inPackage := func(l *profile.Location) bool {
-		return slices.ContainsFunc(l.Line, func(line profile.Line) bool { return strings.HasPrefix(line.Function.Name, pkg) })
-	}
-	for _, sample := range p.Sample {
-		if slices.ContainsFunc(sample.Location, inPackage) {
-			sum += time.Duration(sample.Value[nanoseconds])
-		}
-	}
-	return sum
-}
-
 // profileRepeated saves a profile of a cluster under requests of one kind, if the options ask for that.
 func (o *options) profileRepeated(ctx context.Context, c *cluster, kind string, callers int, request func(context.Context, int64) error) error {
 	if o.profiles == "" {
@@ -89,11 +75,7 @@ func (o *options) maybeProfile(ctx context.Context, nodes *servers.Dunlin, title
 	return o.keepProfile(p, title)
 }
 
-// keepProfile saves a profile, if the options ask for that.
 func (o *options) keepProfile(p *profile.Profile, title string) error {
-	if o.profiles == "" {
-		return nil
-	}
 	var encoded bytes.Buffer
 	if err := errors.Join(p.Write(&encoded), os.MkdirAll(o.profiles, 0o755)); err != nil {
 		return err

@@ -29,7 +29,6 @@ const (
 type cluster struct {
 	*servers.Dunlin
 	client *client.Client
-	owners []int // the first replica of each range, as an index into Hosts
 
 	written int64             // events, which are numbered from 0
 	idle    []float64         // cores, in each idle period
@@ -40,7 +39,7 @@ type cluster struct {
 type turn struct {
 	cpu      float64 // of all nodes for an event, without the idle cost, µs
 	rate     float64 // events a second
-	p50, p99 float64 // of a call, ms; 0 if the load has none
+	p50, p99 float64 // of a call, ms
 	// Of all nodes, for 100 events.
 	frames, commits float64
 }
@@ -68,10 +67,6 @@ func startCluster(ctx context.Context, o *options, parent string, firstHost, siz
 		return nil, err
 	}
 	c := &cluster{Dunlin: nodes, turns: map[string][]turn{}}
-	if c.owners, err = readOwners(ctx, hosts); err != nil {
-		nodes.Kill()
-		return nil, err
-	}
 	if c.client, err = client.New(client.Config{Nodes: nodes.URLs()}); err != nil {
 		nodes.Kill()
 		return nil, err

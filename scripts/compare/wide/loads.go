@@ -21,14 +21,13 @@ var logs = eventgen.Scattered(1)
 // load is one way of writing events.
 type load struct {
 	name, title string
-	// write returns the latency of each call in milliseconds, or none.
+	// write returns the latency of each call in milliseconds.
 	write func(context.Context, *cluster, *schedule) ([]float64, error)
 }
 
 var loads = []load{
 	{"http", "plain HTTP: batches of 100, to all nodes in rotation", postBatches},
 	{"batch", "Go client: `AppendBatch` of 100", appendBatches},
-	{"routed", "plain HTTP: batches of 100, each to the first replica of its events", postRouted},
 }
 
 func loadNames() (names []string) {
@@ -73,10 +72,7 @@ func post(ctx context.Context, c *cluster, first int64) error {
 	for n := first; n < first+batchSize; n++ {
 		body = logs.AppendLine(body, n, time.Now())
 	}
-	return postLines(ctx, c.URLs()[first/batchSize%int64(len(c.Hosts))], body)
-}
-
-func postLines(ctx context.Context, node string, body []byte) error {
+	node := c.URLs()[first/batchSize%int64(len(c.Hosts))]
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, node+"/v1/events?w=quorum", bytes.NewReader(body))
 	if err != nil {
 		return err

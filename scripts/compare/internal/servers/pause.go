@@ -33,18 +33,3 @@ func (g Group) Resume(ctx context.Context, steady time.Duration, healthy func(co
 	}
 	return nil
 }
-
-// Throttle lets the servers run for only a part of each period, as a CPU quota would, until ctx ends.
-func (g Group) Throttle(ctx context.Context, run, period time.Duration) error {
-	defer g.signal(syscall.SIGCONT)
-	for {
-		g.Pause()
-		if err := Sleep(ctx, period-run); err != nil {
-			return err
-		}
-		g.signal(syscall.SIGCONT)
-		if err := Sleep(ctx, run); err != nil {
-			return err
-		}
-	}
-}
