@@ -84,7 +84,7 @@ test-all: lint test-packages test-sim ## all tests that need only Go and a C com
 # One more package runs than there are cores: real clusters mostly wait.
 test-packages:
 	$(GOTEST) -timeout 40m -p $$(($(JOBS) + 1)) ./internal/test/e2e ./internal/test/sim/life ./storage/... $$($(GO) list ./... | grep -v '/internal/test/sim$$')
-	$(GO) test -C scripts/compare -count=1 ./internal/... ./query ./scale
+	$(GO) test -C scripts/compare -count=1 . ./internal/... ./query ./scale
 
 test-sim:
 	$(GO) test -c -vet=off -o bin/test-sim.test ./internal/test/sim
@@ -324,10 +324,14 @@ bench: ## the Go benchmarks of single packages: ONLY=regexp picks some, and ONLY
 bin/scale/dunlin:
 	$(GO) build -ldflags '$(LDFLAGS) -X github.com/dunlindb/dunlin/storage/internal/runs.overrideVariable=RUNS_CONFIG -X github.com/dunlindb/dunlin/node/internal/fitness.trustVariable=TRUST_CLOCK' -o bin/scale/dunlin ./cmd/dunlin
 
+# Each target below runs a sub-command of this program. ARGS=-h lists that sub-command's flags.
+.PHONY: bin/benchmark
+bin/benchmark:
+	$(GO) build -C scripts/compare -o ../../bin/benchmark .
+
 .PHONY: bench-scale
-bench-scale: bin/scale/dunlin ## fill a node, then read, delete, kill, join, back up and check each row: CASES=rows:3M,sensors STEPS=load,check BASELINE=binary ARGS=-h
-	$(GO) build -C scripts/compare -o ../../bin/scale/ ./scale
-	bin/scale/scale $(if $(CASES),-cases $(CASES)) $(if $(STEPS),-steps $(STEPS)) $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
+bench-scale: bin/benchmark bin/scale/dunlin ## fill a node, then read, delete, kill, join, back up and check each row: CASES=rows:3M,sensors STEPS=load,check BASELINE=binary ARGS=-h
+	bin/benchmark scale $(if $(CASES),-cases $(CASES)) $(if $(STEPS),-steps $(STEPS)) $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
 
 bin/query/victoria-logs:
 	GOBIN=$(CURDIR)/bin/query $(GO) install github.com/VictoriaMetrics/VictoriaLogs/app/victoria-logs@v1.52.2
@@ -335,28 +339,25 @@ bin/query/victoria-logs:
 VICTORIA_LOGS ?= bin/query/victoria-logs
 
 .PHONY: bench-query
-bench-query: build $(VICTORIA_LOGS) ## the CPU of queries, beside ClickHouse and VictoriaLogs: EVENTS=3000000 BASELINE=binary VICTORIA_LOGS= ARGS=-h
+bench-query: bin/benchmark build $(VICTORIA_LOGS) ## the CPU of queries, beside ClickHouse and VictoriaLogs: EVENTS=3000000 BASELINE=binary VICTORIA_LOGS= ARGS=-h
 	bash scripts/queries/get.sh chdb
-	$(GO) build -C scripts/compare -o ../../bin/query/ ./query
-	bin/query/query -victoria-logs '$(VICTORIA_LOGS)' $(if $(EVENTS),-events $(EVENTS)) $(if $(BASELINE),-against $(BASELINE)) $(ARGS)
+	bin/benchmark query -victoria-logs '$(VICTORIA_LOGS)' $(if $(EVENTS),-events $(EVENTS)) $(if $(BASELINE),-against $(BASELINE)) $(ARGS)
 
 .PHONY: bench-wide
-bench-wide: bin/scale/dunlin ## CPU for an event with 3, 12 and 30 nodes, at the same total rate: ARGS=-h
-	$(GO) build -C scripts/compare -o ../../bin/wide ./wide
-	bin/wide $(ARGS)
+bench-wide: bin/benchmark bin/scale/dunlin ## CPU for an event with 3, 12 and 30 nodes, at the same total rate: ARGS=-h
+	bin/benchmark wide $(ARGS)
 
 .PHONY: bench-deployment
-bench-deployment: build ## bytes between nodes, a budget of 8 GiB, an event's whole life, and (as root) a network with delays: BASELINE=binary ARGS=-h
-	$(GO) build -C scripts/compare -o ../../bin/deployment ./deployment
-	bin/deployment $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
+bench-deployment: bin/benchmark build ## bytes between nodes, a budget of 8 GiB, an event's whole life, and (as root) a network with delays: BASELINE=binary ARGS=-h
+	bin/benchmark deployment $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
 
 .PHONY: compare
-compare: build ## put the same loads on Dunlin, Cassandra, NATS JetStream and etcd, one at a time: ROUNDS=3 EACH=20s OPEN=1m WARMUP=4m BASELINE=binary ARGS=-h (needs Java 17)
+compare: bin/benchmark build ## put the same loads on Dunlin, Cassandra, NATS JetStream and etcd, one at a time: ROUNDS=3 EACH=20s OPEN=1m WARMUP=4m BASELINE=binary ARGS=-h (needs Java 17)
 	bash scripts/drivers/get.sh cassandra
-	cd scripts/compare && $(GO) build -o ../../bin/compare/ . github.com/nats-io/nats-server/v2
+	cd scripts/compare && $(GO) build -o ../../bin/compare/ github.com/nats-io/nats-server/v2
 	cd scripts/compare && $(GO) build -o ../../bin/compare/etcd go.etcd.io/etcd/server/v3
-	bin/compare/compare -rounds $(or $(ROUNDS),3) -each $(or $(EACH),20s) -open $(or $(OPEN),1m) -warmup $(or $(WARMUP),4m) $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
+	bin/benchmark systems -rounds $(or $(ROUNDS),3) -each $(or $(EACH),20s) -open $(or $(OPEN),1m) -warmup $(or $(WARMUP),4m) $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
 
 .PHONY: charts
-charts: ## make the tables and charts of the benchmarks from their JSON files in DIR=docs/benchmarks
-	$(GO) run -C scripts/compare ./charts $(abspath $(or $(DIR),docs/benchmarks))
+charts: bin/benchmark ## make the tables and charts of the benchmarks from their JSON files in DIR=docs/benchmarks
+	bin/benchmark charts $(if $(DIR),-dir $(DIR))

@@ -1,193 +1,92 @@
-// Compare puts the same loads on three nodes of Dunlin, Cassandra, NATS JetStream and etcd,
-// and measures what clients see and what the servers spend.
-//
-//	make compare ROUNDS=3 EACH=20s
-//
-// Machines are noisy, so the systems take turns under each load, while the others are paused. They
-// share this machine with the clients. Work that a turn leaves, such as compactions, is awaited and counted.
+// Compare runs the benchmarks that start real servers, each as a sub-command. It runs in the root
+// of the repository, and the Makefile builds it as bin/benchmark, with the servers that it needs.
+// docs/benchmarks/README.md describes the methods.
 package main
 
 import (
 	"context"
-	"debug/buildinfo"
 	"errors"
 	"flag"
 	"fmt"
+	"io"
+	"log"
 	"os"
 	"os/signal"
-	"path/filepath"
-	"regexp"
 	"slices"
-	"strings"
 	"syscall"
-	"time"
 
-	"github.com/dunlindb/dunlin/bench"
-	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
-	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
+	"github.com/dunlindb/dunlin/scripts/compare/deployment"
+	"github.com/dunlindb/dunlin/scripts/compare/query"
+	"github.com/dunlindb/dunlin/scripts/compare/scale"
+	"github.com/dunlindb/dunlin/scripts/compare/systems"
+	"github.com/dunlindb/dunlin/scripts/compare/wide"
 )
 
-type options struct {
-	dunlin, baseline, servers, jars, out string
-	only, loads                          *regexp.Regexp
-	rounds, nodes                        int
-	each, eachWrite, open, warmup        time.Duration
-	stored, budget                       int64
+type command struct {
+	name, summary string
+	// define adds the command's flags, and returns what runs it once they are parsed.
+	define func(*flag.FlagSet) func(context.Context) error
 }
 
-const smallBudget = 160 << 20
+var commands = []command{
+	{"systems", "the same loads on Dunlin, Cassandra, NATS JetStream and etcd", systems.Command},
+	{"query", "the CPU of queries, beside ClickHouse and VictoriaLogs", query.Command},
+	{"scale", "a node with many bytes, rows or files", scale.Command},
+	{"wide", "the CPU for an event as a cluster grows", wide.Command},
+	{"deployment", "an event's whole life, bytes between nodes, a large budget, and a network with delays", deployment.Command},
+	{"charts", "tables and charts from the saved results of systems and scale", charts},
+}
 
 func main() {
-	o := options{only: regexp.MustCompile(""), loads: regexp.MustCompile(""), budget: smallBudget}
-	flag.StringVar(&o.dunlin, "dunlin", "bin/dunlin", "Dunlin's binary")
-	flag.StringVar(&o.baseline, "baseline", "", "an older binary of Dunlin, which is measured too: by HTTP with -budget, and by CQL with its default budget")
-	flag.Var((*units.Size)(&o.budget), "budget", "memory.budget of the systems that have a budget in their name; the others have the default")
-	flag.IntVar(&o.nodes, "nodes", 3, "nodes and replicas of each system: 3, or 1 for Dunlin alone")
-	flag.StringVar(&o.servers, "servers", "bin/compare", "directory with the binaries of NATS and etcd")
-	flag.StringVar(&o.jars, "cassandra", "bin/drivers/cassandra", "directory with Cassandra's jars")
-	flag.StringVar(&o.out, "out", "bin/compare", "directory for the results and, during the run, for the servers' data")
-	flag.TextVar(o.only, "only", regexp.MustCompile(""), "compare only the systems that match this `regexp`:\n"+systemHelp())
-	flag.TextVar(o.loads, "loads", regexp.MustCompile(""), "run only the loads that match this `regexp`. An open loop also runs the load above it, which gives it its rate:\n"+loadHelp())
-	flag.IntVar(&o.rounds, "rounds", 3, "measurements of each system under each load")
-	flag.DurationVar(&o.each, "each", 20*time.Second, "duration of a measurement")
-	flag.DurationVar(&o.eachWrite, "each-write", 0, "duration of a measurement that writes events (default: that of -each)")
-	flag.DurationVar(&o.open, "open", time.Minute, "duration of a load at a fixed rate (an open loop), which each system gets once")
-	flag.DurationVar(&o.warmup, "warmup", 4*time.Minute, "longest warm-up of Cassandra under each load; it ends sooner once the JIT compiler is nearly idle")
-	flag.Int64Var(&o.stored, "stored", 600_000, "events that each system holds when it is read")
-	flag.Parse()
+	log.SetFlags(0)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, &o)
+	status := run(ctx, os.Args[1:], os.Stderr)
 	stop()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "compare:", err)
-		os.Exit(1)
-	}
+	os.Exit(status)
 }
 
-func run(ctx context.Context, o *options) error {
-	if o.rounds < 1 || o.each <= 0 || o.eachWrite < 0 || o.open <= 0 || o.warmup <= 0 || o.stored < 1 {
-		return errors.New("-rounds, -each, -each-write, -open, -warmup and -stored must be above 0")
+// run returns the exit status: 1 if a command has failed, and 2 if the arguments cannot be parsed.
+func run(ctx context.Context, args []string, stderr io.Writer) int {
+	top := flag.NewFlagSet("benchmark", flag.ContinueOnError)
+	top.SetOutput(stderr)
+	top.Usage = func() { usage(stderr) }
+	if err := top.Parse(args); err != nil {
+		return parseStatus(err)
 	}
-	if o.nodes != 1 && o.nodes != 3 {
-		return fmt.Errorf("-nodes is %d: give 1 or 3", o.nodes)
+	i := slices.IndexFunc(commands, func(c command) bool { return c.name == top.Arg(0) })
+	if i < 0 {
+		usage(stderr)
+		return 2
 	}
-	chosen := choose(slices.Concat(loads, cqlLoads), o.loads)
-	if len(chosen) == 0 {
-		return fmt.Errorf("no load matches -loads %s", o.loads)
+	flags := flag.NewFlagSet("benchmark "+commands[i].name, flag.ContinueOnError)
+	flags.SetOutput(stderr)
+	measure := commands[i].define(flags)
+	if err := flags.Parse(top.Args()[1:]); err != nil {
+		return parseStatus(err)
 	}
-	if err := os.MkdirAll(o.out, 0o755); err != nil {
-		return err
+	if flags.NArg() > 0 {
+		fmt.Fprintf(stderr, "%s: %q is not a flag: -h lists the flags\n", flags.Name(), flags.Arg(0))
+		return 2
 	}
-	// Not in /tmp, which is often in memory, where a sync costs nothing.
-	dir, err := os.MkdirTemp(o.out, "data-")
-	if err != nil {
-		return err
+	if err := measure(ctx); err != nil {
+		fmt.Fprintf(stderr, "%s: %v\n", flags.Name(), err)
+		return 1
 	}
-	defer func() { _ = os.RemoveAll(dir) }()
-	var running []*system
-	for _, s := range systems(o) {
-		if !o.only.MatchString(s.name) || !slices.ContainsFunc(chosen, s.takes) {
-			continue
-		}
-		pauseAll(running)
-		defer s.stop()
-		if err := s.launch(ctx, o, dir); err != nil {
-			return fmt.Errorf("start %s: %w", s.name, err)
-		}
-		running = append(running, s)
-	}
-	if len(running) == 0 {
-		return fmt.Errorf("no system that matches -only %s takes these loads", o.only)
-	}
-	all := &report.Compared{Machine: report.Machine(), Versions: versions(o, running), Nodes: o.nodes, Each: o.each.String(), Open: o.open.String()}
-	if o.eachWrite > 0 {
-		all.EachWrite = o.eachWrite.String()
-	}
-	if all.DefaultBudget, err = servers.DefaultBudget(o.dunlin); err != nil {
-		return err
-	}
-	for i, l := range chosen {
-		if ctx.Err() != nil {
-			break
-		}
-		running = stopFinished(running, chosen[i:])
-		if failed := l.forgetReads(ctx, o, running, dir); failed != nil {
-			err = errors.Join(err, failed)
-			break
-		}
-		err = errors.Join(err, l.run(ctx, o, running, all))
-	}
-	fmt.Print("\n", all.Table())
-	return errors.Join(err, ctx.Err(), all.Render(o.out))
+	return 0
 }
 
-// forgetReads restarts the systems that were read, before the first load that writes. A process
-// keeps memory that it no longer needs, which would count for the writes. A JVM goes on: its heap
-// has a fixed size, and a restart would discard its compiled code.
-func (l load) forgetReads(ctx context.Context, o *options, running []*system, dir string) error {
-	for _, s := range running {
-		if l.mode != bench.Write || !s.filled || s.jvm {
-			continue
-		}
-		pauseAll(running)
-		if err := s.relaunch(ctx, o, dir); err != nil {
-			return fmt.Errorf("restart %s: %w", s.name, err)
-		}
+// parseStatus prints nothing, because the flag set has already done so.
+func parseStatus(err error) int {
+	if errors.Is(err, flag.ErrHelp) {
+		return 0
 	}
-	return nil
+	return 2
 }
 
-func systemHelp() string {
-	var names []string
-	for _, s := range systems(&options{budget: smallBudget, nodes: 3}) {
-		names = append(names, "  "+s.name)
+func usage(w io.Writer) {
+	fmt.Fprint(w, "usage: benchmark COMMAND [FLAGS]\n\n")
+	for _, c := range commands {
+		fmt.Fprintf(w, "  %-11s %s\n", c.name, c.summary)
 	}
-	return strings.Join(names, "\n")
-}
-
-func loadHelp() string {
-	var names []string
-	for _, l := range slices.Concat(loads, cqlLoads) {
-		names = append(names, "  "+l.name)
-		if l.open != "" {
-			names = append(names, "  "+l.open)
-		}
-	}
-	return strings.Join(names, "\n")
-}
-
-// stopFinished frees the memory of the systems that take none of the remaining loads, and returns the others.
-func stopFinished(running []*system, remaining []load) (needed []*system) {
-	for _, s := range running {
-		if slices.ContainsFunc(remaining, s.takes) {
-			needed = append(needed, s)
-		} else {
-			s.stop()
-		}
-	}
-	return needed
-}
-
-// versions names the servers of the running systems.
-func versions(o *options, running []*system) (names []string) {
-	runs := func(name string) bool {
-		return slices.ContainsFunc(running, func(s *system) bool { return strings.HasPrefix(s.name, name) })
-	}
-	if version, err := servers.DunlinVersion(o.dunlin); err == nil && runs("Dunlin") {
-		names = append(names, version)
-	}
-	if version, err := servers.DunlinVersion(o.baseline); err == nil && runs("Baseline") {
-		names = append(names, version+" as the baseline")
-	}
-	jars, _ := filepath.Glob(filepath.Join(o.jars, "cassandra-all-*.jar"))
-	if len(jars) > 0 && runs("Cassandra") {
-		names = append(names, "Cassandra "+strings.TrimSuffix(strings.TrimPrefix(filepath.Base(jars[0]), "cassandra-all-"), ".jar"))
-	}
-	for _, server := range []struct{ system, binary string }{{"JetStream", "nats-server"}, {"etcd", "etcd"}} {
-		if info, err := buildinfo.ReadFile(filepath.Join(o.servers, server.binary)); err == nil && runs(server.system) {
-			names = append(names, server.binary+" "+info.Main.Version)
-		}
-	}
-	return names
+	fmt.Fprint(w, "\nbenchmark COMMAND -h lists a command's flags.\n")
 }

@@ -1,4 +1,4 @@
-package main
+package deployment
 
 import (
 	"context"
@@ -41,15 +41,12 @@ type cluster struct {
 
 func (v variant) start(ctx context.Context, o *options, number int) (*servers.Dunlin, error) {
 	const firstNetwork = 90
-	hosts, err := servers.FreeHosts(firstNetwork+number, "7483")
-	if err != nil {
-		return nil, err
-	}
 	dir, err := os.MkdirTemp(o.dir, "")
 	if err != nil {
 		return nil, err
 	}
-	return servers.StartDunlinOn(ctx, v.binary, dir, hosts[:v.nodes], v.flags...)
+	hosts := servers.Hosts(firstNetwork+number, 1, v.nodes)
+	return servers.Cluster{Binary: v.binary, Dir: dir, Hosts: hosts, Flags: v.flags}.Start(ctx)
 }
 
 // compare gives each variant the same requests in turns, and prints the costs as ratios to the first.
@@ -128,14 +125,11 @@ func printCosts(ctx context.Context, clusters []*cluster, events float64) error 
 			return fmt.Errorf("%s: the %d replicas have applied only %.3f rows for an event", c.title, len(c.Hosts), copies)
 		}
 		var total float64
-		var ratios []float64
-		for round, cpu := range c.cpu {
+		for _, cpu := range c.cpu {
 			total += cpu
-			ratios = append(ratios, cpu/clusters[0].cpu[round])
 		}
-		slices.Sort(ratios)
-		fmt.Printf("| %s | %.0f | %.1f | %.2f (%.2f–%.2f) |\n", c.title, each("dunlin_transport_sent_bytes_total"), total*1e6/events,
-			report.Median(ratios), ratios[len(ratios)/4], ratios[len(ratios)*3/4])
+		fmt.Printf("| %s | %.0f | %.1f | %s |\n", c.title, each("dunlin_transport_sent_bytes_total"), total*1e6/events,
+			report.Ratio(c.cpu, clusters[0].cpu))
 	}
 	return nil
 }

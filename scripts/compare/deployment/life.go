@@ -1,4 +1,4 @@
-package main
+package deployment
 
 import (
 	"context"
@@ -79,7 +79,7 @@ func compareLives(ctx context.Context, o *options, streams, budget string) error
 	}
 	fmt.Print("| | | ratio |")
 	for i := range figures[0] {
-		fmt.Printf(" %.2f |", figures[1][i]/figures[0][i])
+		fmt.Printf(" %s |", report.Ratio(figures[1][i:i+1], figures[0][i:i+1]))
 	}
 	fmt.Println()
 	return nil

@@ -1,4 +1,4 @@
-package main
+package deployment
 
 import (
 	"context"
@@ -113,7 +113,8 @@ func startLinked(ctx context.Context, o *options, roundTrip func(a, b int) time.
 		Enter: network.Enter, Client: c.client,
 		Flags: map[string][]string{networkHosts[farNode]: {"--datacenter=datacenter2"}},
 	}
-	c.Dunlin, err = placement.StartDunlin(ctx, o.dunlin, dir, slices.Clone(networkHosts[:nearNodes]), networkFlags...)
+	hosts := slices.Clone(networkHosts[:nearNodes])
+	c.Dunlin, err = servers.Cluster{Binary: o.dunlin, Dir: dir, Hosts: hosts, Flags: networkFlags, Placement: &placement}.Start(ctx)
 	if err != nil {
 		network.Close()
 		return nil, err
@@ -165,7 +166,7 @@ func (r *rivals) print(title string) {
 	for _, row := range r.rows {
 		plain, delayed := row.values[0], row.values[1]
 		if len(plain) > 0 && len(delayed) > 0 {
-			fmt.Printf("| %s | %s | %s | %s |\n", row.title, rounded(report.Median(plain)), rounded(report.Median(delayed)), ratioOf(delayed, plain))
+			fmt.Printf("| %s | %s | %s | %s |\n", row.title, rounded(report.Median(plain)), rounded(report.Median(delayed)), report.Ratio(delayed, plain))
 		}
 	}
 }
@@ -175,22 +176,6 @@ func rounded(value float64) string {
 		return fmt.Sprintf("%.0f", value)
 	}
 	return fmt.Sprintf("%.2f", value)
-}
-
-// ratioOf formats the median of the rounds' ratios.
-func ratioOf(delayed, plain []float64) string {
-	var ratios []float64
-	for round := range min(len(delayed), len(plain)) {
-		if plain[round] == 0 {
-			return ""
-		}
-		ratios = append(ratios, delayed[round]/plain[round])
-	}
-	slices.Sort(ratios)
-	if len(ratios) == 1 {
-		return rounded(ratios[0])
-	}
-	return fmt.Sprintf("%.2f (%.2f–%.2f)", report.Median(ratios), ratios[len(ratios)/4], ratios[len(ratios)*3/4])
 }
 
 // roundTripTo measures the link from the first node to another.

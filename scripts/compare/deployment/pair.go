@@ -1,4 +1,4 @@
-package main
+package deployment
 
 import (
 	"context"
@@ -252,16 +252,7 @@ func (p *pair) once(ctx context.Context, title string, do func(*pairNode) (cpu t
 
 // printPairRow takes each node's seconds, by round.
 func printPairRow(title string, cpu [2][]float64) {
-	var ratios []float64
-	for round := range cpu[0] {
-		ratios = append(ratios, cpu[1][round]/cpu[0][round])
-	}
-	slices.Sort(ratios)
-	fmt.Printf("| %s | %.2f | %.2f | %.2f", title, report.Median(cpu[0])*1e3, report.Median(cpu[1])*1e3, report.Median(ratios))
-	if len(ratios) > 1 {
-		fmt.Printf(" (%.2f–%.2f)", ratios[len(ratios)/4], ratios[len(ratios)*3/4])
-	}
-	fmt.Println(" |")
+	fmt.Printf("| %s | %.2f | %.2f | %s |\n", title, report.Median(cpu[0])*1e3, report.Median(cpu[1])*1e3, report.Ratio(cpu[1], cpu[0]))
 }
 
 func mean(values []float64) (sum float64) {

@@ -1,4 +1,4 @@
-package main
+package query
 
 import (
 	"context"
@@ -29,11 +29,8 @@ type dunlin struct {
 }
 
 func startDunlin(ctx context.Context, binary, dir string, hosts []string, flags ...string) (dunlin, error) {
-	if err := servers.CheckFree(hosts, "7483"); err != nil {
-		return dunlin{}, err
-	}
 	flags = append(flags, fmt.Sprint("--replication-factor=", len(hosts)))
-	cluster, err := servers.StartDunlinOn(ctx, binary, dir, hosts, flags...)
+	cluster, err := servers.Cluster{Binary: binary, Dir: dir, Hosts: hosts, Flags: flags}.Start(ctx)
 	return dunlin{Dunlin: cluster, level: "one"}, err
 }
 

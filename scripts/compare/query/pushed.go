@@ -1,4 +1,4 @@
-package main
+package query
 
 import (
 	"encoding/binary"

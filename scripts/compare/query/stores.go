@@ -1,4 +1,4 @@
-package main
+package query
 
 import (
 	"context"
@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 
 // store is a directory in which one system keeps one data set.
@@ -91,12 +93,7 @@ const (
 	linesHost    = 50
 )
 
-func (b *bench) hosts(first, count int) (hosts []string) {
-	for i := range count {
-		hosts = append(hosts, fmt.Sprintf("127.0.%d.%d", b.network, first+i))
-	}
-	return hosts
-}
+func (b *bench) hosts(first, count int) []string { return servers.Hosts(b.network, first, count) }
 
 func (b *bench) newStore(name string, d *dataset, program string) *store {
 	return &store{name: name, data: d, dir: filepath.Join(b.keep, d.String(), name), program: program, batch: 1000, writers: 4, settling: 20 * time.Second}

@@ -1,9 +1,8 @@
-package main
+package query
 
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -32,7 +31,7 @@ func (b *bench) newTable(title string, d *dataset, sides ...string) *table {
 
 func (t *table) print(w io.Writer) {
 	columns := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(columns, "\n%s\t%s\t%s ÷ %s\trange\n", t.title, strings.Join(t.sides, "\t"), t.sides[0], t.sides[1])
+	fmt.Fprintf(columns, "\n%s\t%s\t%s ÷ %s (quartiles)\n", t.title, strings.Join(t.sides, "\t"), t.sides[0], t.sides[1])
 	for _, r := range t.rows {
 		fmt.Fprintf(columns, "%s\t%s\n", r.title, strings.Join(r.cells(len(t.sides)), "\t"))
 	}
@@ -42,22 +41,13 @@ func (t *table) print(w io.Writer) {
 	}
 }
 
-// cells returns the medians of the sides, and the median and range of the rounds' ratios.
+// cells returns the medians of the sides, and their ratio.
 func (r row) cells(sides int) (cells []string) {
 	if r.sides == nil {
-		return append(make([]string, sides+1), "FAILED")
+		return append(make([]string, sides), "FAILED")
 	}
 	for _, side := range r.sides {
 		cells = append(cells, fmt.Sprintf("%.1f", report.Median(side)))
 	}
-	var ratios []float64
-	for round, measured := range r.sides[0] {
-		ratios = append(ratios, measured/r.sides[1][round])
-	}
-	ratio := report.Median(ratios)
-	spread := ""
-	if len(ratios) > 1 {
-		spread = fmt.Sprintf("%.2f–%.2f", slices.Min(ratios), slices.Max(ratios))
-	}
-	return append(cells, fmt.Sprintf("%.3f", ratio), spread)
+	return append(cells, report.Ratio(r.sides[0], r.sides[1]))
 }

@@ -59,7 +59,9 @@ func TestCluster(t *testing.T) {
 	}
 	must(t, db.Load(slices.Values(visible)))
 
-	cluster, err := servers.StartDunlin(t.Context(), root+"/bin/dunlin", t.TempDir(), 83, servers.SmallBudget)
+	cluster, err := servers.Cluster{
+		Binary: root + "/bin/dunlin", Dir: t.TempDir(), Hosts: servers.Hosts(83, 1, 3), Flags: []string{servers.SmallBudget},
+	}.Start(t.Context())
 	must(t, err)
 	defer cluster.Kill()
 	c, err := client.New(client.Config{Nodes: cluster.URLs()})

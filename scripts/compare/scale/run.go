@@ -1,4 +1,4 @@
-package main
+package scale
 
 import (
 	"context"
@@ -63,8 +63,7 @@ func needsStreams(step string) bool {
 
 // runCase takes new clusters through all steps, and deletes their data.
 func (s *session) runCase(ctx context.Context, l load) (err error) {
-	// Not in /tmp, which is often in memory, where a sync costs nothing.
-	dir, err := os.MkdirTemp(s.out, "data-")
+	dir, err := servers.NewDir(s.out, "data-")
 	if err != nil {
 		return err
 	}

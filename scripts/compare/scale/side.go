@@ -1,4 +1,4 @@
-package main
+package scale
 
 import (
 	"bytes"
@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -51,12 +50,9 @@ func (s *session) newSide(ctx context.Context, which int, dir string, events *ge
 		return nil, err
 	}
 	d.spare = hosts[s.nodes:]
-	nodesDir := filepath.Join(d.dir, "nodes")
-	if err := os.MkdirAll(nodesDir, 0o700); err != nil {
-		return nil, err
-	}
-	d.Dunlin, err = servers.StartDunlinOn(ctx, s.binaries[which], nodesDir, hosts[:s.nodes:s.nodes],
-		fmt.Sprintf("--memory-budget=%dKiB", s.budget>>10), "--replication-factor="+strconv.Itoa(s.nodes))
+	flags := []string{fmt.Sprintf("--memory-budget=%dKiB", s.budget>>10), "--replication-factor=" + strconv.Itoa(s.nodes)}
+	cluster := servers.Cluster{Binary: s.binaries[which], Dir: filepath.Join(d.dir, "nodes"), Hosts: hosts[:s.nodes:s.nodes], Flags: flags}
+	d.Dunlin, err = cluster.Start(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +69,7 @@ func (o *options) hosts(which int) (hosts []string, err error) {
 		hosts = append(hosts, address.String())
 		address = address.Next()
 	}
-	return hosts, servers.CheckFree(hosts, "7483")
+	return hosts, servers.CheckFree(hosts, servers.AdminPort)
 }
 
 // reading is the counters of the nodes, which start at 0 with their processes.

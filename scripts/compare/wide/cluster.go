@@ -1,10 +1,9 @@
-package main
+package wide
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -52,17 +51,10 @@ func (t turn) String() string {
 func startCluster(ctx context.Context, o *options, parent string, firstHost, size int) (*cluster, error) {
 	var hosts []string
 	for i := range size {
-		host := fmt.Sprintf("%s.%d", o.network, firstHost+i)
-		if err := checkFree(host); err != nil {
-			return nil, err
-		}
-		hosts = append(hosts, host)
+		hosts = append(hosts, fmt.Sprintf("%s.%d", o.network, firstHost+i))
 	}
-	dir, err := os.MkdirTemp(parent, "")
-	if err != nil {
-		return nil, err
-	}
-	nodes, err := servers.StartDunlinOn(ctx, o.dunlin, dir, hosts, servers.SmallBudget)
+	dir := filepath.Join(parent, hosts[0])
+	nodes, err := servers.Cluster{Binary: o.dunlin, Dir: dir, Hosts: hosts, Flags: []string{servers.SmallBudget}}.Start(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -72,18 +64,6 @@ func startCluster(ctx context.Context, o *options, parent string, firstHost, siz
 		return nil, err
 	}
 	return c, nil
-}
-
-// checkFree keeps the load away from other machines, and from somebody else's cluster.
-func checkFree(host string) error {
-	if !net.ParseIP(host).IsLoopback() {
-		return fmt.Errorf("%s is not a loopback address: give a -network such as 127.0.70", host)
-	}
-	l, err := net.Listen("tcp", net.JoinHostPort(host, "7483"))
-	if err != nil {
-		return fmt.Errorf("%w: stop the server there, or give another -network", err)
-	}
-	return l.Close()
 }
 
 // warmUp lets the nodes open their connections and grow their heaps and memtables.

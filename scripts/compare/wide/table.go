@@ -1,4 +1,4 @@
-package main
+package wide
 
 import (
 	"fmt"
@@ -20,29 +20,23 @@ func quantile(values []float64, q float64) float64 {
 	return slices.Sorted(slices.Values(values))[int(q*float64(len(values)-1)+0.5)]
 }
 
-func medianOf(turns []turn, of func(turn) float64) float64 {
-	var values []float64
+func byRound(turns []turn, of func(turn) float64) (values []float64) {
 	for _, t := range turns {
 		values = append(values, of(t))
 	}
-	return report.Median(values)
+	return values
 }
 
-// costRatio is the median of the rounds' ratios, in which the machine's drift cancels.
-func costRatio(turns, base []turn) float64 {
-	var ratios []float64
-	for i := range turns {
-		ratios = append(ratios, turns[i].cpu/base[i].cpu)
-	}
-	return report.Median(ratios)
-}
+func medianOf(turns []turn, of func(turn) float64) float64 { return report.Median(byRound(turns, of)) }
+
+func cpuOf(t turn) float64 { return t.cpu }
 
 // table returns the medians of the rounds as Markdown.
 func table(o *options, clusters []*cluster) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n%d streams, up to %d batches in flight, %d rounds of %s. All nodes and the client on one machine: %s.\n\n",
 		logs.Streams, o.callers, o.rounds, o.each, report.Machine())
-	b.WriteString("| load | nodes | CPU for an event, µs | ratio | events a second | p50, ms | p99, ms | frames for 100 events | commits for 100 events | |\n")
+	b.WriteString("| load | nodes | CPU for an event, µs | ratio (quartiles) | events a second | p50, ms | p99, ms | frames for 100 events | commits for 100 events | |\n")
 	b.WriteString("|" + strings.Repeat("---|", 10) + "\n")
 	for _, l := range o.loads {
 		rounds := len(clusters[0].turns[l.name]) // the smallest cluster goes last, so all have had these
@@ -51,15 +45,15 @@ func table(o *options, clusters []*cluster) string {
 		}
 		for _, c := range clusters {
 			turns := c.turns[l.name][:rounds]
-			ratio := costRatio(turns, clusters[0].turns[l.name])
+			ratio := report.Ratio(byRound(turns, cpuOf), byRound(clusters[0].turns[l.name], cpuOf))
 			rate := medianOf(turns, func(t turn) float64 { return t.rate })
 			base := medianOf(clusters[0].turns[l.name], func(t turn) float64 { return t.rate })
 			note := ""
 			if max(rate, base) > rateSpread*min(rate, base) {
 				note = "**not comparable**: the rates differ"
 			}
-			fmt.Fprintf(&b, "| %s | %d | %.1f | %.2f | %.0f | %.1f | %.1f | %.1f | %.1f | %s |\n", l.title, len(c.Hosts),
-				medianOf(turns, func(t turn) float64 { return t.cpu }), ratio, rate,
+			fmt.Fprintf(&b, "| %s | %d | %.1f | %s | %.0f | %.1f | %.1f | %.1f | %.1f | %s |\n", l.title, len(c.Hosts),
+				medianOf(turns, cpuOf), ratio, rate,
 				medianOf(turns, func(t turn) float64 { return t.p50 }), medianOf(turns, func(t turn) float64 { return t.p99 }),
 				medianOf(turns, func(t turn) float64 { return t.frames }), medianOf(turns, func(t turn) float64 { return t.commits }), note)
 		}

@@ -51,6 +51,7 @@ func (s *Scale) writeCosts(b *strings.Builder, c *Case) {
 	b.WriteString("\n| cost | baseline | candidate | ratio |\n|---|---|---|---|\n")
 	for i, was := range s.costs(c, Baseline) {
 		is := candidate[i]
-		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", is.name, short(was.value), short(is.value), short(is.value/was.value))
+		ratio := Ratio([]float64{is.value}, []float64{was.value})
+		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", is.name, short(was.value), short(is.value), ratio)
 	}
 }

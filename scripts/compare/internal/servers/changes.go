@@ -25,6 +25,9 @@ func (d *Dunlin) CrashAll(ctx context.Context) error {
 
 // Join adds a node, and waits until it has received its ranges, however long that takes.
 func (d *Dunlin) Join(ctx context.Context, host string) error {
+	if err := d.placement.checkFree(host); err != nil {
+		return err
+	}
 	node := len(d.Hosts)
 	d.Hosts = append(d.Hosts, host)
 	p, err := d.launch(node, nil)

@@ -34,6 +34,9 @@ type Dunlin struct {
 // startLimit is long because bench-wide may start a hundred nodes on a few cores.
 const startLimit = 10 * time.Minute
 
+// AdminPort is the port by which a benchmark finds that a host has a node.
+const AdminPort = "7483"
+
 // SmallBudget is the flag for the least default budget. The default follows the machine, so a
 // benchmark with many nodes, or one that compares releases, has to set a budget.
 const SmallBudget = "--memory-budget=160MiB"
@@ -41,25 +44,35 @@ const SmallBudget = "--memory-budget=160MiB"
 // adminClient does not ask for compression, which would count as the nodes' CPU.
 var adminClient = &http.Client{Transport: &http.Transport{DisableCompression: true}}
 
-// StartDunlin creates a cluster of three nodes in dir, on 127.0.network.1 to 3.
-func StartDunlin(ctx context.Context, binary, dir string, network int, flags ...string) (*Dunlin, error) {
-	hosts, err := FreeHosts(network, "7483")
-	if err != nil {
-		return nil, err
-	}
-	return StartDunlinOn(ctx, binary, dir, hosts, flags...)
+// Cluster says how to start Dunlin. Every benchmark starts its nodes this way.
+type Cluster struct {
+	Binary string
+	Dir    string   // for the nodes' data and logs; data from an earlier start is kept
+	Hosts  []string // each gets a node
+	Flags  []string
+	// Placement is nil for the machine's own network.
+	Placement *Placement
 }
 
-// StartDunlin is StartDunlinOn for the hosts of a placement.
-func (p Placement) StartDunlin(ctx context.Context, binary, dir string, hosts []string, flags ...string) (*Dunlin, error) {
+// Start returns when the cluster uses the newest formats of its binary.
+func (c Cluster) Start(ctx context.Context) (*Dunlin, error) {
+	if c.Placement == nil {
+		c.Placement = &local
+	}
+	if err := c.Placement.checkFree(c.Hosts...); err != nil {
+		return nil, err
+	}
+	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
+		return nil, err
+	}
 	token, err := invite.NewToken(rand.Reader)
 	if err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(filepath.Join(dir, "join-token"), []byte(token), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(c.Dir, "join-token"), []byte(token), 0o600); err != nil {
 		return nil, err
 	}
-	d := &Dunlin{Hosts: hosts, binary: binary, dir: dir, flags: flags, placement: p}
+	d := &Dunlin{Hosts: c.Hosts, binary: c.Binary, dir: c.Dir, flags: c.Flags, placement: *c.Placement}
 	if err := d.start(ctx, nil); err != nil {
 		d.Kill()
 		return nil, err
@@ -165,7 +178,7 @@ func (d *Dunlin) Admin(ctx context.Context, node int, path string) ([]byte, erro
 
 // AdminRequest sends a request to a node's admin port. Its content is JSON, or empty.
 func (d *Dunlin) AdminRequest(ctx context.Context, node int, method, path, content string) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+d.Hosts[node]+":7483"+path, strings.NewReader(content))
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+d.Hosts[node]+":"+AdminPort+path, strings.NewReader(content))
 	if err != nil {
 		return nil, err
 	}

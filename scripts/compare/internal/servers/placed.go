@@ -1,9 +1,6 @@
 package servers
 
-import (
-	"context"
-	"net/http"
-)
+import "net/http"
 
 // Placement puts the nodes of a cluster into a network of their own.
 type Placement struct {
@@ -13,15 +10,18 @@ type Placement struct {
 	Client *http.Client
 	// Flags are those that only one host gets.
 	Flags map[string][]string
+
+	shared bool // other programs may have servers in this network
 }
 
 // local is the machine's own network.
-var local = Placement{Enter: func(_ string, do func() error) error { return do() }, Client: adminClient}
+var local = Placement{Enter: func(_ string, do func() error) error { return do() }, Client: adminClient, shared: true}
 
-// StartDunlinOn creates a cluster in dir, with a node on each host. It returns when the cluster
-// uses the newest formats of its binary.
-func StartDunlinOn(ctx context.Context, binary, dir string, hosts []string, flags ...string) (*Dunlin, error) {
-	return local.StartDunlin(ctx, binary, dir, hosts, flags...)
+func (p Placement) checkFree(hosts ...string) error {
+	if !p.shared {
+		return nil
+	}
+	return CheckFree(hosts, AdminPort)
 }
 
 // StartAgain starts a node that was stopped, and does not wait for it.

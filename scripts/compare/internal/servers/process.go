@@ -142,18 +142,30 @@ func FreePorts(n int) (ports []int, err error) {
 	return ports, nil
 }
 
-// FreeHosts returns three loopback addresses, 127.0.network.1 to 3, on which a port is unused.
-func FreeHosts(network int, port string) (hosts []string, err error) {
-	for i := range 3 {
-		hosts = append(hosts, fmt.Sprintf("127.0.%d.%d", network, i+1))
+// NewDir creates a directory for servers' data, and its parent. The parent should not be /tmp,
+// which is often in memory, where a sync costs nothing.
+func NewDir(parent, prefix string) (string, error) {
+	if err := os.MkdirAll(parent, 0o755); err != nil {
+		return "", err
 	}
-	return hosts, CheckFree(hosts, port)
+	return os.MkdirTemp(parent, prefix)
 }
 
-// CheckFree checks that a port is unused on each host. Otherwise the load could go to somebody
-// else's cluster.
+// Hosts returns consecutive loopback addresses, from 127.0.network.first on.
+func Hosts(network, first, count int) (hosts []string) {
+	for i := range count {
+		hosts = append(hosts, fmt.Sprintf("127.0.%d.%d", network, first+i))
+	}
+	return hosts
+}
+
+// CheckFree checks that each host is a loopback address on which a port is unused. Otherwise the
+// load could go to another machine, or to somebody else's cluster.
 func CheckFree(hosts []string, port string) error {
 	for _, host := range hosts {
+		if !net.ParseIP(host).IsLoopback() {
+			return fmt.Errorf("%s is not a loopback address: give one in 127.0.0.0/8", host)
+		}
 		l, err := net.Listen("tcp", net.JoinHostPort(host, port))
 		if err != nil {
 			return fmt.Errorf("%w: stop the server there, or run in another network namespace", err)

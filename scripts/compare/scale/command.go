@@ -1,9 +1,9 @@
-// Scale measures what a node costs when it holds many bytes, rows or files, and checks that it
+// Package scale measures what a node costs when it holds many bytes, rows or files, and checks that it
 // still has every row. docs/benchmarks/README.md describes the method.
 //
 //	make bench-scale CASES=bytes:50GB STEPS=load,read,delete,kill,check
 //	make bench-scale CASES=scattered,grouped BASELINE=/path/to/dunlin
-package main
+package scale
 
 import (
 	"context"
@@ -33,26 +33,25 @@ type options struct {
 	sweepLimit, steadyFor   time.Duration
 }
 
-func main() {
+// Command defines the benchmark's flags, and returns what runs it once they are parsed.
+func Command(flags *flag.FlagSet) func(context.Context) error {
 	o := options{budget: 160 << 20}
-	flag.StringVar(&o.binaries[report.Candidate], "dunlin", "bin/scale/dunlin", "the binary to measure")
-	flag.StringVar(&o.binaries[report.Baseline], "baseline", "", "a binary to compare it with. Link it as the Makefile links bin/scale/dunlin")
-	flag.StringVar(&o.out, "out", "bin/scale", "directory for the results and, during the run, for the nodes' data")
-	flag.StringVar(&o.cases, "cases", "bytes,rows,files", "what to load, each with an optional size, as in bytes:50GB,rows:80M:\n"+caseHelp())
-	flag.StringVar(&o.steps, "steps", allSteps, "what to do in each case, in order. A step may be repeated. Further steps are "+moreSteps)
-	flag.StringVar(&o.runs, "runs", "", "JSON that overrides the sizes of runs, in place of a case's own: fields of runs.Config")
-	flag.TextVar(&o.host, "host", netip.MustParseAddr("127.0.99.1"), "loopback address of the first node; the others get the following ones")
-	flag.IntVar(&o.nodes, "nodes", 1, "nodes before the join; each has every row")
-	flag.Var((*units.Size)(&o.budget), "budget", "memory.budget of each node")
-	flag.DurationVar(&o.sweepLimit, "sweep-limit", 2*time.Minute, "how long the step sweep waits; its CPU is then a lower bound")
-	flag.DurationVar(&o.steadyFor, "steady", 10*time.Minute, "how long the step steady writes")
-	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
-	err := run(ctx, &o)
-	stop()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "scale:", err)
-		os.Exit(1)
+	flags.StringVar(&o.binaries[report.Candidate], "dunlin", "bin/scale/dunlin", "the binary to measure")
+	flags.StringVar(&o.binaries[report.Baseline], "baseline", "", "a binary to compare it with. Link it as the Makefile links bin/scale/dunlin")
+	flags.StringVar(&o.out, "out", "bin/scale", "directory for the results and, during the run, for the nodes' data")
+	flags.StringVar(&o.cases, "cases", "bytes,rows,files", "what to load, each with an optional size, as in bytes:50GB,rows:80M:\n"+caseHelp())
+	flags.StringVar(&o.steps, "steps", allSteps, "what to do in each case, in order. A step may be repeated. Further steps are "+moreSteps)
+	flags.StringVar(&o.runs, "runs", "", "JSON that overrides the sizes of runs, in place of a case's own: fields of runs.Config")
+	flags.TextVar(&o.host, "host", netip.MustParseAddr("127.0.99.1"), "loopback address of the first node; the others get the following ones")
+	flags.IntVar(&o.nodes, "nodes", 1, "nodes before the join; each has every row")
+	flags.Var((*units.Size)(&o.budget), "budget", "memory.budget of each node")
+	flags.DurationVar(&o.sweepLimit, "sweep-limit", 2*time.Minute, "how long the step sweep waits; its CPU is then a lower bound")
+	flags.DurationVar(&o.steadyFor, "steady", 10*time.Minute, "how long the step steady writes")
+	return func(ctx context.Context) error {
+		// A run whose terminal or pipe has closed must still delete its data, which may fill the disk.
+		ctx, stop := signal.NotifyContext(ctx, syscall.SIGHUP, syscall.SIGPIPE)
+		defer stop()
+		return run(ctx, &o)
 	}
 }
 

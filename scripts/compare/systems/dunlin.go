@@ -1,4 +1,4 @@
-package main
+package systems
 
 import (
 	"bytes"
@@ -21,12 +21,9 @@ import (
 // startDunlin starts a cluster on 127.0.network.x, with the default settings except for flags.
 func startDunlin(binary string, network int, connect func(context.Context, *system, *servers.Dunlin) error, flags ...string) func(context.Context, *system, *options, string) error {
 	return func(ctx context.Context, s *system, o *options, dir string) error {
-		hosts, err := servers.FreeHosts(network, "7483")
-		if err != nil {
-			return err
-		}
+		hosts := servers.Hosts(network, 1, o.nodes)
 		replicas := fmt.Sprint("--replication-factor=", o.nodes)
-		cluster, err := servers.StartDunlinOn(ctx, binary, dir, hosts[:o.nodes], append(flags, replicas)...)
+		cluster, err := servers.Cluster{Binary: binary, Dir: dir, Hosts: hosts, Flags: append(flags, replicas)}.Start(ctx)
 		if err != nil {
 			return err
 		}

@@ -1,7 +1,7 @@
-// Query measures what queries cost beside ClickHouse and VictoriaLogs, and how they slow appends.
+// Package query measures what queries cost beside ClickHouse and VictoriaLogs, and how they slow appends.
 // It checks every answer against the generator of the events.
 // docs/benchmarks/README.md describes the method. It runs in the root of the repository.
-package main
+package query
 
 import (
 	"context"
@@ -10,12 +10,12 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 
 type options struct {
@@ -41,57 +41,52 @@ type bench struct {
 	failures error
 }
 
-func main() {
-	log.SetFlags(log.Ltime)
-	o, err := parseOptions()
-	if err != nil {
-		log.Fatal("query: ", err)
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err = run(ctx, o)
-	stop()
-	if err != nil {
-		log.Fatal("query: ", err)
+// Command defines the benchmark's flags, and returns what runs it once they are parsed.
+func Command(flags *flag.FlagSet) func(context.Context) error {
+	o := new(options)
+	flags.StringVar(&o.dunlin, "dunlin", "bin/dunlin", "the binary")
+	flags.StringVar(&o.baseline, "against", "", "another binary of Dunlin, whose ingest, disk space and point reads are compared too")
+	flags.StringVar(&o.release, "release", "", "a binary that answers the questions on pushed lines in place of -against")
+	flags.StringVar(&o.victoriaLogs, "victoria-logs", "bin/query/victoria-logs", "the binary of VictoriaLogs; empty leaves it out")
+	flags.StringVar(&o.keep, "keep", "", "directory that keeps the stores; a later run loads only those whose program or settings changed")
+	flags.BoolVar(&o.reuse, "reuse", false, "use kept stores that another build of -dunlin has loaded; ingest and disk are then that build's")
+	flags.StringVar(&o.profiles, "profiles", "", "directory for a CPU profile of each question, taken in an extra measurement")
+	flags.DurationVar(&o.profileFor, "profile-for", 3*time.Second, "duration of a profile")
+	flags.Int64Var(&o.events, "events", 3_000_000, "number of sealed events")
+	flags.Int64Var(&o.budget, "budget", 1024, "memory budget of a node, in MiB")
+	flags.IntVar(&o.network, "network", 84, "the servers use 127.0.N.x")
+	flags.IntVar(&o.rounds, "rounds", 3, "measurements of each side of a comparison")
+	flags.IntVar(&o.coldRounds, "cold-rounds", 3, "the same with cold caches, where each measurement takes a restart")
+	flags.DurationVar(&o.each, "each", 250*time.Millisecond, "least duration of a measurement; a question is repeated, and its cost is the mean")
+	flags.DurationVar(&o.appendFor, "append-for", 4*time.Second, "duration of a measurement of appends")
+	listFlag(flags, &o.parts, "parts", "what to measure; writes needs -against", []string{"search", "lines", "writes", "quorum", "scale", "appends"})
+	listFlag(flags, &o.shapeNames, "shapes", "shapes of the events; quorum, scale and appends use only the first", namesOf(shapes, func(s shape) string { return s.name }))
+	listFlag(flags, &o.questionNames, "questions", "what to ask; those from trace on are of the part lines", slices.Concat(
+		namesOf(newDataset(shapes[0], leastEvents).questions(), func(q question) string { return q.name }),
+		namesOf(newDataset(pushedShape, leastEvents).lineQuestions(), func(q lineQuestion) string { return q.name })))
+	return func(ctx context.Context) error {
+		log.SetFlags(log.Ltime)
+		if err := o.check(); err != nil {
+			return err
+		}
+		return run(ctx, o)
 	}
 }
 
-func parseOptions() (*options, error) {
-	o := new(options)
-	flag.StringVar(&o.dunlin, "dunlin", "bin/dunlin", "the binary")
-	flag.StringVar(&o.baseline, "against", "", "another binary of Dunlin, whose ingest, disk space and point reads are compared too")
-	flag.StringVar(&o.release, "release", "", "a binary that answers the questions on pushed lines in place of -against")
-	flag.StringVar(&o.victoriaLogs, "victoria-logs", "bin/query/victoria-logs", "the binary of VictoriaLogs; empty leaves it out")
-	flag.StringVar(&o.keep, "keep", "", "directory that keeps the stores; a later run loads only those whose program or settings changed")
-	flag.BoolVar(&o.reuse, "reuse", false, "use kept stores that another build of -dunlin has loaded; ingest and disk are then that build's")
-	flag.StringVar(&o.profiles, "profiles", "", "directory for a CPU profile of each question, taken in an extra measurement")
-	flag.DurationVar(&o.profileFor, "profile-for", 3*time.Second, "duration of a profile")
-	flag.Int64Var(&o.events, "events", 3_000_000, "number of sealed events")
-	flag.Int64Var(&o.budget, "budget", 1024, "memory budget of a node, in MiB")
-	flag.IntVar(&o.network, "network", 84, "the servers use 127.0.N.x")
-	flag.IntVar(&o.rounds, "rounds", 3, "measurements of each side of a comparison")
-	flag.IntVar(&o.coldRounds, "cold-rounds", 3, "the same with cold caches, where each measurement takes a restart")
-	flag.DurationVar(&o.each, "each", 250*time.Millisecond, "least duration of a measurement; a question is repeated, and its cost is the mean")
-	flag.DurationVar(&o.appendFor, "append-for", 4*time.Second, "duration of a measurement of appends")
-	listFlag(&o.parts, "parts", "what to measure; writes needs -against", []string{"search", "lines", "writes", "quorum", "scale", "appends"})
-	listFlag(&o.shapeNames, "shapes", "shapes of the events; quorum, scale and appends use only the first", namesOf(shapes, func(s shape) string { return s.name }))
-	listFlag(&o.questionNames, "questions", "what to ask; those from trace on are of the part lines", slices.Concat(
-		namesOf(newDataset(shapes[0], leastEvents).questions(), func(q question) string { return q.name }),
-		namesOf(newDataset(pushedShape, leastEvents).lineQuestions(), func(q lineQuestion) string { return q.name })))
-	flag.Parse()
+// check refuses options that cannot be measured, and leaves out a part that lacks its binary.
+func (o *options) check() error {
 	if o.baseline == "" {
 		o.parts = slices.DeleteFunc(o.parts, func(part string) bool { return part == "writes" })
 	}
 	switch {
-	case flag.NArg() > 0:
-		return nil, errors.New("give no arguments, only flags")
 	case len(o.parts) == 0:
-		return nil, errors.New("the part writes needs -against")
+		return errors.New("the part writes needs -against")
 	case (o.has("quorum") || o.has("appends")) && len(o.questions(newDataset(shapes[0], leastEvents))) == 0:
-		return nil, errors.New("the parts quorum and appends need a question that is not on pushed lines")
+		return errors.New("the parts quorum and appends need a question that is not on pushed lines")
 	case o.events < leastEvents || o.rounds < 1 || o.coldRounds < 0 || min(o.profileFor, o.appendFor) < time.Second:
-		return nil, fmt.Errorf("give -events of at least %d, -rounds of at least 1, and -profile-for and -append-for of at least 1s", leastEvents)
+		return fmt.Errorf("give -events of at least %d, -rounds of at least 1, and -profile-for and -append-for of at least 1s", leastEvents)
 	}
-	return o, nil
+	return nil
 }
 
 // leastEvents covers the 15 minutes of the shortest question.
@@ -105,9 +100,9 @@ func namesOf[T any](all []T, name func(T) string) (names []string) {
 }
 
 // listFlag defines a flag that chooses among names, with commas. The default is all of them.
-func listFlag(chosen *[]string, name, usage string, all []string) {
+func listFlag(flags *flag.FlagSet, chosen *[]string, name, usage string, all []string) {
 	*chosen = all
-	flag.Func(name, usage+" (default "+strings.Join(all, ",")+")", func(list string) error {
+	flags.Func(name, usage+" (default "+strings.Join(all, ",")+")", func(list string) error {
 		*chosen = strings.Split(list, ",")
 		for _, item := range *chosen {
 			if !slices.Contains(all, item) {
@@ -126,7 +121,7 @@ func (o *options) questions(d *dataset) []question {
 }
 
 func run(ctx context.Context, o *options) (err error) {
-	scratch, err := os.MkdirTemp("bin", "query-")
+	scratch, err := servers.NewDir("bin", "query-")
 	if err != nil {
 		return err
 	}

@@ -1,24 +1,23 @@
-// Charts makes the tables and charts of the benchmarks from the JSON files in a directory.
-//
-//	make charts DIR=docs/benchmarks
 package main
 
 import (
+	"context"
 	"errors"
+	"flag"
+	"fmt"
 	"io/fs"
-	"log"
-	"os"
 	"path/filepath"
 
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 )
 
-func main() {
-	log.SetFlags(0)
-	if len(os.Args) != 2 {
-		log.Fatal("usage: charts DIRECTORY")
-	}
-	dir, found := os.Args[1], false
+func charts(flags *flag.FlagSet) func(context.Context) error {
+	dir := flags.String("dir", "docs/benchmarks", "directory with the JSON files, which gets the tables and charts")
+	return func(context.Context) error { return render(*dir) }
+}
+
+func render(dir string) error {
+	found := false
 	for file, results := range map[string]interface{ Render(string) error }{
 		report.ComparedFile: new(report.Compared),
 		report.ScaleFile:    new(report.Scale),
@@ -31,11 +30,12 @@ func main() {
 			err = results.Render(dir)
 		}
 		if err != nil {
-			log.Fatal(err)
+			return err
 		}
 		found = true
 	}
 	if !found {
-		log.Fatalf("%s has neither %s nor %s: copy them there from bin/compare and bin/scale", dir, report.ComparedFile, report.ScaleFile)
+		return fmt.Errorf("%s has neither %s nor %s: copy them there from bin/compare and bin/scale", dir, report.ComparedFile, report.ScaleFile)
 	}
+	return nil
 }

@@ -1,4 +1,4 @@
-package main
+package systems
 
 import (
 	"context"
@@ -66,8 +66,8 @@ func startCassandra(ctx context.Context, s *system, o *options, dir string) erro
 	if len(agents) == 0 {
 		return fmt.Errorf(`%s lacks Cassandra's jars: run "scripts/drivers/get.sh cassandra"`, o.jars)
 	}
-	hosts, err := servers.FreeHosts(64, "9042")
-	if err != nil {
+	hosts := servers.Hosts(64, 1, 3)
+	if err := servers.CheckFree(hosts, "9042"); err != nil {
 		return err
 	}
 	ports, err := servers.FreePorts(len(hosts)) // of JMX

@@ -1,10 +1,10 @@
-// Wide measures what an event costs the nodes as the cluster grows. It starts clusters of several
+// Package wide measures what an event costs the nodes as the cluster grows. It starts clusters of several
 // sizes on this machine, and gives them the same loads at the same total rate, in turns. Unless a
 // rate is given, the largest cluster goes first, as fast as it can, and the others get its rate.
 //
 // Each cluster has three replicas, and each write waits for a quorum. The cost is the CPU time of
 // all nodes until the events are sealed, without what they use when idle.
-package main
+package wide
 
 import (
 	"context"
@@ -13,12 +13,12 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"os/signal"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 
 type options struct {
@@ -32,64 +32,57 @@ type options struct {
 	each    time.Duration
 }
 
-func main() {
-	log.SetFlags(0)
-	o, err := parseOptions()
-	if err != nil {
-		log.Fatal("wide: ", err)
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err = run(ctx, o)
-	stop()
-	if err != nil {
-		log.Fatal("wide: ", err)
+// Command defines the benchmark's flags, and returns what runs it once they are parsed.
+func Command(flags *flag.FlagSet) func(context.Context) error {
+	o := new(options)
+	flags.StringVar(&o.dunlin, "dunlin", "bin/scale/dunlin", "the binary")
+	flags.StringVar(&o.dir, "dir", "bin", "directory below which the nodes keep their data during the run")
+	flags.StringVar(&o.network, "network", "127.0.70", "the first three parts of the nodes' loopback addresses")
+	flags.StringVar(&o.profiles, "profiles", "", "directory for the nodes' CPU profiles; they add to the measured cost")
+	flags.Float64Var(&o.rate, "rate", 0, "events a second, for all nodes together; 0 is the most that the largest cluster takes")
+	flags.IntVar(&o.callers, "callers", 64, "most batches in flight")
+	flags.IntVar(&o.rounds, "rounds", 3, "measurements of each load on each cluster; 0 measures only the idle nodes")
+	flags.DurationVar(&o.each, "each", 5*time.Second, "how long a measurement writes")
+	sizes := flags.String("nodes", "3,12,30", "sizes of the clusters; ratios are to the smallest")
+	names := flags.String("loads", "http,batch", "the loads, from "+strings.Join(loadNames(), ", "))
+	return func(ctx context.Context) error {
+		if err := o.parse(*sizes, *names); err != nil {
+			return err
+		}
+		return run(ctx, o)
 	}
 }
 
-func parseOptions() (*options, error) {
-	o := new(options)
-	flag.StringVar(&o.dunlin, "dunlin", "bin/scale/dunlin", "the binary")
-	flag.StringVar(&o.dir, "dir", "bin", "directory below which the nodes keep their data during the run")
-	flag.StringVar(&o.network, "network", "127.0.70", "the first three parts of the nodes' loopback addresses")
-	flag.StringVar(&o.profiles, "profiles", "", "directory for the nodes' CPU profiles; they add to the measured cost")
-	flag.Float64Var(&o.rate, "rate", 0, "events a second, for all nodes together; 0 is the most that the largest cluster takes")
-	flag.IntVar(&o.callers, "callers", 64, "most batches in flight")
-	flag.IntVar(&o.rounds, "rounds", 3, "measurements of each load on each cluster; 0 measures only the idle nodes")
-	flag.DurationVar(&o.each, "each", 5*time.Second, "how long a measurement writes")
-	sizes := flag.String("nodes", "3,12,30", "sizes of the clusters; ratios are to the smallest")
-	names := flag.String("loads", "http,batch", "the loads, from "+strings.Join(loadNames(), ", "))
-	flag.Parse()
-	if o.rate < 0 || o.callers < 1 || o.rounds < 0 || o.each < time.Second || flag.NArg() > 0 {
-		return nil, errors.New("give -rate and -rounds of at least 0, -callers of at least 1, -each of at least 1s, and no arguments")
+// parse checks the options, and completes them with the lists of sizes and loads.
+func (o *options) parse(sizes, names string) error {
+	if o.rate < 0 || o.callers < 1 || o.rounds < 0 || o.each < time.Second {
+		return errors.New("give -rate and -rounds of at least 0, -callers of at least 1, and -each of at least 1s")
 	}
 	hosts := 0
-	for text := range strings.SplitSeq(*sizes, ",") {
+	for text := range strings.SplitSeq(sizes, ",") {
 		size, err := strconv.Atoi(text)
 		hosts += size
 		if err != nil || size < replicas || hosts > 254 {
-			return nil, fmt.Errorf("-nodes %s: give sizes of at least %d, and at most 254 nodes in all", *sizes, replicas)
+			return fmt.Errorf("-nodes %s: give sizes of at least %d, and at most 254 nodes in all", sizes, replicas)
 		}
 		o.sizes = append(o.sizes, size)
 	}
 	slices.Sort(o.sizes)
-	for name := range strings.SplitSeq(*names, ",") {
+	for name := range strings.SplitSeq(names, ",") {
 		i := slices.Index(loadNames(), name)
 		if i < 0 {
-			return nil, fmt.Errorf("-loads: %q is not one of %s", name, strings.Join(loadNames(), ", "))
+			return fmt.Errorf("-loads: %q is not one of %s", name, strings.Join(loadNames(), ", "))
 		}
 		o.loads = append(o.loads, loads[i])
 	}
-	return o, nil
+	return nil
 }
 
 func run(ctx context.Context, o *options) (err error) {
 	if err := configureSealing(o.dunlin); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(o.dir, 0o755); err != nil {
-		return err
-	}
-	dir, err := os.MkdirTemp(o.dir, "wide-")
+	dir, err := servers.NewDir(o.dir, "wide-")
 	if err != nil {
 		return err
 	}
