@@ -22,6 +22,7 @@ UNCACHED := ./internal/test/e2e ./internal/test/tidy
 # Go reports a skipped test only with -v.
 REPORT_SKIPPED = @[ "$$(id -u)" = 0 ] || echo "SKIPPED for lack of root: the tests that create network namespaces or mount file systems (internal/test/e2e)"
 
+# The list must fit on a screen, so one line may name related targets. TestHelpFitsOnAScreen has the limits.
 .PHONY: help
 help:
 	@awk -F':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -42,15 +43,16 @@ $(CONSOLE)/node_modules: $(CONSOLE)/package-lock.json
 	npm ci --prefix $(CONSOLE) --loglevel error --no-audit --no-fund --ignore-scripts
 	touch $@
 
+# The bundle goes into internal/console/static.
 .PHONY: console console-lint console-test
-console: $(CONSOLE)/node_modules ## build the web console into internal/console/static, which is committed (needs Node 20.19)
+console: $(CONSOLE)/node_modules ## build the web console, which is committed; console-lint and console-test check it (need Node 20.19)
 	npm run --silent --prefix $(CONSOLE) build
 
 # Unless VERSION is given, scripts/dist/version.sh derives one that packages accept.
 GIVEN_VERSION = $(if $(filter file,$(origin VERSION)),,$(VERSION))
 
 .PHONY: dist publish
-dist: ## build archives, packages, the image, the chart and the clients into dist/: VERSION=0.3.0 PLATFORMS=linux/amd64 SIGN=key
+dist: ## archives, packages, image, chart and clients, in dist/: VERSION=0.3.0 PLATFORMS=linux/amd64 SIGN=key
 	VERSION='$(GIVEN_VERSION)' PLATFORMS='$(PLATFORMS)' SIGN='$(SIGN)' scripts/dist/build.sh
 
 # Publish dist/ for the tag at HEAD. The release workflow runs this; the script lists its variables.
@@ -65,7 +67,7 @@ clean: ## remove what was built and the development cluster's data
 
 # The two parts run side by side, because real clusters mostly wait.
 .PHONY: test test-cached test-uncached
-test: vet ## the quick tests that an edit concerns, and those with real clusters: FRESH=1 runs all; needs only Go and a C compiler
+test: vet ## the quick tests that an edit concerns, and those with real clusters: FRESH=1 runs all
 	@$(MAKE) --no-print-directory --keep-going -j 2 test-cached test-uncached
 	$(REPORT_SKIPPED)
 
@@ -78,7 +80,7 @@ test-uncached:
 	$(GOTEST) -short -timeout 15m -p 1 $(UNCACHED)
 
 .PHONY: test-all test-packages test-sim
-test-all: lint test-packages test-sim ## all tests that need only Go and a C compiler, the long ones too; its parts are test-packages and test-sim
+test-all: lint test-packages test-sim ## all tests that need only Go and a C compiler; its parts are test-packages and test-sim
 	$(REPORT_SKIPPED)
 
 # One more package runs than there are cores: real clusters mostly wait.
@@ -90,18 +92,19 @@ test-sim:
 	$(GO) test -c -vet=off -o bin/test-sim.test ./internal/test/sim
 	cd internal/test/sim && ../../../scripts/each-test.sh ../../../bin/test-sim.test $(JOBS)
 
+# The house rules are tests: internal/test/tidy.
 .PHONY: vet
-vet: ## gofmt and go vet (the house rules are tests: internal/test/tidy)
+vet:
 	@unformatted=$$(find . -path ./bin -prune -o -name node_modules -prune -o -name '*.go' -exec "$$($(GO) env GOROOT)/bin/gofmt" -l {} +) || exit 1; \
 	  if [ -n "$$unformatted" ]; then echo "run gofmt on:"; echo "$$unformatted"; exit 1; fi
 	$(LAZY_GC) $(GO) vet -tags surface ./...
 
 .PHONY: lint
-lint: vet ## vet and staticcheck
+lint: vet ## gofmt, go vet and staticcheck; vet runs only the first two
 	$(LAZY_GC) $(GO) tool staticcheck -tags surface ./...
 
 .PHONY: audit
-audit: ## known vulnerabilities, by govulncheck and npm audit; fails if it cannot reach their databases: VULNDB=URL
+audit: ## known vulnerabilities, by govulncheck and npm audit; fails without their databases: VULNDB=URL
 	VULNDB='$(VULNDB)' bash scripts/audit.sh
 
 # The simulator is missing because it runs on one thread, and internal/test/e2e because its nodes are processes.
@@ -115,8 +118,7 @@ CONCURRENT := ./admin ./antientropy/... ./batchlog ./bench ./bounds ./catalog ./
 .PHONY: race race-core
 race: RACED = $(CONCURRENT)
 race-core: RACED = ./bounds ./hlc ./internal/conc/... ./membership ./transport
-race: ## the race detector: the tests of the packages with goroutines, and whole nodes under load
-race-core: ## the part of race that CI runs for every commit: a few packages, and whole nodes under load
+race: ## the race detector, on packages and on whole nodes under load; race-core is the part for each commit
 race race-core:
 	$(GOTEST) -race -short -timeout 40m $(RACED)
 	$(GO) build -race -o bin/dunlin-race ./cmd/dunlin
@@ -132,12 +134,12 @@ fuzz: ## each fuzzer for FUZZ=20s or for FUZZ=2000x inputs: ONLY=regexp picks so
 	done
 
 .PHONY: chaos
-chaos: build ## kill, stop and restart nodes of a real cluster for CHAOS=2m, under dunlin bench soak: SEED=k fixes the faults
+chaos: build ## kill, stop and restart real nodes under load: CHAOS=2m; SEED=k fixes the faults
 	$(GO) test ./internal/test/e2e -run TestChaos -count=1 -v -timeout 20m -args -chaos $(CHAOS) $(if $(SEED),-chaos-seed $(SEED))
 
 # The linker flag lets the tests make runs small, so that power losses meet seals and merges.
 .PHONY: disks
-disks: ## cut the power under real nodes, and give them read errors and hangs, on a file system in memory: CUTS=16 SEED=k (needs root and FUSE)
+disks: ## power cuts, read errors and hangs under real nodes: CUTS=16 SEED=k (needs root and FUSE)
 	$(GOTEST) ./internal/test/e2e -run '^TestDisk' -v -timeout 60m -args -must-mount -cuts $(or $(CUTS),16) -cuts-seed $(or $(SEED),1) \
 	  -linker-flags '-X github.com/dunlindb/dunlin/storage/internal/runs.overrideVariable=RUNS_CONFIG'
 
@@ -148,7 +150,7 @@ SIM_backup := -test.run '^TestBackupSeeds$$'
 SIM = bin/sim.test -test.v -test.timeout 60m $(or $(SIM_$(or $(KIND),faults)),$(error KIND is '$(KIND)': give faults, layout or backup))
 
 .PHONY: sim
-sim: ## simulate a cluster under KIND=faults, layout or backup: SEEDS=20 runs seeds 1 to 20, SEED=k prints the faults of one
+sim: ## simulate a cluster: KIND=faults, layout or backup; SEEDS=20 runs seeds 1 to 20, SEED=k shows one
 	@[ '$(SEEDS)' -ge 1 ] 2>/dev/null || { echo "SEEDS is '$(SEEDS)': give a number above 0, such as 20" >&2; exit 2; }
 	$(GO) test -c -vet=off -o bin/sim.test ./internal/test/sim
 ifdef SEED
@@ -160,24 +162,25 @@ else
 	  && rmdir $$logs && echo "no seed failed"
 endif
 
+# bin/soak keeps the history of each life that fails.
 .PHONY: soak
-soak: ## simulate lives of clusters with new seeds, JOBS=n at a time: for FOR=10m, or exactly LIVES=n of them from SEED=k; bin/soak keeps the history of each that fails
+soak: ## simulate lives of clusters with new seeds: FOR=10m, or LIVES=n from SEED=k; JOBS=n at a time
 	$(GO) test -c -vet=off -o bin/life.test ./internal/test/sim/life
 	$(LAZY_GC) LIVES='$(LIVES)' bash scripts/soak.sh bin/life.test $(or $(FOR),10m) $(JOBS) $(SEED)
 
 .PHONY: planted
-planted: ## plant bugs, one at a time: a test must find each. SET=cluster, clients, package or changed; PART=1/3; ONLY=name; MINUTES=10
+planted: ## tests must find planted bugs: SET=cluster, clients, package or changed; PART=1/3 ONLY=name MINUTES=10
 	SET='$(SET)' PART='$(PART)' MINUTES='$(MINUTES)' scripts/planted.sh '$(ONLY)'
 
 .PHONY: compat
-compat: ## hold this tree against each release in scripts/compat/releases: Go API, surface, rolling upgrade; RELEASE=0.4 picks one
+compat: ## hold this tree against each release: Go API, surface, rolling upgrade; RELEASE=0.4 picks one
 	$(LAZY_GC) bash scripts/compat/check.sh
 
 MIGRATED = 0.1:96b2979 $(shell awk '/^[0-9]/ { print $$1 ":" $$2 }' scripts/compat/releases)
 
 # The fixtures of the quick tests are kept from such runs: FIXTURES=1 writes them again.
 .PHONY: migrate
-migrate: ## back up directories that each release's binary has written, restore them, and compare; RELEASE=0.4 picks one
+migrate: ## back up and restore the directories that each release has written; RELEASE=0.4 picks one
 	$(if $(RELEASE),$(if $(filter $(RELEASE):%,$(MIGRATED)),,$(error RELEASE is '$(RELEASE)': give 0.1 or a release in scripts/compat/releases)))
 	set -e; for release in $(MIGRATED); do \
 	  name=$${release%:*}; \
@@ -192,7 +195,7 @@ migrate: ## back up directories that each release's binary has written, restore 
 ##@ Test with other programs
 
 .PHONY: senders
-senders: ## send events with real programs while nodes are killed: Telegraf, the OpenTelemetry collector, syslog-ng, rsyslog, SDKs, loggers for Loki
+senders: ## send events with Telegraf, OpenTelemetry, syslog-ng, rsyslog and Loki's loggers while nodes die
 	bash scripts/senders/get.sh
 	$(GO) test ./internal/test/e2e -run TestSenders -count=1 -v -timeout 20m -args -senders ../../../bin/senders
 
@@ -202,44 +205,50 @@ queries: build ## check queries with ClickHouse, Grafana's LogQL grammar, and th
 	$(GO) test -C scripts/compare -count=1 -v -timeout 20m ./querycheck
 
 .PHONY: drivers
-drivers: ## use CQL with the Go, Python, Node and Java drivers and cqlsh while nodes die, move and join
+drivers: ## four CQL drivers and cqlsh while nodes die, move and join; gocql PROTOCOL=v5 runs gocql's own tests
 	bash scripts/drivers/get.sh
 	$(GO) test ./internal/test/e2e -run TestDrivers -count=1 -v -timeout 20m -args -drivers ../../../bin/drivers
 
 .PHONY: clients
-clients: ## test the Python, Node and Go clients while nodes die: ONLY=regexp picks scenarios; QUICK=1 needs no nodes; BENCH=1 measures
+clients: ## the Python, Node and Go clients while nodes die: ONLY=regexp; QUICK=1 needs none; BENCH=1 measures
 	$(if $(BENCH),,$(LAZY_GC)) ONLY='$(ONLY)' scripts/clients.sh $(if $(BENCH),bench,$(if $(QUICK),quick,$(if $(ONLY),scenarios,quick examples scenarios)))
 
+# gocql's own cluster tests. PROTOCOL=v5 has LZ4 and three nodes, v4 and v3 no compression and one node.
 .PHONY: gocql
-gocql: ## gocql's own cluster tests: PROTOCOL=v5 has LZ4 and three nodes, v4 and v3 no compression and one node
+gocql:
 	$(if $(filter-out v3 v4 v5,$(PROTOCOL)),$(error PROTOCOL is '$(PROTOCOL)': give v3, v4 or v5))
 	bash scripts/drivers/get.sh gocql-tests
 	$(GO) test ./internal/test/e2e -run TestGocql/$(or $(PROTOCOL),v5) -count=1 -v -timeout 30m -args -drivers ../../../bin/drivers
 
+# Cassandra gets the conformance files and random statements.
 .PHONY: cassandra
-cassandra: ## put the conformance files and random statements to a real Cassandra too, and compare (needs Java 17)
+cassandra: ## compare CQL with a real Cassandra; recipes follows the pages on moving and on DuckDB (need Java 17)
 	bash scripts/drivers/get.sh cassandra
 	dir=$$(mktemp -d); bash scripts/drivers/cassandra/node.sh 127.0.78.1 $$dir >bin/cassandra.log 2>&1 & \
 	  trap "kill -9 $$!; wait; rm -rf $$dir" EXIT; trap exit INT TERM; \
 	  $(GO) test ./internal/test/conformance -run TestCassandra -count=1 -v -timeout 30m -args -datadriven-quiet -cassandra 127.0.78.1:9042
 
+# Pekko, JanusGraph, Spring Data, Flyway, cassandra-migration, cqlengine and ScalarDB.
 .PHONY: apps
-apps: ## run Pekko, JanusGraph, Spring Data, Flyway, cassandra-migration, cqlengine and ScalarDB: ONLY=regexp (needs Java 17)
+apps: ## Pekko, JanusGraph, Flyway and more: ONLY=regexp (needs Java 17); also the targets temporal and spark
 	bash scripts/drivers/get.sh apps
 	$(GOTEST) ./internal/test/e2e -run 'TestApps/($(ONLY))' -v -timeout 20m -args -drivers ../../../bin/drivers
 
+# Temporal's own tests of its Cassandra persistence. ONLY=regexp picks some.
 .PHONY: temporal
-temporal: ## Temporal's own tests of its Cassandra persistence: ONLY=regexp
+temporal:
 	bash scripts/drivers/get.sh temporal
 	$(GOTEST) ./internal/test/e2e -run TestTemporal -v -timeout 30m -args -drivers ../../../bin/drivers -temporal-tests '^TestCassandra.*($(ONLY))'
 
+# Write and read a table with Spark's connector. Needs Java 17.
 .PHONY: spark
-spark: ## write and read a table with Spark's connector (needs Java 17)
+spark:
 	bash scripts/drivers/get.sh spark
 	$(GO) test ./internal/test/e2e -run TestSpark -count=1 -v -args -drivers ../../../bin/drivers
 
+# Follow docs/move-from-cassandra.md and docs/duckdb.md with Cassandra, DSBulk and DuckDB.
 .PHONY: recipes
-recipes: ## follow docs/move-from-cassandra.md and docs/duckdb.md with Cassandra, DSBulk and DuckDB (needs Java 17)
+recipes:
 	bash scripts/drivers/get.sh cassandra dsbulk python duckdb
 	$(GOTEST) ./internal/test/e2e -run TestRecipes -v -timeout 20m -args -drivers ../../../bin/drivers
 
@@ -258,21 +267,25 @@ monitoring: ## test the alert rules and the dashboard, with promtool and a real 
 	$(GOTEST) ./internal/test/tidy -run TestAlerts
 	$(GOTEST) ./internal/test/e2e -run 'TestIdleSeries|TestMonitoring' -v -args -prometheus ../../../bin/prometheus
 
+# The cluster restarts with shutdown.delay and without: only the latter may fail requests.
 .PHONY: haproxy
-haproxy: ## restart a cluster behind HAProxy, with shutdown.delay and without: only the latter may fail requests
+haproxy: ## restart a cluster behind HAProxy; nat does so behind port forwarders, with the four drivers
 	bash scripts/proxies/get.sh
 	$(GO) test ./internal/test/e2e -run TestRollingRestartBehindHAProxy -count=1 -v -args -proxies ../../../bin/proxies
 
+# Use the four drivers through port forwarders, while nodes restart and join.
 .PHONY: nat
-nat: ## use the four drivers through port forwarders, while nodes restart and join
+nat:
 	bash scripts/proxies/get.sh
 	bash scripts/drivers/get.sh
 	$(GO) test ./internal/test/e2e -run TestThroughPortMappings -count=1 -v -timeout 20m -args -proxies ../../../bin/proxies -drivers ../../../bin/drivers
 
-console-lint: $(CONSOLE)/node_modules ## check the console's types and style, and that the committed files match its source
+# Check the console's types and style, and that the committed files match its source.
+console-lint: $(CONSOLE)/node_modules
 	npm run --silent --prefix $(CONSOLE) check
 
-console-test: $(CONSOLE)/node_modules build ## test the console in Chromium, against real nodes: SCREENSHOTS=DIR keeps pictures
+# Test the console in Chromium, against real nodes. SCREENSHOTS=DIR keeps pictures.
+console-test: $(CONSOLE)/node_modules build
 	[ -n "$$CHROMIUM" ] || .ci/need chromium
 	SCREENSHOTS='$(abspath $(SCREENSHOTS))' npm test --silent --prefix $(CONSOLE)
 
@@ -281,7 +294,7 @@ deploy-%: export PATH := $(CURDIR)/bin/deploy:$(PATH)
 # Go does not look into a directory whose name begins with a dot.
 DEBIAN := $(CURDIR)/bin/deploy/.debian
 DEPLOYTEST := $(GOTEST) ./internal/test/e2e -v -timeout 30m -dist ../../../dist
-deploy-test: $(addprefix deploy-,$(or $(PART),files systemd image chart go publish)) ## test the artifacts in dist/, or one PART: files, systemd, image, chart, go, publish (needs Debian and root)
+deploy-test: $(addprefix deploy-,$(or $(PART),files systemd image chart go publish)) ## test dist/, or one PART: files, systemd, image, chart, go, publish (needs Debian and root)
 
 # Checksums, licenses, SBOMs, static binaries of each platform, the .rpm, and the clients.
 deploy-files:
@@ -315,8 +328,9 @@ deploy-publish:
 
 ##@ Measure
 
+# ONLY=Growth picks those that compare a job with ten times that job.
 .PHONY: bench
-bench: ## the Go benchmarks of single packages: ONLY=regexp picks some, and ONLY=Growth those that compare a job with ten times that job; BENCHTIME=1x runs each once
+bench: ## the packages' Go benchmarks: ONLY=regexp picks some; BENCHTIME=1x runs each once
 	$(GO) test -p 1 -run '^$$' -bench '$(or $(ONLY),.)' -benchmem $(if $(BENCHTIME),-benchtime $(BENCHTIME)) -timeout 0 ./...
 
 # The linker flags let a benchmark change the sizes of runs, and trust a single clock. The binary is otherwise that of "make build".
@@ -330,7 +344,7 @@ bin/benchmark:
 	$(GO) build -C scripts/compare -o ../../bin/benchmark .
 
 .PHONY: bench-scale
-bench-scale: bin/benchmark bin/scale/dunlin ## fill a node, then read, delete, kill, join, back up and check each row: CASES=rows:3M,sensors STEPS=load,check BASELINE=binary ARGS=-h
+bench-scale: bin/benchmark bin/scale/dunlin ## fill a node, then use and check it: CASES=rows:3M,sensors STEPS=load,check BASELINE=binary ARGS=-h
 	bin/benchmark scale $(if $(CASES),-cases $(CASES)) $(if $(STEPS),-steps $(STEPS)) $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
 
 bin/query/victoria-logs:
@@ -339,7 +353,7 @@ bin/query/victoria-logs:
 VICTORIA_LOGS ?= bin/query/victoria-logs
 
 .PHONY: bench-query
-bench-query: bin/benchmark build $(VICTORIA_LOGS) ## the CPU of queries, beside ClickHouse and VictoriaLogs: EVENTS=3000000 BASELINE=binary VICTORIA_LOGS= ARGS=-h
+bench-query: bin/benchmark build $(VICTORIA_LOGS) ## queries beside ClickHouse and VictoriaLogs: EVENTS=3000000 BASELINE=binary VICTORIA_LOGS= ARGS=-h
 	bash scripts/queries/get.sh chdb
 	bin/benchmark query -victoria-logs '$(VICTORIA_LOGS)' $(if $(EVENTS),-events $(EVENTS)) $(if $(BASELINE),-against $(BASELINE)) $(ARGS)
 
@@ -348,11 +362,12 @@ bench-wide: bin/benchmark bin/scale/dunlin ## CPU for an event with 3, 12 and 30
 	bin/benchmark wide $(ARGS)
 
 .PHONY: bench-deployment
-bench-deployment: bin/benchmark build ## bytes between nodes, a budget of 8 GiB, an event's whole life, and (as root) a network with delays: BASELINE=binary ARGS=-h
+bench-deployment: bin/benchmark build ## an event's life, traffic, a large budget, and (as root) a slow network: BASELINE=binary ARGS=-h
 	bin/benchmark deployment $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
 
+# OPEN=1m is the length of a load at a fixed rate, and WARMUP=4m the longest warm-up of Cassandra.
 .PHONY: compare
-compare: bin/benchmark build ## put the same loads on Dunlin, Cassandra, NATS JetStream and etcd, one at a time: ROUNDS=3 EACH=20s OPEN=1m WARMUP=4m BASELINE=binary ARGS=-h (needs Java 17)
+compare: bin/benchmark build ## beside Cassandra, JetStream and etcd: ROUNDS=3 EACH=20s BASELINE=binary ARGS=-h (needs Java 17)
 	bash scripts/drivers/get.sh cassandra
 	cd scripts/compare && $(GO) build -o ../../bin/compare/ github.com/nats-io/nats-server/v2
 	cd scripts/compare && $(GO) build -o ../../bin/compare/etcd go.etcd.io/etcd/server/v3
