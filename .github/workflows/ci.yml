@@ -1,3 +1,4 @@
+# Runs the required suites of .ci/suites, each as a job of its own. nightly.yml has the others.
 name: ci
 
 on:
@@ -14,9 +15,28 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  ci:
+  list:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90 # .ci/run ends a rotating suite after 70
+    timeout-minutes: 10
+    outputs:
+      suites: ${{ steps.list.outputs.suites }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - id: list
+        run: |
+          suites=$(.ci/run --required)
+          echo "suites=$suites" >>"$GITHUB_OUTPUT"
+
+  suite:
+    needs: list
+    strategy:
+      fail-fast: false # one run reports every failure
+      matrix:
+        suite: ${{ fromJSON(needs.list.outputs.suites) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
     # .ci/run installs Debian's packages as root. Its tests create network namespaces, mount file
     # systems and boot systemd, which takes --privileged. --init reaps the orphans of killed nodes.
     container:
@@ -30,13 +50,15 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # the tests build earlier releases, and the number of commits picks the suites
+          fetch-depth: 0 # the tests build earlier releases
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
           go-version-file: .go-version
-      # conda-forge has SeaweedFS, and builds of the tools that would take minutes to compile.
+      # conda-forge has builds of the tools that would take minutes to compile.
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: .ci/run
+        env:
+          TURN: ${{ matrix.suite }}

@@ -1,4 +1,4 @@
-# Runs every suite, also those for which the run of a commit has no time.
+# Runs every suite, also those that a pull request leaves out.
 name: nightly
 
 on:

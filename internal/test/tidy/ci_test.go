@@ -181,6 +181,20 @@ func TestCIMatrixRunsEveryStepOnce(t *testing.T) {
 	requireMade(t, made, targetsOf(t, "commit", "rotation", "nightly")...)
 }
 
+// A pull request runs .ci/run with each of these names in TURN.
+func TestCIListsTheRequiredSuites(t *testing.T) {
+	suites := readText(t, suitesPath)
+	list := startCIWith(t, suites, ".ci/run --required", "")
+	requireMade(t, list.finish(0))
+	var names []string
+	if err := json.Unmarshal(list.out.Bytes(), &names); err != nil {
+		t.Fatalf("%v: %s", err, &list.out)
+	}
+	if want := submatches(t, `(?m)^([^#\s]+) +commit `, suites); !slices.Equal(names, want) {
+		t.Errorf("the required suites are\n%q, want\n%q", names, want)
+	}
+}
+
 func TestCIRefusesABadList(t *testing.T) {
 	for _, suites := range []string{
 		"",
@@ -218,9 +232,9 @@ func TestCITurnHasNoLimit(t *testing.T) {
 	}
 }
 
-func TestCIStartsNoRotatingSuiteAfter45Minutes(t *testing.T) {
-	r := startCI(t, "test) takes 44 ;; chaos) takes 1 ;;")
-	made := r.finish(0, "passed +2640 s  make test", "left out +turn 4, disks: .*", "left out +turn 5, spark: make spark")
+func TestCIStartsNoRotatingSuiteAfter20Minutes(t *testing.T) {
+	r := startCI(t, "test) takes 19 ;; chaos) takes 1 ;;")
+	made := r.finish(0, "passed +1140 s  make test", "left out +turn 4, disks: .*", "left out +turn 5, spark: make spark")
 	requireMade(t, made, "test", "lint", "race", "chaos", "sim") // a suite that has started runs its further steps
 }
 

@@ -77,6 +77,7 @@ func readWorkflows(t *testing.T) map[string]string {
 
 // checkWorkflows requires that suites.yml passes only if every suite has passed, that the nightly
 // workflow and the release call it, and that each job that could publish waits for that call.
+// ci.yml must run the required suites in the same way.
 func checkWorkflows(texts map[string]string) error {
 	workflows := map[string]workflow{}
 	for file, text := range texts {
@@ -101,7 +102,12 @@ func checkWorkflows(texts map[string]string) error {
 			return fmt.Errorf("%s does not call the suites", file)
 		}
 	}
-	return checkSuitesWorkflow(workflows["suites.yml"])
+	for file, listFlag := range map[string]string{"suites.yml": "--matrix", "ci.yml": "--required"} {
+		if err := checkSuitesWorkflow(workflows[file], listFlag); err != nil {
+			return fmt.Errorf("%s: %w", file, err)
+		}
+	}
+	return nil
 }
 
 func (w workflow) couldPublish(j job) bool {
@@ -119,26 +125,26 @@ func (w workflow) waitsForSuites(j job) bool {
 	return slices.ContainsFunc(j.Needs, func(name string) bool { return w.Jobs[name].Uses == callOfSuites })
 }
 
-// checkSuitesWorkflow follows the names of the suites from .ci/run --matrix to TURN.
-// TestCIMatrixRunsEveryStepOnce shows that those names run every step of .ci/suites.
-func checkSuitesWorkflow(w workflow) error {
+// checkSuitesWorkflow follows the names of the suites from .ci/run with a flag to TURN.
+// TestCIMatrixRunsEveryStepOnce and TestCIListsTheRequiredSuites show that the names are the right ones.
+func checkSuitesWorkflow(w workflow, listFlag string) error {
 	list, suite := w.Jobs["list"], w.Jobs["suite"]
-	listing := step{ID: "list", Run: "suites=$(.ci/run --matrix)\necho \"suites=$suites\" >>\"$GITHUB_OUTPUT\"\n"}
+	listing := step{ID: "list", Run: "suites=$(.ci/run " + listFlag + ")\necho \"suites=$suites\" >>\"$GITHUB_OUTPUT\"\n"}
 	running := step{Run: ".ci/run", Env: map[string]string{"TURN": "${{ matrix.suite }}"}}
 	switch {
 	case !list.runsOnly(listing) || list.Outputs["suites"] != "${{ steps.list.outputs.suites }}":
-		return errors.New("suites.yml: the job list does not output the matrix of .ci/run")
+		return errors.New("the job list does not output the matrix of .ci/run")
 	case !slices.Contains(suite.Needs, "list") || suite.Strategy.Matrix.Suite != "${{ fromJSON(needs.list.outputs.suites) }}":
-		return errors.New("suites.yml: the job suite has another matrix")
+		return errors.New("the job suite has another matrix")
 	case !suite.runsOnly(running):
-		return errors.New("suites.yml: the job suite does not run its suite")
+		return errors.New("the job suite does not run its suite")
 	case suite.Timeout < 1 || suite.Timeout > 360:
-		return errors.New("suites.yml: the job suite needs a time limit within GitHub's 360 minutes")
+		return errors.New("the job suite needs a time limit within GitHub's 360 minutes")
 	}
 	for _, env := range []map[string]string{w.Env, list.Env, suite.Env} {
 		for name := range env {
 			if !strings.HasPrefix(name, "GIT_CONFIG_") {
-				return fmt.Errorf("suites.yml: the variable %s could change what make runs", name)
+				return fmt.Errorf("the variable %s could change what make runs", name)
 			}
 		}
 	}
@@ -181,8 +187,11 @@ func TestWaysAroundTheSuitesAreFound(t *testing.T) {
 		{"release.yml", call, "uses: ./.github/workflows/ci.yml", "does not wait"},
 		{"release.yml", "jobs:", "jobs:\n  early:\n    steps: [{run: make publish}]", "early could publish"},
 		{"release.yml", "jobs:", "jobs:\n  early:\n    environment: release", "early could publish"},
-		{"ci.yml", "contents: read", "contents: write", "ci could publish"},
+		{"ci.yml", "contents: read", "contents: write", "could publish"},
 		{"ci.yml", "permissions:\n  contents: read", "", "sets no permissions"},
+		{"ci.yml", "--required)", "--matrix)", "ci.yml: the job list does not output the matrix"},
+		{"ci.yml", matrix, `suite: ${{ fromJSON('["test"]') }}`, "ci.yml: the job suite has another matrix"},
+		{"ci.yml", command, command + " || true", "ci.yml: the job suite does not run its suite"},
 		{"nightly.yml", call, "steps: [{run: make soak}]", "does not call the suites"},
 		{"suites.yml", "needs: list", "needs: list\n    continue-on-error: true", "field continue-on-error not found"},
 		{"suites.yml", "needs: list", "needs: list\n    if: github.event_name == 'schedule'", "field if not found"},
