@@ -95,11 +95,11 @@ func (e *Engine) acceptLogs(damaged []string) error {
 	if err := e.recordAccepted(logs); err != nil {
 		return err
 	}
-	e.replay.Damaged = map[string][]uint64{}
-	e.replay.AfterLoss = runs.WithoutRewrites
+	e.files.Replay.Damaged = map[string][]uint64{}
+	e.files.Replay.AfterLoss = runs.WithoutRewrites
 	for _, store := range []string{rowsDir, hintsDir} {
 		dir := filepath.Join(e.cfg.Dir, store)
-		e.replay.Damaged[dir] = logsOfStore(logs, store)
+		e.files.Replay.Damaged[dir] = logsOfStore(logs, store)
 		if err := stopmark.Remove(e.env.FS, dir); err != nil {
 			return fmt.Errorf("storage: remove the mark of a clean stop: %w", err)
 		}
@@ -142,7 +142,7 @@ func (e *Engine) acceptedLogs() (logs []string, err error) {
 // records had them: the store id, which a young store has only in its log, and the checkpoint.
 func (e *Engine) restoreOwnKeys() error {
 	for _, s := range e.stores() {
-		if len(e.replay.Damaged[filepath.Join(e.cfg.Dir, s.name)]) == 0 {
+		if len(e.files.Replay.Damaged[filepath.Join(e.cfg.Dir, s.name)]) == 0 {
 			continue
 		}
 		_, hasID, err := get(s.db, []byte(s.key))

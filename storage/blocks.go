@@ -230,6 +230,6 @@ func (e *Engine) replace(span runs.PhysicalSpan, rewrite func() error) error {
 		return corrupted("storage: drop damaged blocks", err)
 	}
 	e.reclaimLater(append(e.runs.Synopses(span), span))
-	e.pace.resumeAll() // what made compactions fail is gone
+	e.files.Rows.Resume() // what made compactions fail is gone
 	return nil
 }

@@ -135,6 +135,6 @@ func (e *Engine) cut(lower, upper []byte) error {
 	if err != nil {
 		return corrupted("storage: cut", err)
 	}
-	e.pace.resumeAll() // what made compactions fail may be gone
+	e.files.Rows.Resume() // what made compactions fail may be gone
 	return nil
 }

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/dunlindb/dunlin/storage/internal/stopmark"
 )
 
 // makeDir makes a directory that survives a crash: its parent is synced.
@@ -14,7 +16,7 @@ func makeDir(fs FS, dir string) error {
 	if err := fs.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	return syncDir(fs, filepath.Dir(filepath.Clean(dir)))
+	return stopmark.SyncDir(fs, filepath.Dir(filepath.Clean(dir)))
 }
 
 // keepPrivate closes the stores to other accounts, and the data directory too unless it
@@ -38,14 +40,6 @@ func (e *Engine) keepPrivate() error {
 		}
 	}
 	return nil
-}
-
-func syncDir(fs FS, dir string) error {
-	d, err := fs.OpenDir(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }
 
 // explainPermission adds the remedy to an error of access. A container's volume often belongs to root.

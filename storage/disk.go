@@ -78,7 +78,7 @@ func (e *Engine) storedBytes(rows *pebble.Metrics) uint64 {
 // rowStoreBytes is the disk space of the row store, given its metrics. Those have only the lengths of
 // logs, and lack the kept ones.
 func (e *Engine) rowStoreBytes(m *pebble.Metrics) uint64 {
-	return m.DiskSpaceUsage() - m.WAL.PhysicalSize - m.WAL.ObsoletePhysicalSize + e.logs.AllBytes()
+	return m.DiskSpaceUsage() - m.WAL.PhysicalSize - m.WAL.ObsoletePhysicalSize + e.files.Logs.AllBytes()
 }
 
 // deleteReserve is how many bytes must be free for a delete, which is a write to the log too. Deletes

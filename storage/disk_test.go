@@ -16,6 +16,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/pebblefs"
 )
 
 const (
@@ -118,14 +119,13 @@ func TestFailedFlushBacksOff(t *testing.T) {
 			}
 			return nil
 		})
-		e := mustOpen(t, testConfig(), fs)
-		defer e.Close()
+		env := testEnv(fs)
+		env.Simulated = false // the options of a real node, for a store that has no writers to stall
+		e := newEngine(testConfig(), env)
+		defer e.files.Close()
 		cache := pebble.NewCache(mib)
 		defer cache.Unref()
-		e.env.Simulated = false // the options of a real node, for a store that has no writers to stall
-		options := e.smallOptions(cache, 64)
-		e.env.Simulated = true
-		db, err := pebble.Open("other", options)
+		db, err := pebble.Open("other", e.smallOptions(e.files.Hints, cache, 64))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -145,7 +145,7 @@ func TestFailedFlushBacksOff(t *testing.T) {
 		fs.armed.Store(false)
 		select {
 		case <-flushed:
-		case <-time.After(flushPauseMax + time.Second):
+		case <-time.After(pebblefs.FlushPauseMax + time.Second):
 			t.Error("no flush once there is room")
 		}
 	})

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path/filepath"
 	"runtime"
@@ -14,12 +13,11 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/uuid"
 
-	"github.com/dunlindb/dunlin/storage/internal/logfile"
+	"github.com/dunlindb/dunlin/internal/measure/metric"
+	"github.com/dunlindb/dunlin/storage/internal/pebblefs"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
-	"github.com/dunlindb/dunlin/storage/internal/sectors"
 	"github.com/dunlindb/dunlin/storage/internal/stopmark"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -48,15 +46,9 @@ type Engine struct {
 	metrics *metrics
 
 	meta, rows, hints *pebble.DB
-	freshLogs         *freshLogs         // the file system of all stores
-	logs              *logfile.Keeper    // below freshLogs
-	replay            logfile.Replay     // below recorder; unused in a Workspace
-	recorder          *stopmark.Recorder // below logs; nil in a Workspace
-	sectors           *sectors.Watch     // below recorder; nil in a Workspace
+	files             *pebblefs.Stack // nil in a Workspace
 	damaged           damagedFiles
 	lock              *pebble.Lock // of the directory
-	health            io.Closer    // of the watch over slow disk operations; nil in the simulator
-	pace              *scheduler   // of the row store's compactions
 	runs              *runs.Store  // all reads and writes of rows go through it
 	barrier           runs.Barrier
 	format            uint64 // of the directory, at the start
@@ -145,14 +137,12 @@ func newEngine(cfg Config, env Env) *Engine {
 	e.hot = newHotKeys(e)
 	e.heads = newHeadCache(e)
 	e.facts = &Meta{engine: e, turn: make(chan struct{}, 1), checkpointing: make(chan struct{}, 1)}
-	if !env.Simulated {
-		e.env.FS, e.health = vfs.WithDiskHealthChecks(env.FS, diskSlowAfter, nil, e.diskSlow)
-	}
-	e.watchSectors()
-	e.replay.FS = orderedMarkers{e.tableFS()}
-	e.recorder = stopmark.NewRecorder(&e.replay)
-	e.logs = logfile.NewKeeper(e.recorder, e.tableFS(), filepath.Join(cfg.Dir, rowsDir))
-	e.freshLogs = &freshLogs{FS: e.logs}
+	e.files = pebblefs.New(pebblefs.Env{
+		FS: env.FS, Dir: cfg.Dir, RowStore: rowsDir, Logger: env.Logger,
+		Slow: e.diskSlow, Fatal: e.fatal, Simulated: env.Simulated,
+	})
+	e.env.FS = e.files.Disk
+	metric.Add(metric.MustSet(env.Registerer, "dunlin_storage_"), readErrorCollector{e.files.Sectors})
 	if !env.Simulated {
 		return e
 	}
@@ -185,8 +175,8 @@ func (e *Engine) openStores() error {
 		db      **pebble.DB
 		options *pebble.Options
 	}{
-		{metaDir, &e.meta, e.smallOptions(cache, small)},
-		{hintsDir, &e.hints, e.smallOptions(cache, small)},
+		{metaDir, &e.meta, e.smallOptions(e.files.Meta, cache, small)},
+		{hintsDir, &e.hints, e.smallOptions(e.files.Hints, cache, small)},
 		{rowsDir, &e.rows, e.withYields(rowOptions)},
 	} {
 		s.options.ErrorIfNotExists = existing
@@ -210,7 +200,7 @@ func (e *Engine) openStores() error {
 			}
 		}
 	}
-	e.position.open(e.rows, len(e.replay.Damaged) > 0)
+	e.position.open(e.rows, len(e.files.Replay.Damaged) > 0)
 	if err := errors.Join(e.restoreOwnKeys(), e.bulkKeys.load(e.rows), e.openRuns(rowOptions)); err != nil {
 		return err
 	}
@@ -444,7 +434,7 @@ func (e *Engine) markComplete() error {
 	if err := errors.Join(f.Sync(), f.Close()); err != nil {
 		return fmt.Errorf("storage: mark the directory complete: %w", err)
 	}
-	if err := syncDir(e.env.FS, e.cfg.Dir); err != nil {
+	if err := stopmark.SyncDir(e.env.FS, e.cfg.Dir); err != nil {
 		return fmt.Errorf("storage: sync the data directory: %w", err)
 	}
 	return nil

@@ -119,15 +119,15 @@ func (e *Engine) closeStores() error {
 	if e.lock != nil {
 		errs = append(errs, e.lock.Close())
 	}
-	if e.health != nil {
-		errs = append(errs, e.health.Close())
+	if e.files != nil {
+		errs = append(errs, e.files.Close())
 	}
 	return errors.Join(errs...)
 }
 
 // closeStore closes a store, and marks the stop as clean if it is.
 func (e *Engine) closeStore(s store) error {
-	if e.recorder == nil || e.stopped() != nil { // a Workspace, or a fatal error
+	if e.files == nil || e.stopped() != nil { // a Workspace, or a fatal error
 		return s.db.Close()
 	}
 	liveLogs := int(s.db.Metrics().WAL.Files)
@@ -136,7 +136,7 @@ func (e *Engine) closeStore(s store) error {
 	}
 	// Without the mark, the store is as safe as after a crash. So a full disk does not fail the stop.
 	dir := filepath.Join(e.cfg.Dir, s.name)
-	if err := e.recorder.Mark(dir, liveLogs).Write(e.env.FS, dir); err != nil {
+	if err := e.files.Recorder.Mark(dir, liveLogs).Write(e.env.FS, dir); err != nil {
 		e.env.Logger.Warn("storage: could not mark the stop as clean; the next start treats it as a crash", "store", s.name, "error", err)
 	}
 	return nil

@@ -288,7 +288,7 @@ func TestRowsBehindACheckpointAreAnOlderCopy(t *testing.T) {
 func TestWorkspaceAsksTheMarkAndTheCheckpoint(t *testing.T) {
 	cfg := testConfig()
 	cfg.Dir, cfg.DiskReserve = filepath.Join(t.TempDir(), "data"), 0
-	fs := unsyncedFS{linkFS{vfs.Default}}
+	fs := unsyncedDisk()
 	rows := filepath.Join(cfg.Dir, rowsDir)
 	succeed(t, mustOpen(t, cfg, fs).Close())
 	for _, checkpoint := range []bool{false, true} {

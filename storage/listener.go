@@ -10,9 +10,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
 )
 
-// diskSlowAfter is how long one disk operation may take before it is reported.
-const diskSlowAfter = 2 * time.Second
-
 // listener counts and logs what Pebble reports; it is called from Pebble's
 // goroutines and never blocks.
 func (e *Engine) listener() pebble.EventListener {
@@ -58,7 +55,7 @@ func (e *Engine) countDamage(err error) {
 // CorruptReads counts the reads that have met wrong bytes since the start.
 func (e *Engine) CorruptReads() int { return int(e.metrics.corruptReads.Load()) }
 
-// diskSlow hears of operations that take longer than diskSlowAfter.
+// diskSlow hears of operations that take seconds.
 func (e *Engine) diskSlow(info vfs.DiskSlowInfo) {
 	e.metrics.slow.Inc()
 	e.env.Logger.Warn("storage: the disk is slow",

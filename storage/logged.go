@@ -88,7 +88,7 @@ func (e *Engine) replaceFlushedLog(ctx context.Context, file runs.PhysicalSpan) 
 	if err := e.cut(file.Lower, file.Upper); err != nil {
 		return err
 	}
-	newest := e.logs.Newest()
+	newest := e.files.Logs.Newest()
 	flushed, err := e.rows.AsyncFlush()
 	if err != nil {
 		return err

@@ -27,6 +27,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/imitate"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/pebblefs"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -86,8 +87,8 @@ func TestLoggedRowsAreWrittenOnceBeforeTheirSeal(t *testing.T) {
 
 		awaitIdle(t, e)
 		expectSealed(t, RowReader{e}, unwritten)
-		if _, err := fs.Stat(log); err == nil || e.logs.Bytes() > 0 {
-			t.Errorf("%s or %d other bytes of logs are kept after the seal", log, e.logs.Bytes())
+		if _, err := fs.Stat(log); err == nil || e.files.Logs.Bytes() > 0 {
+			t.Errorf("%s or %d other bytes of logs are kept after the seal", log, e.files.Logs.Bytes())
 		}
 	})
 }
@@ -113,8 +114,8 @@ func TestRowsLeaveLogsThatAreNotWorthKeeping(t *testing.T) {
 				t.Errorf("%s: the row is only in %v", name, files)
 			}
 			time.Sleep(11 * time.Second)
-			if e.logs.Bytes() > 0 {
-				t.Errorf("%s: %d bytes of logs are kept", name, e.logs.Bytes())
+			if e.files.Logs.Bytes() > 0 {
+				t.Errorf("%s: %d bytes of logs are kept", name, e.files.Logs.Bytes())
 			}
 			expectSealed(t, RowReader{e}, func(n int) bool { return n >= rows })
 		})
@@ -244,7 +245,7 @@ type unsyncedLogs struct{ vfs.FS }
 func (u unsyncedLogs) Create(path string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	file, err := u.FS.Create(path, category)
 	if isLog(path) && strings.Contains(path, rowsDir) {
-		return unsynced(file, err)
+		return pebblefs.Unsynced(file, err)
 	}
 	return file, err
 }

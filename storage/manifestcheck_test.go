@@ -194,7 +194,7 @@ func TestDamagedManifestIsRefused(t *testing.T) {
 		cfg := testConfig()
 		cfg.Dir = filepath.Join(t.TempDir(), "data")
 		cfg.DiskReserve = 0
-		fs := unsyncedFS{linkFS{vfs.Default}}
+		fs := unsyncedDisk()
 		key := rowKey(t, &plainShape, []byte(name), 1)
 		e := mustOpen(t, cfg, fs)
 		succeed(t, storeOf(e, name).Set(key, liveRow(1), nil))

@@ -156,7 +156,7 @@ func markRaw(b *testing.B, seed uint64) float64 {
 	env.Simulated = false
 	cfg := markConfig(b)
 	e := newEngine(cfg, env)
-	defer e.health.Close()
+	defer e.files.Close()
 	cache := pebble.NewCache(e.memory.total)
 	defer cache.Unref()
 	if err := e.env.FS.MkdirAll(cfg.Dir, 0o755); err != nil {

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"context"
 	"fmt"
 	"runtime"
 	"time"
@@ -9,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 
-	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/storage/internal/pebblefs"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
@@ -29,7 +28,6 @@ const manifestBytes = 1 << 20
 // numbers come from.
 func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options {
 	o := e.baseOptions(cache, openFiles)
-	e.pace = o.Experimental.CompactionScheduler.(*scheduler)
 	o.Merger = e.merger()
 	o.Experimental.SpanPolicyFunc = runs.SpanPolicy(e.bulkKeys.spanPolicy)
 	o.BlockPropertyCollectors = []func() pebble.BlockPropertyCollector{
@@ -37,9 +35,7 @@ func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options 
 		func() pebble.BlockPropertyCollector { return arrivalCollector{arrivals: &e.arrivals} },
 	}
 	o.EventListener.FlushBegin = func(pebble.FlushInfo) { e.flushing.Store(e.written.Load()) }
-	ended := o.EventListener.FlushEnd
-	o.EventListener.FlushEnd = func(info pebble.FlushInfo) {
-		ended(info)
+	o.EventListener.FlushEnd = func(pebble.FlushInfo) {
 		e.flushed.Store(e.flushing.Load())
 		e.bulkKeys.flushEnded()
 		if store := e.openedRuns.Load(); store != nil {
@@ -77,47 +73,33 @@ func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options 
 			o.L0CompactionThreshold = 2
 		}
 	}
+	e.files.Rows.Install(o)
 	return o
 }
 
 // smallOptions are for the meta and hint stores.
-func (e *Engine) smallOptions(cache *pebble.Cache, openFiles int) *pebble.Options {
+func (e *Engine) smallOptions(pacer *pebblefs.Pacer, cache *pebble.Cache, openFiles int) *pebble.Options {
 	o := e.baseOptions(cache, openFiles)
 	o.MemTableSize = e.memory.small
 	if e.env.Simulated {
 		o.MemTableSize = 64 << 10
 	}
+	pacer.Install(o)
 	return o
 }
 
 func (e *Engine) baseOptions(cache *pebble.Cache, openFiles int) *pebble.Options {
 	listener := e.listener()
-	pace, warn := newScheduler(!e.env.Simulated), listener.BackgroundError
-	flushes := &flushBackoff{FS: e.freshLogs, quit: pace.quit}
-	listener.FlushEnd = func(info pebble.FlushInfo) { flushes.ended(info.Err) }
-	listener.BackgroundError = func(err error) {
-		warn(err)
-		switch {
-		case flushes.failed(err):
-		case collectingStatistics():
-			_ = conc.SleepOrWake(context.Background(), statisticsPause, pace.quit)
-		default:
-			pace.hasFailed()
-		}
-	}
 	o := &pebble.Options{
-		FS: flushes, Cache: cache, EventListener: &listener,
+		Cache:               cache,
+		EventListener:       &listener,
 		FormatMajorVersion:  formatMajorVersion,
 		Logger:              &pebbleLogger{engine: e},
 		MaxOpenFiles:        openFiles,
 		MaxManifestFileSize: manifestBytes,
 		TargetFileSizes:     e.cfg.targetFileSizes(e.memory),
 	}
-	if e.env.Simulated {
-		o.FS = e.freshLogs // a pause there would stop virtual time, while writers wait on Pebble's mutexes
-	}
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })
-	o.Experimental.CompactionScheduler = pace
 	if disk, ok := unwrapFS[interface{ SyncInterval() time.Duration }](e.env.FS); ok && e.env.Simulated {
 		o.WALMinSyncInterval = disk.SyncInterval // a sleep below Pebble would stop virtual time
 	}

@@ -27,7 +27,7 @@ func TestRescueSkipsTheLogsBeforeAGap(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cfg := testConfig()
 			cfg.Dir, cfg.DiskReserve = filepath.Join(t.TempDir(), "data"), 0
-			e := mustOpen(t, cfg, unsyncedFS{linkFS{vfs.Default}})
+			e := mustOpen(t, cfg, unsyncedDisk())
 			db, dir := storeOf(e, name), filepath.Join(cfg.Dir, name)
 			key := rowKey(t, &plainShape, []byte("p"), 1)
 			succeed(t, db.Set(key, liveRow(1), pebble.NoSync))
@@ -59,7 +59,7 @@ func TestRescueSkipsTheLogsBeforeAGap(t *testing.T) {
 func TestRescueAppliesTheLogOfATornFlush(t *testing.T) {
 	cfg := testConfig()
 	cfg.Dir, cfg.DiskReserve = filepath.Join(t.TempDir(), "data"), 0
-	e := mustOpen(t, cfg, unsyncedFS{linkFS{vfs.Default}})
+	e := mustOpen(t, cfg, unsyncedDisk())
 	dir := filepath.Join(cfg.Dir, hintsDir)
 	for range 2 {
 		succeed(t, e.hints.Set([]byte("compacted"), nil, pebble.NoSync))

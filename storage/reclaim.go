@@ -275,7 +275,7 @@ func (r *reclaimer) newSweep(store int) *sweep {
 		name, options.Merger = rowsDir, e.merger()
 	}
 	options.EnsureDefaults()
-	dir := runs.Directory{FS: e.tableFS(), Path: filepath.Join(e.cfg.Dir, name), Reader: options.MakeReaderOptions()}
+	dir := runs.Directory{FS: e.files.Tables, Path: filepath.Join(e.cfg.Dir, name), Reader: options.MakeReaderOptions()}
 	return &sweep{reclaimer: r, store: store, db: r.db(store), dir: dir}
 }
 
@@ -356,14 +356,14 @@ func (r *reclaimer) releaseLogs(ctx context.Context) error {
 		return nil
 	}
 	m := e.rows.Metrics()
-	logs := e.logs.AllBytes()
+	logs := e.files.Logs.AllBytes()
 	if s := e.disk.look(); s == nil || s.free < m.WAL.Size || logs < e.memory.memtable/2 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, reclaimRestMax)
 	defer cancel()
-	e.freshLogs.begin()
-	defer e.freshLogs.end()
+	resume := e.files.Logs.StopRecycling()
+	defer resume()
 	return e.awaitGone(ctx, store{name: rowsDir, db: e.rows})
 }
 

@@ -113,7 +113,7 @@ func TestOptions(t *testing.T) {
 	cfg := testConfig()
 	cfg.Memory = 96 << 20
 	e := newEngine(cfg, env)
-	defer e.health.Close()
+	defer e.files.Close()
 	cache := pebble.NewCache(e.memory.total)
 	defer cache.Unref()
 	o := e.rowOptions(cache, 1000)

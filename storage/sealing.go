@@ -70,7 +70,7 @@ func (e *Engine) openRuns(options *pebble.Options) (err error) {
 	options = options.Clone()
 	options.EnsureDefaults()
 	e.runs, err = runs.Open(e.rows, cfg, runs.Env{
-		FS: e.tableFS(), Dir: filepath.Join(e.cfg.Dir, rowsDir), Logger: e.env.Logger, Barrier: &e.barrier,
+		FS: e.files.Tables, Dir: filepath.Join(e.cfg.Dir, rowsDir), Logger: e.env.Logger, Barrier: &e.barrier,
 		Table:    options.MakeWriterOptions(len(options.Levels)-1, e.rows.TableFormat()),
 		Reader:   options.MakeReaderOptions(),
 		Merger:   options.Merger,
@@ -81,7 +81,7 @@ func (e *Engine) openRuns(options *pebble.Options) (err error) {
 		Wrote:    e.disk.wrote,
 		Worker:   e.writingWorker,
 
-		Logs: e.logs, Charge: e.allowance.reserve, Damaged: e.noteDamagedRow, Flushed: e.noteFlushedLog,
+		Logs: e.files.Logs, Charge: e.allowance.reserve, Damaged: e.noteDamagedRow, Flushed: e.noteFlushedLog,
 		NoRoomToFree: e.disk.checkReclaiming, NoRoomToSeal: e.disk.checkSealing, EvictionWorker: e.newWorker,
 	})
 	if err != nil {
@@ -151,7 +151,7 @@ func (e *Engine) startRuns() error {
 	counter("unlogged_rows_total", "Rows of windowed tables that went through the memtable, at a higher cost, because both buffers were full, or a batch was too large or had too many windows.",
 		func(s runs.Stats) int64 { return s.UnloggedRows })
 	set.GaugeFunc("kept_log_bytes", "Disk space of flushed write-ahead logs that are kept for their unsealed rows, or for reuse.",
-		func() float64 { return float64(e.logs.Bytes()) })
+		func() float64 { return float64(e.files.Logs.Bytes()) })
 	counter("merged_rows_total", "Rows rewritten by merges of sealed runs.", func(s runs.Stats) int64 { return s.MergedRows })
 	counter("run_written_bytes_total", "Compressed bytes written to sealed runs, by seals and merges.", func(s runs.Stats) int64 { return s.PackedBytes })
 	counter("seal_failures_total", "Seals and merges that ended early because of damage, an I/O error or a full disk. They are retried.",

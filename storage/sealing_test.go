@@ -18,6 +18,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/pebblefs"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/types"
@@ -462,10 +463,12 @@ func TestTailOfSealedRows(t *testing.T) {
 }
 
 // unsyncedFS is a real file system that skips syncs.
-type unsyncedFS struct{ linkFS }
+type unsyncedFS struct{ pebblefs.Links }
+
+func unsyncedDisk() unsyncedFS { return unsyncedFS{pebblefs.Links{FS: vfs.Default}} }
 
 func (u unsyncedFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, _ ...vfs.OpenOption) (vfs.File, error) {
-	return unsynced(u.FS.OpenReadWrite(name, category))
+	return pebblefs.Unsynced(u.FS.OpenReadWrite(name, category))
 }
 
 // TestReadsWhileJobsRun in real time: no read misses a row that was written before it, or has
@@ -473,7 +476,7 @@ func (u unsyncedFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, _
 func TestReadsWhileJobsRun(t *testing.T) {
 	cfg := testConfig()
 	cfg.Dir, cfg.Durability, cfg.DiskReserve = filepath.Join(t.TempDir(), "data"), Periodic, 0
-	e := mustOpen(t, cfg, unsyncedFS{linkFS{vfs.Default}})
+	e := mustOpen(t, cfg, unsyncedDisk())
 	defer e.Close()
 	succeed(t, e.ExtendRuns())
 	deleted := func(n int) bool { return n%7 == 0 }

@@ -47,7 +47,7 @@ func TestShrinkingDiskDropsSpareLogs(t *testing.T) {
 		for range 2 * memtableStop { // a store that is never idle
 			write(1)
 		}
-		spares := e.logs.Bytes()
+		spares := e.files.Logs.Bytes()
 		if stats := e.runs.Stats(); spares == 0 || stats.SealedRows != 400 {
 			t.Fatalf("the test shows too little: %d bytes of spares, %+v", spares, stats)
 		}
@@ -55,7 +55,7 @@ func TestShrinkingDiskDropsSpareLogs(t *testing.T) {
 		for range 2 * memtableStop {
 			write(1)
 		}
-		if left := e.logs.Bytes(); left > 0 {
+		if left := e.files.Logs.Bytes(); left > 0 {
 			t.Errorf("%d of %d bytes of spares are left", left, spares)
 		}
 	})

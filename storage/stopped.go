@@ -305,40 +305,6 @@ func linkFiles(parent, source string, files []os.DirEntry) (dir string, err erro
 	return dir, nil
 }
 
-// linkFS never opens an existing file for writing, since that could be a link into a data
-// directory. Create is safe as it is: it replaces the link. Nothing here outlives the process, so
-// nothing is synced.
-type linkFS struct{ vfs.FS }
-
-type unsyncedFile struct{ vfs.File }
-
-func (unsyncedFile) Sync() error     { return nil }
-func (unsyncedFile) SyncData() error { return nil }
-
-func unsynced(f vfs.File, err error) (vfs.File, error) {
-	if err != nil {
-		return nil, err
-	}
-	return unsyncedFile{f}, nil
-}
-
-func (l linkFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	return unsynced(l.FS.Create(name, category))
-}
-
-func (l linkFS) OpenDir(name string) (vfs.File, error) { return unsynced(l.FS.OpenDir(name)) }
-
-func (l linkFS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	if err := l.Remove(oldname); err != nil {
-		return nil, err
-	}
-	return l.Create(newname, category)
-}
-
-func (linkFS) OpenReadWrite(name string, _ vfs.DiskWriteCategory, _ ...vfs.OpenOption) (vfs.File, error) {
-	return nil, &fs.PathError{Op: "open for writing", Path: name, Err: fs.ErrPermission}
-}
-
 // storedFormat reads the format version, and refuses one that is newer than this release.
 func (e *Engine) storedFormat() (uint64, error) {
 	value, _, err := e.facts.Get(keyFormat)

@@ -12,7 +12,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/internal/measure/metric"
 	"github.com/dunlindb/dunlin/storage/internal/logfile"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 	"github.com/dunlindb/dunlin/storage/internal/sectors"
@@ -26,20 +25,11 @@ var ErrUnreadable = sectors.ErrUnreadable
 // minutes for which Pebble avoids the key spans of a failed compaction.
 const wakeCompactionsFor = 10 * time.Minute
 
-// watchSectors makes the file system through which all table files are read.
-func (e *Engine) watchSectors() {
-	e.sectors = sectors.New(sectors.Env{FS: e.env.FS, Dir: e.cfg.Dir, Repaired: rowsDir, Logger: e.env.Logger, Fatal: e.fatal})
-	metric.Add(metric.MustSet(e.env.Registerer, "dunlin_storage_"), readErrorCollector{e.sectors})
-}
-
-// tableFS is the file system for reading table files.
-func (e *Engine) tableFS() checkedFS { return checkedFS{e.sectors.FS()} }
-
 // UnreadableFiles lists the table files, below the data directory, that have had a lasting read error
 // since the start. The stores still need the unreadable parts of the first, and no longer those of the
 // second. A file whose error has passed is in neither list. UnreadableFiles does no I/O.
 func (e *Engine) UnreadableFiles() (needed, replaced []string) {
-	for _, f := range e.sectors.Files() {
+	for _, f := range e.files.Sectors.Files() {
 		switch f.State {
 		case sectors.Unreadable:
 			needed = append(needed, f.Path())
@@ -59,7 +49,7 @@ func (e *Engine) RetryUnreadable(ctx context.Context) (damaged []*CorruptError, 
 		return nil, ErrClosed
 	}
 	defer e.gate.leave()
-	e.sectors.Retry(func(f *sectors.File, from []byte) ([]byte, error) {
+	e.files.Sectors.Retry(func(f *sectors.File, from []byte) ([]byte, error) {
 		if number := logfile.Number(f.Name); number != 0 && f.Store == rowsDir {
 			key, err := e.runs.ReadLog(number)
 			damaged = appendCorrupt(damaged, corruptedAt("storage: read an unreadable log again", key, err))
@@ -104,7 +94,7 @@ func (e *Engine) readThrough(ctx context.Context, f *sectors.File, from []byte) 
 		options.Merger = e.merger()
 	}
 	options.EnsureDefaults()
-	dir := runs.Directory{FS: e.tableFS(), Path: filepath.Join(e.cfg.Dir, f.Store), Reader: options.MakeReaderOptions()}
+	dir := runs.Directory{FS: e.files.Tables, Path: filepath.Join(e.cfg.Dir, f.Store), Reader: options.MakeReaderOptions()}
 	for i := range tables {
 		if failedAt, err := dir.ReadThrough(ctx, &tables[i], from); err != nil {
 			return failedAt, err
@@ -126,7 +116,7 @@ func tablesIn(db *pebble.DB, file string) ([]pebble.SSTableInfo, error) {
 // Pebble looks after each flush, but not when it stops avoiding a key span. Without writes, no flush comes.
 func (e *Engine) wakeCompactions() error {
 	recent := func(f sectors.File) bool { return time.Since(f.Failed) < wakeCompactionsFor }
-	if !e.pressure.high.Load() || !slices.ContainsFunc(e.sectors.Files(), recent) {
+	if !e.pressure.high.Load() || !slices.ContainsFunc(e.files.Sectors.Files(), recent) {
 		return nil
 	}
 	_, err := e.rows.AsyncFlush()
@@ -136,7 +126,7 @@ func (e *Engine) wakeCompactions() error {
 // unreadableAround returns the bounds of the row store's tables that overlap a span, and whose files
 // are unreadable. The result is empty if there are none.
 func (e *Engine) unreadableAround(span runs.PhysicalSpan) (all Span) {
-	for _, f := range e.sectors.Files() {
+	for _, f := range e.files.Sectors.Files() {
 		if f.Store != rowsDir || f.State != sectors.Unreadable {
 			continue
 		}

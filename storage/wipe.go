@@ -10,11 +10,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/storage/internal/logfile"
@@ -33,8 +31,8 @@ func (e *Engine) Wipe(ctx context.Context, spans []Span) error {
 		return ErrClosed
 	}
 	defer e.gate.leave()
-	e.freshLogs.begin()
-	defer e.freshLogs.end()
+	resume := e.files.Logs.StopRecycling()
+	defer resume()
 	if err := e.compactRemnants(ctx, spans); err != nil {
 		return corrupted("storage: rewrite tables", err)
 	}
@@ -147,13 +145,13 @@ func (e *Engine) writeAgain(key []byte) error {
 // awaitGone waits until the logs that there are and the tables that are not used any more have
 // been removed. Each flush lets go of one log, unless that log has unsealed rows.
 func (e *Engine) awaitGone(ctx context.Context, s store) error {
-	doomed, err := e.files(s)
+	doomed, err := e.leftovers(s)
 	if err != nil {
 		return err
 	}
 	for {
 		// A table that was being written looked unused, and stays. Only another listing shows that.
-		there, err := e.files(s)
+		there, err := e.leftovers(s)
 		if err != nil {
 			return err
 		}
@@ -178,7 +176,7 @@ func (e *Engine) pushLogsOut(ctx context.Context, s store, names []string) error
 	for _, name := range names {
 		number := logfile.Number(name)
 		last = max(last, number)
-		inUse = inUse || (number != 0 && (s.name != rowsDir || !e.logs.Abandoned(number)))
+		inUse = inUse || (number != 0 && (s.name != rowsDir || !e.files.Logs.Abandoned(number)))
 	}
 	if inUse {
 		if err := flush(ctx, s.db); err != nil {
@@ -193,9 +191,9 @@ func (e *Engine) pushLogsOut(ctx context.Context, s store, names []string) error
 
 func isLog(name string) bool { return strings.HasSuffix(name, ".log") }
 
-// files returns the names of a store's logs, its tables that are not in use, and pieces of runs that
+// leftovers returns the names of a store's logs, its tables that are not in use, and pieces of runs that
 // are being written.
-func (e *Engine) files(s store) (map[string]bool, error) {
+func (e *Engine) leftovers(s store) (map[string]bool, error) {
 	names, err := e.env.FS.List(filepath.Join(e.cfg.Dir, s.name))
 	if err != nil {
 		return nil, err
@@ -232,34 +230,3 @@ func tableNumber(name string) (_ uint64, isTable bool) {
 	number, err := strconv.ParseUint(digits, 10, 64)
 	return number, isTable && err == nil
 }
-
-// freshLogs is a file system that makes logs anew while anybody asks for it, where it would write
-// over old ones otherwise, which is faster.
-type freshLogs struct {
-	vfs.FS
-	asked atomic.Int32
-}
-
-func (f *freshLogs) begin() { f.asked.Add(1) }
-func (f *freshLogs) end()   { f.asked.Add(-1) }
-
-// ReuseForWrite is vfs.FS's.
-func (f *freshLogs) ReuseForWrite(before, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	if f.asked.Load() == 0 {
-		return f.FS.ReuseForWrite(before, name, category)
-	}
-	file, err := f.FS.Create(name, category)
-	if err != nil {
-		return nil, err
-	}
-	return unreserved{file}, f.FS.Remove(before)
-}
-
-// unreserved is a log that takes no more of the disk than was written to it.
-type unreserved struct{ vfs.File }
-
-// Preallocate does nothing.
-func (unreserved) Preallocate(_, _ int64) error { return nil }
-
-// Unwrap is vfs.FS's.
-func (f *freshLogs) Unwrap() vfs.FS { return f.FS }

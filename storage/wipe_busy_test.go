@@ -53,8 +53,8 @@ func TestWipeOutlastsATableBeingWritten(t *testing.T) {
 		time.AfterFunc(time.Second, func() { close(proceed) })
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		e.freshLogs.begin()
-		defer e.freshLogs.end()
+		resume := e.files.Logs.StopRecycling()
+		defer resume()
 		succeed(t, e.awaitGone(ctx, store{name: rowsDir, db: e.rows}))
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/storage/internal/logfile"
+	"github.com/dunlindb/dunlin/storage/internal/stopmark"
 )
 
 const (
@@ -80,7 +81,7 @@ func (e *Engine) openWitness() (err error) {
 			return err
 		}
 	}
-	return errors.Join(w.file.SyncData(), syncDir(w.fs, dir))
+	return errors.Join(w.file.SyncData(), stopmark.SyncDir(w.fs, dir))
 }
 
 // lacksSyncedBatch is the checks of loadCheckpoint and openWitness for an engine of a Workspace. It changes nothing, and

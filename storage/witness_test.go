@@ -39,7 +39,7 @@ func TestCutKeepsTheSyncCounts(t *testing.T) {
 func TestWorkspaceAsksTheWitness(t *testing.T) {
 	cfg := testConfig()
 	cfg.Dir, cfg.DiskReserve = filepath.Join(t.TempDir(), "data"), 0
-	fs := unsyncedFS{linkFS{vfs.Default}}
+	fs := unsyncedDisk()
 	succeed(t, mustOpen(t, cfg, fs).Close())
 	e := mustOpen(t, cfg, fs)
 	commitSynced(t, e)

@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/storage/internal/logfile"
+	"github.com/dunlindb/dunlin/storage/internal/pebblefs"
 )
 
 // What a Workspace uses, however many directories are open in it and however large they are. In addition,
@@ -111,7 +111,7 @@ func (l workspaceLogger) Fatalf(format string, args ...any) {
 
 func (w *Workspace) options(merger *pebble.Merger) *pebble.Options {
 	return &pebble.Options{
-		FS:                &logfile.Replay{FS: linkFS{checkedFS{vfs.Default}}},
+		FS:                pebblefs.ForLinks(),
 		Cache:             w.cache,
 		FileCache:         w.files,
 		Merger:            merger,

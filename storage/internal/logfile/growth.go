@@ -43,3 +43,9 @@ func (l *growingLog) Write(p []byte) (int, error) {
 	}
 	return l.File.Write(p)
 }
+
+// unreserved is a log that takes no more of the disk than was written to it.
+type unreserved struct{ vfs.File }
+
+// Preallocate does nothing.
+func (unreserved) Preallocate(_, _ int64) error { return nil }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -23,6 +24,8 @@ type Keeper struct {
 	vfs.FS
 	disk vfs.FS // for reading logs as they are
 	dir  string
+
+	unrecycled atomic.Int32 // calls of StopRecycling that are in force
 
 	mu        sync.Mutex       // guards the fields below
 	oldest    uint64           // the first log of this process; 0: there is none yet
@@ -71,6 +74,13 @@ func (k *Keeper) Create(path string, category vfs.DiskWriteCategory) (vfs.File, 
 
 // ReuseForWrite is vfs.FS's.
 func (k *Keeper) ReuseForWrite(before, path string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if k.unrecycled.Load() > 0 {
+		file, err := k.Create(path, category)
+		if err != nil {
+			return nil, err
+		}
+		return unreserved{file}, k.Remove(before)
+	}
 	if k.numberOf(path) == 0 {
 		return k.FS.ReuseForWrite(before, path, category)
 	}
@@ -82,6 +92,13 @@ func (k *Keeper) ReuseForWrite(before, path string, category vfs.DiskWriteCatego
 		return growing(k.FS.ReuseForWrite(k.path(spare), path, category))
 	}
 	return growing(k.FS.Create(path, category))
+}
+
+// StopRecycling has the logs of all stores made anew until resume is called. To write over an old log
+// is faster, but leaves most of its bytes.
+func (k *Keeper) StopRecycling() (resume func()) {
+	k.unrecycled.Add(1)
+	return func() { k.unrecycled.Add(-1) }
 }
 
 // Remove is vfs.FS's.

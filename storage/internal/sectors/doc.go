@@ -10,7 +10,7 @@
 //     The errors of a disk that fails as a whole stay ordinary errors.
 //   - Only in the row store is ErrUnreadable also a corruption error of Pebble, which starts a repair.
 //     Code that removes data after a corruption error must allow for the error to pass.
-//   - A read that succeeds takes no lock.
+//   - A read that succeeds takes no lock: package pebblefs passes on only those that have failed twice.
 //
 // The package starts no goroutines and never sleeps.
 package sectors

@@ -54,7 +54,6 @@ type Env struct {
 	Dir      string // the data directory, in which each store has a directory
 	Repaired string // the store whose blocks other replicas can restore
 	Logger   *slog.Logger
-	Fatal    func(error) // ends the node
 }
 
 // Watch knows the read errors of one data directory. It is safe for concurrent use.

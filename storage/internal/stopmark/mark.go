@@ -161,7 +161,7 @@ func (m Mark) Write(disk vfs.FS, dir string) error {
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	return syncDir(disk, dir)
+	return SyncDir(disk, dir)
 }
 
 // Remove durably removes the mark of the store in dir, if there is one.
@@ -173,10 +173,11 @@ func Remove(disk vfs.FS, dir string) error {
 	if err := disk.Remove(path); err != nil {
 		return err
 	}
-	return syncDir(disk, dir)
+	return SyncDir(disk, dir)
 }
 
-func syncDir(disk vfs.FS, dir string) error {
+// SyncDir makes the entries of a directory durable.
+func SyncDir(disk vfs.FS, dir string) error {
 	d, err := disk.OpenDir(dir)
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-package storage
+package pebblefs
 
 import (
 	"sync/atomic"

@@ -1,14 +1,16 @@
-package storage
+package pebblefs
 
 import (
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/dunlindb/dunlin/storage/internal/stopmark"
 )
 
 // orderedMarkers is a file system that keeps a switch of manifests in order across a power loss.
 //
-// Pebble 2.1.7 creates the new manifest, creates a marker file that names it, removes the old marker,
+// Pebble creates the new manifest, creates a marker file that names it, removes the old marker,
 // and only then syncs the directory. A disk that reorders those entries could keep a marker without its
 // manifest, or no marker at all, and the store would not open. So the directory is synced between the steps.
 type orderedMarkers struct{ vfs.FS }
@@ -36,5 +38,5 @@ func (o orderedMarkers) syncBeforeMarker(path string) error {
 	if !strings.HasPrefix(o.PathBase(path), "marker.manifest.") {
 		return nil
 	}
-	return syncDir(o.FS, o.PathDir(path))
+	return stopmark.SyncDir(o.FS, o.PathDir(path))
 }

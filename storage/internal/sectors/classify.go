@@ -4,9 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"runtime"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -47,61 +45,10 @@ func (e *unreadableError) Unwrap() error {
 	return syscall.EIO
 }
 
-// FS returns the watched file system.
-func (w *Watch) FS() vfs.FS { return watchedFS{FS: w.env.FS, watch: w} }
-
-type watchedFS struct {
-	vfs.FS
-	watch *Watch
-}
-
-// Open is vfs.FS's.
-func (f watchedFS) Open(path string, options ...vfs.OpenOption) (vfs.File, error) {
-	file, err := f.FS.Open(path, options...)
-	if err != nil || !(isTable(path) || isLog(path)) {
-		return file, err
-	}
-	return &table{File: file, path: path, watch: f.watch}, nil
-}
-
-// Unwrap is vfs.FS's.
-func (f watchedFS) Unwrap() vfs.FS { return f.FS }
-
 func isTable(path string) bool { return filepath.Ext(path) == ".sst" }
 
-// isLog is true of the logs that unsealed rows are read from. A start reads a log with Read, which is not watched.
-func isLog(path string) bool { return filepath.Ext(path) == ".log" }
-
-type table struct {
-	vfs.File
-	path  string
-	watch *Watch
-}
-
-// ReadAt is vfs.File's. It tries only twice, because a disk may take seconds to give up on a sector.
-// A repair reads the block again before it drops the block.
-func (t *table) ReadAt(p []byte, offset int64) (int, error) {
-	n, err := t.File.ReadAt(p, offset)
-	if errors.Is(err, syscall.EIO) {
-		n, err = t.File.ReadAt(p, offset)
-	}
-	if err == nil {
-		return n, nil
-	}
-	// An excise ignores an error of the seeks that find what is left of a file, and would remove the
-	// rest of the file without a trace. Callers read the bounds first, so the error has only just begun.
-	if calledBy("pebble/v2.determineLeftTableBounds", "pebble/v2.determineRightTableBounds") {
-		t.watch.env.Fatal(fmt.Errorf("storage: cannot read %s while part of it is removed; stopping, so that its other rows stay: %w", t.path, err))
-		runtime.Goexit()
-	}
-	if !errors.Is(err, syscall.EIO) {
-		return n, err
-	}
-	return n, t.watch.classify(t.path, offset, len(p), err)
-}
-
-// classify records a read that has failed twice with EIO, and returns the error for its caller.
-func (w *Watch) classify(path string, offset int64, length int, cause error) error {
+// Classify records a read that has failed twice with EIO, and returns the error for its caller.
+func (w *Watch) Classify(path string, offset int64, length int, cause error) error {
 	dir := filepath.Dir(path)
 	store := filepath.Base(dir)
 	w.note(File{Store: store, Name: filepath.Base(path), offset: offset, length: length})
@@ -140,19 +87,4 @@ func (w *Watch) readFromDisk(path string, offset int64, length int) error {
 	}
 	_, err = file.ReadAt(make([]byte, length), offset)
 	return err
-}
-
-// calledBy reports whether one of some functions, given by the ends of their names, is among the callers.
-// Pebble has no other way to tell who reads. Tests fail if it renames the functions.
-func calledBy(functions ...string) bool {
-	var callers [128]uintptr
-	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
-	for more := true; more; {
-		var frame runtime.Frame
-		frame, more = frames.Next()
-		if slices.ContainsFunc(functions, func(f string) bool { return strings.HasSuffix(frame.Function, f) }) {
-			return true
-		}
-	}
-	return false
 }
