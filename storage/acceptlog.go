@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -48,18 +47,18 @@ func CheckLogName(name string) error {
 }
 
 // checkDataLogs returns the damaged logs of rows and hints. It returns an error unless all are accepted.
-func (e *Engine) checkDataLogs() (logs []string, err error) {
+func (r *recovery) checkDataLogs() (logs []string, err error) {
 	var refusal error
 	for _, store := range []string{rowsDir, hintsDir} {
-		damaged, err := damagedLogs(e.env.FS, filepath.Join(e.cfg.Dir, store))
+		damaged, err := damagedLogs(r.dir.fs, r.dir.of(store))
 		if err != nil {
-			return nil, e.openError(store, err)
+			return nil, r.dir.openError(store, err)
 		}
 		for _, d := range damaged {
 			name := path.Join(store, d.File)
 			logs = append(logs, name)
-			if refusal == nil && !slices.Contains(e.env.AcceptDamagedLogs, name) {
-				refusal = e.openError(store, damageError(d))
+			if refusal == nil && !slices.Contains(r.flags, name) {
+				refusal = r.dir.openError(store, damageError(d))
 			}
 		}
 	}
@@ -67,6 +66,40 @@ func (e *Engine) checkDataLogs() (logs []string, err error) {
 		return nil, &DamagedLogsError{Logs: logs, cause: refusal}
 	}
 	return logs, nil
+}
+
+// checkBufferedLogs is checkDataLogs for the logs that Pebble has flushed, but that had rows of a buffer.
+// Only the open row store can tell which those are. A refusal leaves the evidence for the next start.
+func (r *recovery) checkBufferedLogs(files []string) error {
+	accepted, err := r.acceptedLogs()
+	if err != nil {
+		return err
+	}
+	var lost []string
+	var refusal error
+	for _, file := range files {
+		name := path.Join(rowsDir, file)
+		if slices.Contains(accepted, name) {
+			continue
+		}
+		lost = append(lost, name)
+		if refusal == nil && !slices.Contains(r.flags, name) {
+			refusal = r.dir.openError(rowsDir, lostRowsError(file))
+		}
+	}
+	if refusal != nil {
+		return &DamagedLogsError{Logs: lost, cause: refusal}
+	}
+	accepted = append(accepted, lost...)
+	r.warnOfNeedlessFlags(accepted)
+	if len(lost) == 0 {
+		return nil
+	}
+	return r.recordAccepted(accepted)
+}
+
+func lostRowsError(log string) error {
+	return fmt.Errorf("%w: cannot recover the newest rows, which begin in %s: a log, or the table file that lists their commits, is damaged or missing", ErrCorrupt, log)
 }
 
 // logsOfStore returns the numbers of those of some logs that belong to a store.
@@ -81,8 +114,8 @@ func logsOfStore(logs []string, store string) (numbers []uint64) {
 
 // acceptLogs records damaged logs, and has these and the logs of an unfinished acceptance read past their
 // damage. Only the meta store is open.
-func (e *Engine) acceptLogs(damaged []string) error {
-	logs, err := e.acceptedLogs()
+func (r *recovery) acceptLogs(damaged []string) error {
+	logs, err := r.acceptedLogs()
 	if err != nil {
 		return err
 	}
@@ -92,43 +125,43 @@ func (e *Engine) acceptLogs(damaged []string) error {
 	if len(logs) == 0 {
 		return nil
 	}
-	if err := e.recordAccepted(logs); err != nil {
+	if err := r.recordAccepted(logs); err != nil {
 		return err
 	}
-	e.files.Replay.Damaged = map[string][]uint64{}
-	e.files.Replay.AfterLoss = runs.WithoutRewrites
+	r.replay.Damaged = map[string][]uint64{}
+	r.replay.AfterLoss = runs.WithoutRewrites
 	for _, store := range []string{rowsDir, hintsDir} {
-		dir := filepath.Join(e.cfg.Dir, store)
-		e.files.Replay.Damaged[dir] = logsOfStore(logs, store)
-		if err := stopmark.Remove(e.env.FS, dir); err != nil {
+		dir := r.dir.of(store)
+		r.replay.Damaged[dir] = logsOfStore(logs, store)
+		if err := stopmark.Remove(r.dir.fs, dir); err != nil {
 			return fmt.Errorf("storage: remove the mark of a clean stop: %w", err)
 		}
 	}
 	return nil
 }
 
-func (e *Engine) warnOfNeedlessFlags(accepted []string) {
-	for _, name := range e.env.AcceptDamagedLogs {
+func (r *recovery) warnOfNeedlessFlags(accepted []string) {
+	for _, name := range r.flags {
 		if !slices.Contains(accepted, name) {
-			e.env.Logger.Warn("storage: this node has no damaged log of that name, so the flag --accept-damaged-log has no effect. Remove it", "log", name)
+			r.logger.Warn("storage: this node has no damaged log of that name, so the flag --accept-damaged-log has no effect. Remove it", "log", name)
 		}
 	}
 }
 
 // recordAccepted stores the names of all logs that HandleAcceptedLogs is to report.
-func (e *Engine) recordAccepted(logs []string) error {
+func (r *recovery) recordAccepted(logs []string) error {
 	encoded, _ := json.Marshal(logs) // strings cannot fail
-	if err := e.facts.SetAll(map[string][]byte{keyAcceptedLogs: encoded, keyLostWrites: {1}}); err != nil {
+	if err := r.meta.SetAll(map[string][]byte{keyAcceptedLogs: encoded, keyLostWrites: {1}}); err != nil {
 		return err
 	}
-	e.metrics.corruption.Inc()
-	e.env.Logger.Error("storage: starting without the damaged records of a log. All rows of this node are in doubt until it has compared them "+
+	r.corruption.Inc()
+	r.logger.Error("storage: starting without the damaged records of a log. All rows of this node are in doubt until it has compared them "+
 		"with their other replicas. Where no replica is healthy, writes may be lost and deleted rows may return. Check the disk", "logs", logs)
 	return nil
 }
 
-func (e *Engine) acceptedLogs() (logs []string, err error) {
-	encoded, found, err := e.facts.Get(keyAcceptedLogs)
+func (r *recovery) acceptedLogs() (logs []string, err error) {
+	encoded, found, err := r.meta.Get(keyAcceptedLogs)
 	if err != nil || !found {
 		return nil, err
 	}
@@ -140,17 +173,17 @@ func (e *Engine) acceptedLogs() (logs []string, err error) {
 
 // restoreOwnKeys gives a store with an accepted log the keys without which it would be refused, if the damaged
 // records had them: the store id, which a young store has only in its log, and the checkpoint.
-func (e *Engine) restoreOwnKeys() error {
-	for _, s := range e.stores() {
-		if len(e.files.Replay.Damaged[filepath.Join(e.cfg.Dir, s.name)]) == 0 {
+func (r *recovery) restoreOwnKeys(stores []store) error {
+	for _, s := range stores {
+		if len(r.replay.Damaged[r.dir.of(s.name)]) == 0 {
 			continue
 		}
 		_, hasID, err := get(s.db, []byte(s.key))
 		if err == nil && !hasID {
-			err = e.copyFromMeta(keyStore, s.db, s.key)
+			err = r.copyFromMeta(keyStore, s.db, s.key)
 		}
-		if err == nil && s.name == rowsDir && errors.Is(e.facts.loadCheckpoint(), errOlderRows) {
-			err = e.copyFromMeta(keyCheckpoint, s.db, keyRowCheckpoint)
+		if err == nil && s.name == rowsDir && errors.Is(r.meta.loadCheckpoint(), errOlderRows) {
+			err = r.copyFromMeta(keyCheckpoint, s.db, keyRowCheckpoint)
 		}
 		if err != nil {
 			return fmt.Errorf("storage: open %s with a damaged log: %w", s.name, err)
@@ -159,18 +192,21 @@ func (e *Engine) restoreOwnKeys() error {
 	return nil
 }
 
-func (e *Engine) copyFromMeta(from string, db *pebble.DB, to string) error {
-	value, found, err := e.facts.Get(from)
+func (r *recovery) copyFromMeta(from string, db *pebble.DB, to string) error {
+	value, found, err := r.meta.Get(from)
 	if err != nil || !found {
 		return err
 	}
 	return db.Set([]byte(to), value, pebble.Sync)
 }
 
+// hasAccepted reports whether this start reads past damage in the live logs.
+func (r *recovery) hasAccepted() bool { return len(r.replay.Damaged) > 0 }
+
 // HandleAcceptedLogs calls handle with the damaged logs that were accepted, if there are any. The stores may
 // lack any batch of these logs, and have later batches. Every start does so until handle has succeeded.
 func (e *Engine) HandleAcceptedLogs(handle func(logs []string) error) error {
-	logs, err := e.acceptedLogs()
+	logs, err := e.recovery.acceptedLogs()
 	if err != nil || len(logs) == 0 {
 		return err
 	}

@@ -44,7 +44,7 @@ type committer struct {
 	batches []committed   // that are not answered
 	rows    []entry       // an array for the next batch
 	counter writeCounter
-	syncs   uint64 // batches that have asked for Sync, in all starts: see witness
+	syncs   uint64 // batches that have asked for Sync, in all starts: see synccount
 
 	mu     sync.Mutex // guards the fields below
 	queue  []queued
@@ -347,7 +347,8 @@ func (c *committer) answer() {
 			_ = done.batch.Close() // after SyncWait; closing only returns it to its pool
 		}
 		if err == nil && done.syncs > 0 {
-			c.engine.witnessSync(c.number, done.syncs)
+			c.engine.counts.Write(c.number, done.syncs)
+			c.engine.countSyncer.dirty()
 		}
 		if err == nil {
 			err = c.engine.stopped()

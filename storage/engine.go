@@ -4,21 +4,17 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io/fs"
 	"path/filepath"
 	"runtime"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/internal/measure/metric"
 	"github.com/dunlindb/dunlin/storage/internal/pebblefs"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
-	"github.com/dunlindb/dunlin/storage/internal/stopmark"
+	"github.com/dunlindb/dunlin/storage/internal/synccount"
 	"github.com/dunlindb/dunlin/token"
 )
 
@@ -46,15 +42,15 @@ type Engine struct {
 	metrics *metrics
 
 	meta, rows, hints *pebble.DB
+	dir               *dataDir
 	files             *pebblefs.Stack // nil in a Workspace
+	recovery          *recovery       // nil in a Workspace
+	eraser            *eraser         // nil in a Workspace
 	damaged           damagedFiles
-	lock              *pebble.Lock // of the directory
-	runs              *runs.Store  // all reads and writes of rows go through it
+	runs              *runs.Store // all reads and writes of rows go through it
 	barrier           runs.Barrier
 	format            uint64 // of the directory, at the start
 	facts             *Meta
-	identity          Identity
-	tentative         bool // the boot number is left to CountBoot
 	windows           *Windows
 	newest            newest
 	arrivals          arrivals
@@ -62,7 +58,8 @@ type Engine struct {
 	readers           sync.Pool // of *slicer
 	committers        []*committer
 	syncer            *syncer
-	witness           witness
+	counts            *synccount.File // nil in a Workspace
+	countSyncer       *syncer
 	position          LogPosition
 	pressure          pressureGuard
 	disk              diskGuard
@@ -84,13 +81,6 @@ type Engine struct {
 	unflushed unflushed
 }
 
-// Identity tells this directory from all others, and this start from the last.
-type Identity struct {
-	Store uuid.UUID // made with the directory
-	Boot  uint64    // number of this start, from 1
-	New   bool      // the directory was made by this start
-}
-
 // Open opens the stores, making them at the very first start. The errors are
 // ErrInUse, *FormatError and *PartialError, each one clear line, and others.
 func Open(cfg Config, env Env) (*Engine, error) { return open(cfg, env, false) }
@@ -101,7 +91,6 @@ func open(cfg Config, env Env, tentative bool) (_ *Engine, err error) {
 		return nil, err
 	}
 	e := newEngine(cfg, env)
-	e.tentative = tentative
 	if !offHeap {
 		env.Logger.Warn("built without cgo: caches and memtables are halved to keep within the memory budget")
 	}
@@ -111,10 +100,12 @@ func open(cfg Config, env Env, tentative bool) (_ *Engine, err error) {
 	if err := e.openStores(); err != nil {
 		return nil, errors.Join(err, e.closeStores())
 	}
-	if err := e.keepPrivate(); err != nil {
-		return nil, errors.Join(err, e.closeStores())
+	if !env.Simulated {
+		if err := e.dir.keepPrivate(); err != nil {
+			return nil, errors.Join(err, e.closeStores())
+		}
 	}
-	if err := e.begin(); err != nil {
+	if err := e.begin(tentative); err != nil {
 		return nil, errors.Join(err, e.closeStores())
 	}
 	return e, nil
@@ -132,7 +123,7 @@ func newEngine(cfg Config, env Env) *Engine {
 		env.Logger.Warn("storage: compactions or sealing are behind", "writes_refused", shedding, "sublevels", sublevels)
 	}
 	e.disk.engine = e
-	e.witness.fs = env.FS
+	e.counts = synccount.New(env.FS, filepath.Join(cfg.Dir, metaDir), e.fatal)
 	e.reclaimer = newReclaimer(e)
 	e.hot = newHotKeys(e)
 	e.heads = newHeadCache(e)
@@ -142,6 +133,11 @@ func newEngine(cfg Config, env Env) *Engine {
 		Slow: e.diskSlow, Fatal: e.fatal, Simulated: env.Simulated,
 	})
 	e.env.FS = e.files.Disk
+	e.dir = &dataDir{fs: e.files.Disk, path: cfg.Dir}
+	e.recovery = &recovery{
+		dir: e.dir, replay: e.files.Replay, meta: e.facts,
+		logger: env.Logger, corruption: e.metrics.corruption, flags: env.AcceptDamagedLogs,
+	}
 	metric.Add(metric.MustSet(env.Registerer, "dunlin_storage_"), readErrorCollector{e.files.Sectors})
 	if !env.Simulated {
 		return e
@@ -154,14 +150,14 @@ func newEngine(cfg Config, env Env) *Engine {
 
 // openStores opens meta first, which has the format of the others.
 func (e *Engine) openStores() error {
-	existing, err := e.existing()
+	existing, err := e.dir.existing()
 	if err != nil {
 		return err
 	}
-	if err := e.lockDirectory(); err != nil {
+	if err := e.dir.lockStores(); err != nil {
 		return err
 	}
-	accepted, err := e.checkLastStop()
+	accepted, err := e.recovery.checkLastStop()
 	if err != nil {
 		return err
 	}
@@ -181,78 +177,34 @@ func (e *Engine) openStores() error {
 	} {
 		s.options.ErrorIfNotExists = existing
 		if s.dir == metaDir {
-			s.options.Lock = e.lock
+			s.options.Lock = e.dir.lock
 		}
-		db, err := e.openPebble(s.dir, s.options)
+		db, err := e.recovery.openPebble(s.dir, s.options)
 		if err != nil {
-			return e.openError(s.dir, err)
+			return e.dir.openError(s.dir, err)
 		}
 		*s.db = db
-		if s.dir == metaDir {
-			if err := errors.Join(e.checkFormat(), e.newest.load(e.meta), e.arrivals.load(e.facts)); err != nil {
-				return err
-			}
-			if err := e.acceptLogs(accepted); err != nil {
-				return err
-			}
-			if err := e.syncLiveLogs(); err != nil {
-				return e.openError(rowsDir, err)
+		if s.dir != metaDir {
+			continue
+		}
+		if err := errors.Join(e.checkFormat(), e.newest.load(e.meta), e.arrivals.load(e.facts)); err != nil {
+			return err
+		}
+		if err := e.recovery.acceptLogs(accepted); err != nil {
+			return err
+		}
+		if e.format >= formatVersion {
+			if err := e.recovery.syncLiveLogs(); err != nil {
+				return e.dir.openError(rowsDir, err)
 			}
 		}
 	}
-	e.position.open(e.rows, len(e.files.Replay.Damaged) > 0)
-	if err := errors.Join(e.restoreOwnKeys(), e.bulkKeys.load(e.rows), e.openRuns(rowOptions)); err != nil {
+	e.position.open(e.rows, e.recovery.hasAccepted())
+	if err := errors.Join(e.recovery.restoreOwnKeys(e.stores()), e.bulkKeys.load(e.rows), e.openRuns(rowOptions)); err != nil {
 		return err
 	}
-	return e.checkBufferedLogs()
-}
-
-// complete is a file that exists once all three stores were made, so that a
-// first start that was cut short is not taken for a damaged directory.
-const complete = "COMPLETE"
-
-// existing reports whether the directory was made whole by an earlier start.
-func (e *Engine) existing() (bool, error) {
-	names, err := e.env.FS.List(e.cfg.Dir)
-	if err != nil {
-		return false, fmt.Errorf("storage: list the data directory: %w", err)
-	}
-	found := map[string]bool{}
-	for _, n := range names {
-		found[strings.TrimSuffix(n, "/")] = true
-	}
-	if !found[complete] {
-		return false, nil
-	}
-	for _, dir := range []string{metaDir, rowsDir, hintsDir} {
-		if !found[dir] {
-			return false, &PartialError{Dir: e.cfg.Dir, Reason: "the store " + dir + " is missing"}
-		}
-	}
-	return true, nil
-}
-
-func (e *Engine) openError(dir string, err error) error {
-	switch {
-	case errors.Is(err, pebble.ErrDBDoesNotExist):
-		return &PartialError{Dir: e.cfg.Dir, Reason: "the store " + dir + " is empty"}
-	case errors.Is(err, fs.ErrNotExist):
-		line, _, _ := strings.Cut(err.Error(), "\n")
-		return &PartialError{Dir: e.cfg.Dir, Reason: "a file of the store " + dir + " is missing: " + line}
-	case isLocked(err):
-		return fmt.Errorf("%w (%s)", ErrInUse, e.cfg.Dir)
-	}
-	if _, version, ok := strings.Cut(err.Error(), "unknown format major version "); ok {
-		found, _ := strconv.ParseUint(version, 10, 64)
-		return &FormatError{Dir: filepath.Join(e.cfg.Dir, dir), Found: found, Known: uint64(formatMajorVersion)}
-	}
-	return corrupted("storage: open "+filepath.Join(e.cfg.Dir, dir), err)
-}
-
-// isLocked recognises the lock of another process, or of this one, for which
-// Pebble has no type.
-func isLocked(err error) bool {
-	return isLock(err) || strings.Contains(err.Error(), "lock held by current process")
+	e.eraser = &eraser{dir: e.dir, rows: e.rows, hints: e.hints, runs: e.runs, logs: e.files.Logs, quiesce: e.Quiesce}
+	return e.recovery.checkBufferedLogs(e.runs.LostLogs())
 }
 
 // Keys of the meta store that the engine keeps for itself.
@@ -277,20 +229,26 @@ func (e *Engine) checkFormat() error {
 	return nil
 }
 
-// begin settles identity and starts the goroutines.
-func (e *Engine) begin() error {
-	if err := e.identify(); err != nil {
+// begin settles identity and starts the goroutines. tentative leaves the boot number to CountBoot.
+func (e *Engine) begin(tentative bool) error {
+	if err := e.dir.identify(e.stores(), e.facts); err != nil {
 		return err
+	}
+	if !tentative && !e.dir.identity.New {
+		if err := e.CountBoot(); err != nil {
+			return err
+		}
 	}
 	if err := e.facts.loadCheckpoint(); err != nil {
 		return fmt.Errorf("storage: open %s: %w", e.cfg.Dir, err)
 	}
-	if err := e.openWitness(); err != nil {
-		return fmt.Errorf("storage: check the log against %s: %w", witnessFile, err)
+	counts := syncCounts{e.rows}
+	if err := e.counts.Open(counts.atStart, e.recovery.recordLostWrites); err != nil {
+		return fmt.Errorf("storage: check the log against %s: %w", synccount.Name, err)
 	}
 	for number := range e.cfg.committers() {
-		syncs, err := e.syncCount(number)
-		if err != nil && !errors.Is(err, ErrCorrupt) { // openWitness has recorded that, and the count begins again
+		syncs, err := counts.atStart(number)
+		if err != nil {
 			return err
 		}
 		e.committers = append(e.committers, newCommitter(e, number, syncs))
@@ -314,8 +272,8 @@ func (e *Engine) begin() error {
 	e.startPressure()
 	e.syncer = newSyncer(func() error { return e.rows.LogData(nil, pebble.Sync) }, e.cfg.SyncInterval)
 	e.running.Go(e.syncer.run)
-	e.witness.syncer = newSyncer(e.syncWitness, witnessInterval)
-	e.running.Go(e.witness.syncer.run)
+	e.countSyncer = newSyncer(e.counts.Sync, synccount.Interval)
+	e.running.Go(e.countSyncer.run)
 	for _, c := range e.committers {
 		e.running.Go(c.run)
 	}
@@ -335,113 +293,8 @@ type store struct {
 	db        *pebble.DB
 }
 
-// identify reads or makes the store id, counts the boot number up, and syncs both.
-func (e *Engine) identify() error {
-	var ids []uuid.UUID
-	for _, s := range e.stores() {
-		value, ok, err := get(s.db, []byte(s.key))
-		if err != nil {
-			return err
-		}
-		if !ok {
-			continue
-		}
-		id, err := uuid.FromBytes(value)
-		if err != nil {
-			return &PartialError{Dir: e.cfg.Dir, Reason: "the store id of " + s.name + " is not readable"}
-		}
-		ids = append(ids, id)
-	}
-	fresh, err := e.unused()
-	switch {
-	case err != nil:
-		return err
-	case fresh:
-		return e.create()
-	case len(ids) < 3:
-		return &PartialError{Dir: e.cfg.Dir, Reason: "one of its stores was recreated or has lost its store id"}
-	case ids[0] != ids[1] || ids[0] != ids[2]:
-		return &PartialError{Dir: e.cfg.Dir, Reason: "its stores come from different nodes"}
-	}
-	value, _, err := e.facts.Get(keyBoot)
-	if err != nil {
-		return err
-	}
-	boot, n := binary.Uvarint(value)
-	if n <= 0 {
-		return &PartialError{Dir: e.cfg.Dir, Reason: "its boot number is missing"}
-	}
-	e.identity = Identity{Store: ids[0], Boot: boot + 1}
-	if e.tentative {
-		return nil
-	}
-	return e.CountBoot()
-}
-
-// unused reports that nothing but the first steps of a first start was ever
-// written: such a directory may be made from the beginning.
-func (e *Engine) unused() (bool, error) {
-	if e.isComplete() {
-		return false, nil
-	}
-	for _, s := range e.stores() {
-		iter, err := s.db.NewIter(nil)
-		if err != nil {
-			return false, corrupted("storage: look for data", err)
-		}
-		for ok := iter.First(); ok; ok = iter.Next() {
-			if key := string(iter.Key()); key != s.key && key != keyFormat && key != keyBoot {
-				return false, iter.Close()
-			}
-		}
-		if err := iter.Close(); err != nil {
-			return false, corrupted("storage: look for data", err)
-		}
-	}
-	return true, nil
-}
-
-func (e *Engine) isComplete() bool {
-	_, err := e.env.FS.Stat(filepath.Join(e.cfg.Dir, complete))
-	return err == nil
-}
-
-func (e *Engine) create() error {
-	e.identity = Identity{Store: uuid.New(), Boot: 1, New: true}
-	for _, s := range e.stores() {
-		// Only the chunks of a store's first log do not say how far the log is synced. A flush ends that log.
-		if err := s.db.Flush(); err != nil {
-			return fmt.Errorf("storage: begin the log of %s: %w", s.name, err)
-		}
-		if err := s.db.Set([]byte(s.key), e.identity.Store[:], pebble.Sync); err != nil {
-			return fmt.Errorf("storage: write the store id: %w", err)
-		}
-	}
-	if err := e.facts.Set(keyFormat, binary.AppendUvarint(nil, formatUnsealed)); err != nil {
-		return err
-	}
-	if err := e.facts.Set(keyBoot, binary.AppendUvarint(nil, 1)); err != nil {
-		return err
-	}
-	return e.markComplete()
-}
-
-func (e *Engine) markComplete() error {
-	f, err := e.env.FS.Create(filepath.Join(e.cfg.Dir, complete), "")
-	if err != nil {
-		return fmt.Errorf("storage: mark the directory complete: %w", err)
-	}
-	if err := errors.Join(f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("storage: mark the directory complete: %w", err)
-	}
-	if err := stopmark.SyncDir(e.env.FS, e.cfg.Dir); err != nil {
-		return fmt.Errorf("storage: sync the data directory: %w", err)
-	}
-	return nil
-}
-
 // Identity returns who this directory is.
-func (e *Engine) Identity() Identity { return e.identity }
+func (e *Engine) Identity() Identity { return e.dir.identity }
 
 // CommitterOf is the committer that writes a range.
 func (e *Engine) CommitterOf(r token.RangeID) int { return int(r) % len(e.committers) }
@@ -472,7 +325,7 @@ func (e *Engine) Close() (err error) {
 		}
 		e.pressure.stop()
 		e.syncer.stop()
-		e.witness.syncer.stop()
+		e.countSyncer.stop()
 		e.running.Wait()
 		e.evictAtStop()
 		e.metrics.unwatch()

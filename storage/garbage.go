@@ -65,7 +65,7 @@ type cutFile struct {
 }
 
 // cutFiles finds them in a listing.
-func (e *Engine) cutFiles(all listing) ([]cutFile, error) {
+func (e *eraser) cutFiles(all listing) ([]cutFile, error) {
 	parts := map[string][]pebble.SSTableInfo{}
 	for _, level := range all {
 		for _, t := range level {
@@ -77,7 +77,7 @@ func (e *Engine) cutFiles(all listing) ([]cutFile, error) {
 	}
 	var files []cutFile
 	for _, name := range slices.Sorted(maps.Keys(parts)) {
-		info, err := e.env.FS.Stat(filepath.Join(e.cfg.Dir, rowsDir, name))
+		info, err := e.dir.fs.Stat(filepath.Join(e.dir.of(rowsDir), name))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // compacted meanwhile
 		}

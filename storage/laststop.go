@@ -3,9 +3,11 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/storage/internal/logfile"
 	"github.com/dunlindb/dunlin/storage/internal/stopmark"
@@ -43,40 +45,39 @@ import (
 //  5. The directory stays locked from the check until the marks are written. Otherwise a second process
 //     could open a store between its close and its mark.
 
-// lockDirectory takes the meta store's lock, which guards the whole directory. The engine holds it
-// for longer than the store is open, so that no other process starts while marks are checked or written.
-func (e *Engine) lockDirectory() (err error) {
-	dir := filepath.Join(e.cfg.Dir, metaDir)
-	if err := makeDir(e.env.FS, dir); err != nil {
-		return e.openError(metaDir, err)
-	}
-	if e.lock, err = pebble.LockDirectory(dir, e.env.FS); err != nil {
-		return e.openError(metaDir, err)
-	}
-	return nil
+// recovery decides whether the stores may open, and opens them past the damage that an operator has accepted.
+// It changes only during a start, whose steps come in this order: checkLastStop, the meta store opens,
+// acceptLogs, syncLiveLogs, the other stores open, restoreOwnKeys, checkBufferedLogs.
+type recovery struct {
+	dir        *dataDir
+	replay     *logfile.Replay // its Damaged has the accepted logs
+	meta       *Meta
+	logger     *slog.Logger
+	corruption prometheus.Counter
+	flags      []string // Env.AcceptDamagedLogs
 }
 
 // checkLastStop looks for damage in the logs and manifests of all stores, and then removes the marks of
 // a clean stop. Nothing changes until all stores have passed, so the next start finds the same damage.
 //
 // It returns the damaged logs that the operator has accepted. The marks of their stores stay for acceptLogs.
-func (e *Engine) checkLastStop() (accepted []string, err error) {
-	for _, s := range e.stores() {
-		if err := checkManifest(e.env.FS, filepath.Join(e.cfg.Dir, s.name)); err != nil {
-			return nil, e.openError(s.name, err)
+func (r *recovery) checkLastStop() (accepted []string, err error) {
+	for _, store := range []string{metaDir, hintsDir, rowsDir} {
+		if err := checkManifest(r.dir.fs, r.dir.of(store)); err != nil {
+			return nil, r.dir.openError(store, err)
 		}
 	}
-	if err := checkLogs(e.env.FS, filepath.Join(e.cfg.Dir, metaDir)); err != nil {
-		return nil, e.openError(metaDir, err)
+	if err := checkLogs(r.dir.fs, r.dir.of(metaDir)); err != nil {
+		return nil, r.dir.openError(metaDir, err)
 	}
-	if accepted, err = e.checkDataLogs(); err != nil {
+	if accepted, err = r.checkDataLogs(); err != nil {
 		return nil, err
 	}
-	for _, s := range e.stores() {
-		if len(logsOfStore(accepted, s.name)) > 0 {
+	for _, store := range []string{metaDir, hintsDir, rowsDir} {
+		if len(logsOfStore(accepted, store)) > 0 {
 			continue
 		}
-		if err := stopmark.Remove(e.env.FS, filepath.Join(e.cfg.Dir, s.name)); err != nil {
+		if err := stopmark.Remove(r.dir.fs, r.dir.of(store)); err != nil {
 			return nil, fmt.Errorf("storage: remove the mark of a clean stop: %w", err)
 		}
 	}
@@ -94,20 +95,40 @@ func firstDamage(damaged []stopmark.Damage, err error) error {
 func damageError(d stopmark.Damage) error { return fmt.Errorf("%w: %s", ErrCorrupt, d.Text) }
 
 // openPebble opens a store with file numbers that no client can guess.
-func (e *Engine) openPebble(name string, options *pebble.Options) (*pebble.DB, error) {
-	dir := filepath.Join(e.cfg.Dir, name)
-	if err := makeDir(e.env.FS, dir); err != nil {
+func (r *recovery) openPebble(name string, options *pebble.Options) (*pebble.DB, error) {
+	dir := r.dir.of(name)
+	if err := makeDir(r.dir.fs, dir); err != nil {
 		return nil, err
 	}
-	if err := logfile.Renumber(e.env.FS, dir); err != nil {
+	if err := logfile.Renumber(r.dir.fs, dir); err != nil {
 		return nil, err
 	}
 	return pebble.Open(dir, options)
 }
 
+// syncLiveLogs precedes the recovery of the row store. After a kill, the end of a log may be only in
+// the page cache. Pebble makes the keys durable that it replays, but the rows stay where they are.
+func (r *recovery) syncLiveLogs() error {
+	dir := r.dir.of(rowsDir)
+	names, err := liveLogs(r.dir.fs, dir)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		file, err := r.dir.fs.Open(filepath.Join(dir, name))
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(file.Sync(), file.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // closeStores closes what is open, and unlocks the directory.
 func (e *Engine) closeStores() error {
-	errs := []error{e.witness.close()}
+	errs := []error{e.counts.Close()}
 	if e.runs != nil {
 		e.runs.Close()
 	}
@@ -116,8 +137,8 @@ func (e *Engine) closeStores() error {
 			errs = append(errs, e.closeStore(s))
 		}
 	}
-	if e.lock != nil {
-		errs = append(errs, e.lock.Close())
+	if e.dir.lock != nil {
+		errs = append(errs, e.dir.lock.Close())
 	}
 	if e.files != nil {
 		errs = append(errs, e.files.Close())

@@ -4,9 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
-	"path"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -99,63 +96,6 @@ func (e *Engine) replaceFlushedLog(ctx context.Context, file runs.PhysicalSpan) 
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-// syncLiveLogs precedes the recovery of the row store. After a kill, the end of a log may be only in
-// the page cache. Pebble makes the keys durable that it replays, but the rows stay where they are.
-func (e *Engine) syncLiveLogs() error {
-	if e.format < formatVersion {
-		return nil
-	}
-	dir := filepath.Join(e.cfg.Dir, rowsDir)
-	names, err := liveLogs(e.env.FS, dir)
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
-		file, err := e.env.FS.Open(filepath.Join(dir, name))
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(file.Sync(), file.Close()); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkBufferedLogs is checkDataLogs for the logs that Pebble has flushed, but that had rows of a buffer.
-// Only the open row store can tell which those are. A refusal leaves the evidence for the next start.
-func (e *Engine) checkBufferedLogs() error {
-	accepted, err := e.acceptedLogs()
-	if err != nil {
-		return err
-	}
-	var lost []string
-	var refusal error
-	for _, file := range e.runs.LostLogs() {
-		name := path.Join(rowsDir, file)
-		if slices.Contains(accepted, name) {
-			continue
-		}
-		lost = append(lost, name)
-		if refusal == nil && !slices.Contains(e.env.AcceptDamagedLogs, name) {
-			refusal = e.openError(rowsDir, lostRowsError(file))
-		}
-	}
-	if refusal != nil {
-		return &DamagedLogsError{Logs: lost, cause: refusal}
-	}
-	accepted = append(accepted, lost...)
-	e.warnOfNeedlessFlags(accepted)
-	if len(lost) == 0 {
-		return nil
-	}
-	return e.recordAccepted(accepted)
-}
-
-func lostRowsError(log string) error {
-	return fmt.Errorf("%w: cannot recover the newest rows, which begin in %s: a log, or the table file that lists their commits, is damaged or missing", ErrCorrupt, log)
 }
 
 // evictionAtStopMax limits the time that a stop spends on eviction, since a failing flush never ends.

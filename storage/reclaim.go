@@ -364,7 +364,7 @@ func (r *reclaimer) releaseLogs(ctx context.Context) error {
 	defer cancel()
 	resume := e.files.Logs.StopRecycling()
 	defer resume()
-	return e.awaitGone(ctx, store{name: rowsDir, db: e.rows})
+	return e.eraser.awaitGone(ctx, store{name: rowsDir, db: e.rows})
 }
 
 func (r *reclaimer) db(store int) *pebble.DB {

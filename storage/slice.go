@@ -87,7 +87,7 @@ type Slices struct {
 	engine *Engine
 	slicer slicer
 
-	witness runs.Witness
+	prover runs.Witness
 }
 
 // Slices makes a Slices.

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -130,14 +129,14 @@ func (w *Workspace) open(dir string, salvage bool) (*Stopped, error) {
 	}
 	intact := len(s.Salvaged()) == 0 && !s.LostFiles // else the store's own keys may be among the lost ones
 	if !s.LostRows && intact {
-		if s.LostRows, err = e.lacksSyncedBatch(); err != nil {
+		if s.LostRows, err = s.lacksSyncedBatch(); err != nil {
 			return nil, err
 		}
 	}
 	if salvage && (s.LostRows || s.LostHints || s.LostMeta) {
 		intact = false // a young store has its id only in its log
 	}
-	return s, e.checkStoreIDs(intact)
+	return s, e.dir.checkStoreIDs(e.stores(), intact)
 }
 
 // checkLoggedRows notes the rows that the logs have lost. A rescue also leaves out those that cannot be read.
@@ -146,7 +145,7 @@ func (s *Stopped) checkLoggedRows(salvage bool) error {
 	lost := store.LostLogs()
 	switch {
 	case !salvage && len(lost) > 0:
-		return s.engine.openError(rowsDir, lostRowsError(lost[0]))
+		return s.engine.dir.openError(rowsDir, lostRowsError(lost[0]))
 	case !salvage:
 		return nil
 	}
@@ -218,10 +217,10 @@ func (w *Workspace) openStore(s *Stopped, name string, merger *pebble.Merger, sa
 	err = checkManifest(vfs.Default, source)
 	rebuilding := salvage && (errors.Is(err, ErrCorrupt) || stored.disagree())
 	if err != nil && !rebuilding {
-		return nil, false, e.openError(name, err)
+		return nil, false, e.dir.openError(name, err)
 	}
 	if err := s.checkLiveLogs(name, salvage); err != nil {
-		return nil, false, e.openError(name, err)
+		return nil, false, e.dir.openError(name, err)
 	}
 	hole, err := newestLogHasHole(source)
 	if err != nil {
@@ -246,14 +245,14 @@ func (w *Workspace) openStore(s *Stopped, name string, merger *pebble.Merger, sa
 		damaged, err = w.recoverStore(dir, options, salvage)
 	}
 	if err != nil {
-		return nil, false, e.openError(name, err)
+		return nil, false, e.dir.openError(name, err)
 	}
 	for _, file := range damaged {
 		*s.salvaged = append(*s.salvaged, filepath.Join(name, file))
 	}
 	options.ReadOnly = true
 	if db, err = pebble.Open(dir, options); err != nil {
-		return nil, false, e.openError(name, err)
+		return nil, false, e.dir.openError(name, err)
 	}
 	return db, hole || lost, nil
 }
@@ -319,24 +318,4 @@ func (e *Engine) storedFormat() (uint64, error) {
 		return 0, &FormatError{Dir: e.cfg.Dir, Found: found, Known: formatVersion}
 	}
 	return found, nil
-}
-
-// checkStoreIDs refuses stores of different nodes. A damaged block hides an id, but proves nothing.
-func (e *Engine) checkStoreIDs(required bool) error {
-	var first []byte
-	for _, s := range e.stores() {
-		id, ok, err := get(s.db, []byte(s.key))
-		switch {
-		case errors.Is(err, ErrCorrupt), err == nil && !ok && !required:
-		case err != nil:
-			return err
-		case !ok:
-			return &PartialError{Dir: e.cfg.Dir, Reason: fmt.Sprintf("the store %s has no store id", s.name)}
-		case first == nil:
-			first = id
-		case !bytes.Equal(id, first):
-			return &PartialError{Dir: e.cfg.Dir, Reason: "its stores come from different nodes"}
-		}
-	}
-	return nil
 }

@@ -153,12 +153,12 @@ func (s *sweep) drawn(region Span, deleted []Span) (bool, error) {
 
 // reclaimCutFiles rewrites what is left of files that were cut, wherever they are.
 func (s *sweep) reclaimCutFiles(ctx context.Context) error {
-	files, err := s.engine.cutFiles(s.files)
+	files, err := s.engine.eraser.cutFiles(s.files)
 	for i := 0; i < len(files) && err == nil; i++ {
 		s.work += max(files[i].of, regionWorkMin)
 		err = s.step(ctx, rowStore, fileSpan(&files[i].parts[0]),
 			func(reclaimPolicy) (garbage, error) { return files[i].garbage, nil },
-			func() error { return s.engine.rewriteTables(ctx, files[i].parts) })
+			func() error { return s.engine.eraser.rewriteTables(ctx, files[i].parts) })
 	}
 	return err
 }

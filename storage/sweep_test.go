@@ -222,7 +222,7 @@ func TestSweepOutlastsItsListing(t *testing.T) {
 		time.Sleep(time.Minute)
 		sweep := s.e.reclaimer.newSweep(rowStore)
 		succeed(t, sweep.list())
-		succeed(t, s.e.rewriteTables(t.Context(), sweep.files.meeting(tableSpan(filledTable))))
+		succeed(t, s.e.eraser.rewriteTables(t.Context(), sweep.files.meeting(tableSpan(filledTable))))
 		synctest.Wait()
 		left, err := sweep.reclaim(t.Context(), []Span{{Lower: s.key(0, 0), Upper: s.key(0, rows)}})
 		if err != nil || len(left) != 1 {

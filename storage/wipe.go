@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,7 +30,20 @@ func (e *Engine) Wipe(ctx context.Context, spans []Span) error {
 		return ErrClosed
 	}
 	defer e.gate.leave()
-	resume := e.files.Logs.StopRecycling()
+	return e.eraser.wipe(ctx, spans)
+}
+
+// eraser removes the bytes of what was deleted from the files of rows and hints. It is safe for concurrent use.
+type eraser struct {
+	dir         *dataDir
+	rows, hints *pebble.DB
+	runs        *runs.Store
+	logs        *logfile.Keeper
+	quiesce     func(context.Context, func() error) error // Engine.Quiesce
+}
+
+func (e *eraser) wipe(ctx context.Context, spans []Span) error {
+	resume := e.logs.StopRecycling()
 	defer resume()
 	if err := e.compactRemnants(ctx, spans); err != nil {
 		return corrupted("storage: rewrite tables", err)
@@ -52,7 +64,7 @@ func (e *Engine) Wipe(ctx context.Context, spans []Span) error {
 
 // compactRemnants compacts wherever files may hold what was deleted from some spans. Runs that are
 // written later have none of it.
-func (e *Engine) compactRemnants(ctx context.Context, spans []Span) error {
+func (e *eraser) compactRemnants(ctx context.Context, spans []Span) error {
 	// Once the deletions are in files, deleted bytes lie only below a file of a higher level.
 	if err := flush(ctx, e.rows); err != nil {
 		return err
@@ -77,7 +89,7 @@ func (e *Engine) compactRemnants(ctx context.Context, spans []Span) error {
 	return flush(ctx, e.rows)
 }
 
-func (e *Engine) compactEach(ctx context.Context, spans []Span) error {
+func (e *eraser) compactEach(ctx context.Context, spans []Span) error {
 	for _, s := range spans {
 		if err := e.rows.Compact(ctx, s.Lower, s.Upper, false); err != nil {
 			return err
@@ -100,7 +112,7 @@ func flush(ctx context.Context, db *pebble.DB) error {
 }
 
 // rewriteCut rewrites tables of which a part was cut away: the part is in the file still.
-func (e *Engine) rewriteCut(ctx context.Context) error {
+func (e *eraser) rewriteCut(ctx context.Context) error {
 	all, err := e.rows.SSTables()
 	if err != nil {
 		return err
@@ -115,10 +127,10 @@ func (e *Engine) rewriteCut(ctx context.Context) error {
 // rewriteTables rewrites tables of the row store. Pebble rewrites the last level only where there
 // is something above it, so the first key of each table is written again, as it is, while nobody
 // else writes.
-func (e *Engine) rewriteTables(ctx context.Context, tables []pebble.SSTableInfo) error {
+func (e *eraser) rewriteTables(ctx context.Context, tables []pebble.SSTableInfo) error {
 	for _, t := range tables {
 		first := bytes.Clone(t.Smallest.UserKey)
-		err := e.Quiesce(ctx, func() error {
+		err := e.quiesce(ctx, func() error {
 			return e.runs.Exclusively(func() error { return e.writeAgain(first) })
 		})
 		if err == nil {
@@ -131,7 +143,7 @@ func (e *Engine) rewriteTables(ctx context.Context, tables []pebble.SSTableInfo)
 	return nil
 }
 
-func (e *Engine) writeAgain(key []byte) error {
+func (e *eraser) writeAgain(key []byte) error {
 	switch value, ok, err := get(e.rows, key); {
 	case err != nil:
 		return err
@@ -144,7 +156,7 @@ func (e *Engine) writeAgain(key []byte) error {
 
 // awaitGone waits until the logs that there are and the tables that are not used any more have
 // been removed. Each flush lets go of one log, unless that log has unsealed rows.
-func (e *Engine) awaitGone(ctx context.Context, s store) error {
+func (e *eraser) awaitGone(ctx context.Context, s store) error {
 	doomed, err := e.leftovers(s)
 	if err != nil {
 		return err
@@ -170,13 +182,13 @@ func (e *Engine) awaitGone(ctx context.Context, s store) error {
 }
 
 // pushLogsOut does the next step towards the removal of the logs among some files.
-func (e *Engine) pushLogsOut(ctx context.Context, s store, names []string) error {
+func (e *eraser) pushLogsOut(ctx context.Context, s store, names []string) error {
 	var last uint64
 	inUse := false
 	for _, name := range names {
 		number := logfile.Number(name)
 		last = max(last, number)
-		inUse = inUse || (number != 0 && (s.name != rowsDir || !e.files.Logs.Abandoned(number)))
+		inUse = inUse || (number != 0 && (s.name != rowsDir || !e.logs.Abandoned(number)))
 	}
 	if inUse {
 		if err := flush(ctx, s.db); err != nil {
@@ -193,8 +205,8 @@ func isLog(name string) bool { return strings.HasSuffix(name, ".log") }
 
 // leftovers returns the names of a store's logs, its tables that are not in use, and pieces of runs that
 // are being written.
-func (e *Engine) leftovers(s store) (map[string]bool, error) {
-	names, err := e.env.FS.List(filepath.Join(e.cfg.Dir, s.name))
+func (e *eraser) leftovers(s store) (map[string]bool, error) {
+	names, err := e.dir.fs.List(e.dir.of(s.name))
 	if err != nil {
 		return nil, err
 	}

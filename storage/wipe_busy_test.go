@@ -55,7 +55,7 @@ func TestWipeOutlastsATableBeingWritten(t *testing.T) {
 		defer cancel()
 		resume := e.files.Logs.StopRecycling()
 		defer resume()
-		succeed(t, e.awaitGone(ctx, store{name: rowsDir, db: e.rows}))
+		succeed(t, e.eraser.awaitGone(ctx, store{name: rowsDir, db: e.rows}))
 	})
 }
 

@@ -128,6 +128,7 @@ func (w *Workspace) options(merger *pebble.Merger) *pebble.Options {
 // newEngine makes an engine that only reads: it has no committers and no goroutines.
 func (w *Workspace) newEngine(dir string) *Engine {
 	e := &Engine{cfg: Config{Dir: dir}, env: Env{FS: vfs.Default}, gate: newGate(), metrics: w.metrics}
+	e.dir = &dataDir{fs: vfs.Default, path: dir}
 	e.facts = &Meta{engine: e, turn: make(chan struct{}, 1)}
 	w.closers = append(w.closers, e.closeStores)
 	return e

@@ -29,7 +29,7 @@ func (s *Slices) ProvesLive(ctx context.Context, q *SliceRequest, window uint32)
 		return false
 	}
 	r.iter.SetBounds(keys.Lower, keys.Upper)
-	proven := s.witness.Proves(r.iter, q.Now)
+	proven := s.prover.Proves(r.iter, q.Now)
 	if r.iter.Error() != nil {
 		_ = r.done()
 	}

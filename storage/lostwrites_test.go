@@ -11,9 +11,10 @@ import (
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/stopmark"
+	"github.com/dunlindb/dunlin/storage/internal/synccount"
 )
 
-// commitSynced commits a batch that the witness counts.
+// commitSynced commits a batch that synccount counts.
 func commitSynced(t *testing.T, e *Engine) {
 	t.Helper()
 	item := &increment{key: rowKey(t, &plainShape, []byte("p"), 1), done: make(chan error, 1)}
@@ -36,7 +37,7 @@ func TestCutKeepsTheSyncCounts(t *testing.T) {
 }
 
 // An emptied log has no hole.
-func TestWorkspaceAsksTheWitness(t *testing.T) {
+func TestWorkspaceAsksTheSyncCounts(t *testing.T) {
 	cfg := testConfig()
 	cfg.Dir, cfg.DiskReserve = filepath.Join(t.TempDir(), "data"), 0
 	fs := unsyncedDisk()
@@ -64,7 +65,7 @@ func TestWorkspaceAsksTheWitness(t *testing.T) {
 		t.Error("the loss of a synced batch is not reported")
 	}
 
-	succeed(t, os.Remove(filepath.Join(cfg.Dir, metaDir, witnessFile)))
+	succeed(t, os.Remove(filepath.Join(cfg.Dir, metaDir, synccount.Name)))
 	if lostRows() {
 		t.Error("a directory without the file, as of an older release, has lost rows")
 	}
