@@ -13,11 +13,70 @@
 // catalog version, opening a snapshot, removing a window) runs between two batches.
 // While cores are short a committer lingers before its next batch, so that more writes join it.
 //
-// After StartSealing the rows of windowed tables are stored in generations and sealed runs. Callers
-// see the same keys as before, so rows are read and written only through Engine.runs. Code that
-// uses Pebble's keys directly (the reclaimer, Wipe, the search for damage) deals in physical keys.
+// Package pebblefs has the file systems below Pebble, and all that Dunlin assumes about Pebble.
 //
-// Invariants:
+// # Where a row lies
+//
+// A row can lie in six places, and in several at once. A read merges what all of them have, in any order,
+// so a duplicate is harmless. Callers see the same keys everywhere, so rows are read and written only
+// through Engine.runs. The reclaimer, Wipe and the search for damage deal in Pebble's physical keys.
+//
+//	             +--> 1 ordinary key
+//	a committer -+--> 2 keyed generation ---------------------------------+
+//	             +--> 3 buffer --evict--> 4 kept log + 5 pointer block ---+--seal--> 6 pack
+//
+// Take an event. Its committer writes it to Pebble's log, in one record with the other writes of its
+// Batch. That record's sync makes it durable, wherever it goes from there. It usually takes the lowest
+// path (ADR 88), and the middle one (ADR 59) if, for example, both buffers are full.
+//
+// An erasure has two steps. A Batch removes the row from all places in one atomic write, and Wipe then
+// waits until no file has its bytes. A repair has three: FindDamage names the keys in doubt, DropDamage
+// removes what cannot be read from one place, and anti-entropy fetches the rows from other replicas.
+//
+// 1. An ordinary key is a key of Pebble. It holds a row of a table without windows, a partition's head,
+// a bulk row, or any row from before StartSealing. Such a row never moves on.
+//   - Read: Pebble's iterator, whose merger joins the fragments.
+//   - Erasure: a deletion hides the key. Wipe compacts its files, and waits until the old logs are gone.
+//   - Repair: the damaged blocks are dropped. What other files have between the same keys stays.
+//   - Crash: the row is in a table file, or Pebble replays it from a live log.
+//
+// 2. A keyed generation has the row as a key of Pebble too, under the generation's prefix.
+//   - Read: another iterator over that prefix, at the same moment.
+//   - Erasure, repair and crash: as for an ordinary key. A start finds the generation by its keys.
+//
+// 3. A buffer is a copy in memory of rows that are LogData in the log. Pebble has one key for each commit.
+//   - Read: from memory.
+//   - Erasure: the buffer hides the row, and a key records the removal. Wipe has the buffer evicted and sealed.
+//   - Repair: none is needed while the node runs. An eviction that cannot read the log uses the copy.
+//   - Crash: the start copies the commits that have keys from the logs into a new buffer. If a log lacks
+//     one, the start is refused until an operator accepts that log.
+//
+// 4. A kept log is a log that Pebble has flushed, and that logfile.Keeper saves for the rows in it.
+//   - Read: one pread at the row's pointer, which has the row's checksum.
+//   - Erasure: a log is never edited. Wipe has all generations sealed that need it, and waits for its deletion.
+//   - Repair: the keys of the row's pointer block are in doubt, and only the pointers of unreadable rows go.
+//   - Crash: the row stays where it is. All logs are held until the start knows which ones it needs.
+//
+// 5. A pointer block is a value of Pebble with the pointers of consecutive rows. It holds a row itself
+// where a pointer would not pay, as after a crash.
+//   - Read: a seek finds the block, whose key is that of its last row.
+//   - Erasure: the Batch writes the block again without the row. Wipe compacts the old one away.
+//   - Repair: a damaged block is dropped, and its rows are in doubt although the log may have them.
+//   - Crash: one ingestion swaps the commits' keys for the blocks, so the row is either here or in a buffer.
+//
+// 6. A pack is a value of Pebble with the compressed rows of one leaf. Packs form runs, which merges rewrite.
+//   - Read: a seek finds the pack, which is decoded. A search may read only its synopsis or some columns.
+//   - Erasure: the Batch writes the pack again without the row, and deletes its synopsis. Wipe compacts both away.
+//   - Repair: reads skip the damage (MaskDamage) until it is dropped. The run's filter narrows the doubt.
+//   - Crash: a seal or merge removes its input only after its output is durable. The row may be in both.
+//
+// # Terms
+//
+// A Batch is what a committer commits at once. Pebble's batch and runs.Batch are its encoding, and appear
+// only inside it. A witness is another replica that vouches for a repair: see Gap.Unwitnessed.
+//
+// # Invariants
+//
 //   - Rows are written blind, as merge operands; the merger is pure, clock-free and
 //     total, and never drops a key.
 //   - An item may read before it writes (Batch.Get): it sees all items before it.
@@ -35,7 +94,7 @@
 //     crash it refuses only damage to what was provably synced, and never an unsynced tail: see checkLogs.
 //   - Open refuses a row store that has lost anything from before a Meta.SetAfterRows.
 //   - A log that has lost a batch with Batch.Sync is noticed at the next start, unless the power failed
-//     within a second of that batch: see witness.
+//     within a second of that batch: see synccount.
 //   - After a failed write or sync of a log nothing is acknowledged any more, and
 //     Env.Fatal ends the node. Before a full disk could cause that, writes are
 //     refused with a *DiskFullError.
@@ -48,5 +107,5 @@
 // A Workspace reads the directories of stopped nodes, of older formats too, and never writes to them.
 //
 // Goroutines: the committers, the reclaimer, the keeper of hot keys, the workers of runs and the
-// syncers of "periodic" and of the witness, owned by the Engine and ended by Close, and Pebble's own.
+// syncers of "periodic" and of synccount, owned by the Engine and ended by Close, and Pebble's own.
 package storage
