@@ -113,7 +113,7 @@ CONCURRENT := ./admin ./antientropy/... ./batchlog ./bench ./bounds ./catalog ./
   ./internal/backup ./internal/backup/source ./internal/test/conformance ./internal/console ./internal/backup/datadir ./internal/backup/create \
   ./internal/backup/archive ./internal/backup/objstore ./internal/backup/remote ./internal/panics ./node/internal/... ./internal/backup/restore ./storage/internal/runs/... ./internal/measure/sampling ./internal/test/sim/disk ./internal/test/sim/network \
   ./internal/diagnose/diskwatch ./internal/diagnose/stalecheck ./internal/measure/headroom ./internal/measure/soak ./internal/measure/tablemetrics ./internal/measure/usage ./internal/conc/... ./login ./membership ./node ./rebalance/... ./replica/... \
-  ./internal/query ./internal/replication/members ./scrub ./storage ./survey ./transport
+  ./internal/query ./internal/replication/members ./scrub ./storage ./storage/internal/pebblefs ./survey ./transport
 
 .PHONY: race race-core
 race: RACED = $(CONCURRENT)

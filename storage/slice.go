@@ -87,7 +87,7 @@ type Slices struct {
 	engine *Engine
 	slicer slicer
 
-	prover runs.Witness
+	prover runs.Prover
 }
 
 // Slices makes a Slices.

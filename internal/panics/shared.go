@@ -40,9 +40,9 @@ var shared = []string{
 	"storage/internal/runs.Store.Exclusively", "storage/internal/runs.eviction", "storage/internal/runs.job",
 
 	// Code of the stores that unlocks a mutex without defer.
-	"replica.tallies.load", "storage.flushBackoff.Create", "storage/internal/runs.Store.EvictAll",
-	"storage/internal/runs.Store.ReadPacks", "storage/internal/runs.Store.Receive", "storage/internal/runs.Store.ended",
-	"storage/internal/runs.Store.freeRetired", "storage/internal/runs.Store.replaceSpare",
+	"replica.tallies.load", "storage/internal/runs.Store.EvictAll",
+	"storage/internal/runs.Store.ReadPacks", "storage/internal/runs.Store.Receive", "storage/internal/runs.scheduler.ended",
+	"storage/internal/runs.moments.freeRetired", "storage/internal/runs.generations.replaceSpare",
 
 	// A reader's hold on files and buffers, which no deferred call can release if it is half taken or half released.
 	"storage/internal/runs.ColumnScan.Close", "storage/internal/runs.Iter.Close", "storage/internal/runs.Store.NewIter",

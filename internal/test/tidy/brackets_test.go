@@ -24,7 +24,7 @@ type habit struct {
 }
 
 var mixedOperators = habit{
-	"testdata/mixed_operators.txt", 502, mixedExpressions,
+	"testdata/mixed_operators.txt", 485, mixedExpressions,
 	"&& and || are mixed without brackets; add them, or name a part of the condition",
 }
 

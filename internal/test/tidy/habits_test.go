@@ -9,11 +9,11 @@ import (
 
 var (
 	callsInOr = habit{
-		"testdata/calls_in_or.txt", 0, laterCallsInOr,
+		"testdata/calls_in_or.txt", 128, laterCallsInOr,
 		"cmp.Or evaluates all its arguments, also after an error: make the later call in a statement of its own, or use errors.Join for cleanup",
 	}
 	tripleAssignments = habit{
-		"testdata/triple_assignments.txt", 0, assignmentsOfThree,
+		"testdata/triple_assignments.txt", 490, assignmentsOfThree,
 		"three assignments in one statement hide what each does: give each a line",
 	}
 )

@@ -11,10 +11,10 @@ var centralTypes = []struct {
 	pkg, name       string
 	all, unexported int
 }{
-	{"storage", "Engine", 186, 114},
-	{"storage/internal/runs", "Store", 156, 96},
-	{"replica", "Replica", 188, 123},
-	{"node", "Node", 189, 142},
+	{"storage", "Engine", 148, 76},
+	{"storage/internal/runs", "Store", 70, 18},
+	{"replica", "Replica", 154, 89},
+	{"node", "Node", 150, 103},
 }
 
 func TestCentralTypesDoNotGrow(t *testing.T) {

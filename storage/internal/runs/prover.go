@@ -23,9 +23,6 @@ type Prover struct {
 	ruledOut map[*child]bool // the answers of the runs' filters for the present stream
 }
 
-// Witness is the former name of Prover, which package storage still uses.
-type Witness = Prover
-
 // Proves reports whether the bounds of an iterator certainly have a row that is live at a Unix second,
 // unless the partition's header hides that row. The bounds lie in one partition. Whatever cannot be read
 // proves nothing, and is left to the read that follows. A seek must follow.
