@@ -31,7 +31,7 @@ plant 'batches: forgotten though a part has failed' \
 
 plant 'batches: a holder leaves with them' \
   --test ./internal/test/sim TestHolderLeaves \
-  --edit node/rebalance.go 's/hints = int64(n.batches.Held())/hints = 0/'
+  --edit node/internal/custody/outstanding.go 's/hints = int64(h.env.Batches.Held())/hints = 0/'
 
 plant "batches: events have their driver's timestamp" \
   --test ./internal/test/sim TestFollowedWhileCQLWrites \

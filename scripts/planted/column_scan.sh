@@ -23,7 +23,7 @@ plant 'column scan: a range tombstone covers nothing' \
 
 plant 'column scan: recent rows are in batches' \
   --test ./storage/internal/runs TestColumnScanEqualsWalk \
-  --edit storage/internal/runs/columns_pack.go 's/ || b.latest() >= s.RecentFrom//'
+  --edit storage/internal/runs/columns_pack.go 's/ || sel.latest() >= s.RecentFrom//'
 
 plant 'column scan: unwanted streams are in batches' \
   --test ./storage/internal/runs TestColumnScanEqualsWalk \
@@ -31,7 +31,7 @@ plant 'column scan: unwanted streams are in batches' \
 
 plant 'column scan: the synopsis of another pack is believed' \
   --test ./storage/internal/runs TestWrongSynopsesCostOnlyTime \
-  --edit storage/internal/runs/columns_batch.go 's/ || packHash(encoded) != c.reader.PackHash()//'
+  --edit storage/internal/runs/columns_selection.go 's/ || packHash(encoded) != c.reader.PackHash()//'
 
 plant 'column scan: a masked span is read' \
   --test ./storage/internal/runs TestMaskedRunsAreWalked \

@@ -6,4 +6,4 @@ plant 'power loss: a write is acknowledged before its sync' \
   --edit storage/committer.go '/^\te.syncer.dirty()$/d'
 plant 'power loss: a new directory is not synced into its parent' \
   --test ./internal/test/e2e TestDiskLosesPower \
-  --edit storage/directory.go 's/return syncDir(fs, filepath.Dir(filepath.Clean(dir)))/_ = filepath.Dir; return nil/'
+  --edit storage/directory.go 's/return stopmark.SyncDir(fs, filepath.Dir(filepath.Clean(dir)))/_ = filepath.Dir; return nil/'

@@ -15,7 +15,7 @@ plant 'erasure: the windows between listed ones are left out' \
 
 plant 'erasure: hints that are turned off are overlooked' \
   --test ./internal/test/sim TestErasureWaitsForHintsThatAreTurnedOff \
-  --edit node/erasure.go 's/if !stored || err != nil {/if stored || !stored {/'
+  --edit node/internal/custody/outstanding.go 's/if !stored || err != nil {/if stored || !stored {/'
 
 plant 'erasure: a single node waits for tombstone GC' \
   --test ./internal/test/sim TestErasureOnOneNode \

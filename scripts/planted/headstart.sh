@@ -27,7 +27,7 @@ plant 'head start: partitions get no names' \
 
 plant 'head start: a name is dropped before its rows come' \
   --test ./antientropy TestReceptionKeepsOnlyItsOwnNames \
-  --edit replica/packs.go 's/receptions.Load() > 0/receptions.Load() < 0/'
+  --edit replica/internal/directory/tidy.go 's/receptions.Load() > 0 \&\&/receptions.Load() < 0 \&\&/'
 
 plant 'head start: a hash outlasts a piece' \
   --test ./antientropy TestReceptionEndsHashesAndEpochs \

@@ -7,9 +7,9 @@ plant_in_model() {
 }
 
 runs=storage/internal/runs
-plant_in_model 'a row that another run has too counts as whole' $runs/columns_pack.go 's/contested := s.contests(b.times)/contested := false/'
+plant_in_model 'a row that another run has too counts as whole' $runs/columns_pack.go 's/contested := s.contests(sel.times)/contested := false/'
 plant_in_model 'an unsealed overwrite is overlooked' $runs/columns_unsealed.go 's/s.census.noteUnsealed(suffix)/_ = suffix/'
-plant_in_model 'a count ignores range and stream tombstones' $runs/columns_pack.go 's/if !s.shadows.times.meets(b.times) {/if true {/'
+plant_in_model 'a count ignores range and stream tombstones' $runs/columns_pack.go 's/if !s.shadows.times.meets(sel.times) {/if true {/'
 plant_in_model 'a synopsis never expires' $runs/columns_pack.go 's/ && c.reader.Expires() > s.Now//'
 plant_in_model 'a pack that straddles the span counts whole' $runs/columns_pack.go 's/s.span.surrounds(c.times())/c.times().meets(s.span.times)/'
 plant_in_model 'a gap between synopses has no pack' $runs/columns_cursor.go 's/ && c.reader.Ordinal() == ordinal//'

@@ -3,7 +3,7 @@
 
 plant 'life: a damaged block condemns all rows around it' \
   --life 50 'wrong rows, such as .* is missing at' \
-  --edit replica/gaps.go 's|return \(r.engine.DropDamage(.*)\)|return errors.Join(\1, r.engine.Cut(g.Lower, g.Upper))|'
+  --edit replica/internal/quarantine/stages.go 's|return \(q.env.Engine.DropDamage(.*)\)|return errors.Join(\1, q.env.Engine.Cut(g.Lower, g.Upper))|'
 
 # A restart or damage excuses a full node, so with all faults hardly one life in thirty finds this bug.
 plant 'life: a full node keeps a deleted stream' \

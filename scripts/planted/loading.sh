@@ -9,10 +9,6 @@ plant 'loading: a lost connection makes a record of an envelope invalid' \
   --test ./internal/input/loosejson TestUnwrapEndsNoRecordAtAReadError \
   --edit internal/input/loosejson/envelope.go 's/ && u.state != insideArray {/ {/'
 
-plant 'loading: a time inside a message moves its line' \
-  --test ./cmd/dunlin/internal/eventfile TestLinesKeepTheirTimes \
-  --edit cmd/dunlin/internal/eventfile/logtimes.go 's/l.words = words/l.words = 9/'
-
 plant 'loading: an offset that the layout lacks is ignored' \
   --test ./internal/input/timeparse TestFind \
   --edit internal/input/timeparse/find.go 's/p.layout == "" || strings.Contains(p.layout, "%H")/p.layout == ""/'

@@ -19,7 +19,7 @@ plant 'logged: a start forgets a removal' \
 
 plant 'logged: a start does not sync the logs that it replays' \
   --test ./storage TestPowerLossAfterAKillLosesNoReplayedRow \
-  --edit storage/logged.go 's/errors.Join(file.Sync(), file.Close())/errors.Join(file.Close())/'
+  --edit storage/laststop.go 's/errors.Join(file.Sync(), file.Close())/errors.Join(file.Close())/'
 
 plant 'logged: a start does not miss a damaged commit' \
   --test ./storage TestDamagedLogOfABufferNeedsAnOperator \
@@ -31,7 +31,7 @@ plant 'logged: a row is read without its checksum' \
 
 plant 'logged: a read error of a log is no damage' \
   --test ./storage TestUnreadableLoggedRowMayComeBack \
-  --edit storage/internal/sectors/fs.go 's/isTable(path) || isLog(path)/isTable(path)/'
+  --edit storage/internal/pebblefs/reads.go 's/ && kind != ".log"//'
 
 plant 'logged: the repair of a row drops its whole block' \
   --test ./storage TestDamagedLoggedRowCostsOnlyItsRange \

@@ -39,11 +39,11 @@ plant 'logs: a table id is given out twice' \
 
 plant 'logs: manifests are switched without a sync' \
   --test ./storage TestManifestSwitchSurvivesAPowerLoss \
-  --edit storage/markersync.go 's/return syncDir(o.FS, o.PathDir(path))/return nil/'
+  --edit storage/internal/pebblefs/markers.go 's/return stopmark.SyncDir(o.FS, o.PathDir(path))/_ = stopmark.SyncDir; return nil/'
 
 plant 'logs: file numbers can be guessed' \
   --test ./storage TestImitationAtTheEndOfARecycledLog \
-  --edit storage/laststop.go 's/logfile.Renumber(e.env.FS, dir)/logfile.Renumber(e.env.FS, e.cfg.Dir)/'
+  --edit storage/laststop.go 's/logfile.Renumber(r.dir.fs, dir)/logfile.Renumber(r.dir.fs, filepath.Dir(dir))/'
 
 plant 'logs: Pebble reads a log by itself' \
   --test ./storage TestImitationAtTheEndOfARecycledLog \
@@ -59,11 +59,11 @@ plant 'logs: a key in a manifest passes for a record' \
 
 plant 'logs: any name accepts a damaged log' \
   --test ./storage TestAcceptingALogOverrulesNothingElse \
-  --edit storage/acceptlog.go 's/!slices.Contains(e.env.AcceptDamagedLogs, name)/len(e.env.AcceptDamagedLogs) == 0/'
+  --edit storage/acceptlog.go 's/!slices.Contains(r.flags, name)/len(r.flags) == 0/'
 
 plant 'logs: the mark goes before the acceptance is stored' \
   --test ./storage TestAcceptanceOutlastsItsEvidence \
-  --edit storage/laststop.go 's/len(logsOfStore(accepted, s.name)) > 0/false/'
+  --edit storage/laststop.go 's/len(logsOfStore(accepted, store)) > 0/false/'
 
 plant 'logs: an accepted log puts no row in doubt' \
   --test ./replica TestAcceptedLogPutsAllRowsInDoubt \

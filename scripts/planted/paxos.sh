@@ -84,15 +84,15 @@ plant 'paxos: a pending proposal expires' \
 
 plant 'paxos: a range votes right after damage' \
   --test ./replica TestDamagedRangeAbstainsUntilItIsVerified \
-  --edit replica/acceptor.go 's/ \&\& !r.abstentions.has(id)//'
+  --edit replica/acceptor.go 's/ \&\& !r.abstentions.Has(id)//'
 
 plant 'paxos damage: a damaged log passes for a torn one' \
   --test ./replica TestDamagedLogAbstainsUntilItIsVerified \
-  --edit storage/witness.go 's/if stored < binary.BigEndian.Uint64(slot) {/if stored+1 < binary.BigEndian.Uint64(slot) {/'
+  --edit storage/internal/synccount/synccount.go 's/if count < binary.BigEndian.Uint64(slot) {/if count+1 < binary.BigEndian.Uint64(slot) {/'
 
-plant 'paxos damage: the witness of the log is never synced' \
+plant 'paxos damage: the counts of syncs are never synced' \
   --test ./replica TestDamagedLogAbstainsUntilItIsVerified \
-  --edit storage/witness.go '/^\te.witness.syncer.dirty()$/d'
+  --edit storage/committer.go '/c.engine.countSyncer.dirty()$/d'
 
 plant 'paxos damage: each start counts syncs from zero' \
   --test ./replica TestLostVotesAreCountedAcrossStarts \

@@ -36,4 +36,4 @@ plant 'indexes: the committer removes an entry unchecked' \
 
 plant 'indexes: one that has lost entries stays built' \
   --test ./replica TestDamagedIndexIsBuiltAgain \
-  --edit replica/gaps.go 's/r.invalidateIndexes(ctx, g.Span)/nil/'
+  --edit replica/internal/quarantine/stages.go 's/q.env.InvalidateIndexes(ctx, g.Span)/nil/'

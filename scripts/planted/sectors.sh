@@ -3,15 +3,15 @@
 
 plant 'sectors: a read error is no damage' \
   --test ./storage TestUnreadableBlockIsDamage \
-  --edit storage/internal/sectors/fs.go 's/damage: store == w.env.Repaired/damage: false/'
+  --edit storage/internal/sectors/classify.go 's/damage: store == w.env.Repaired/damage: false/'
 
 plant 'sectors: a disk that reads nothing has damaged blocks' \
   --test ./storage TestFailingDiskIsNoDamage \
-  --edit storage/internal/sectors/fs.go 's/if !w.readsOthers(dir) {/if false {/'
+  --edit storage/internal/sectors/classify.go 's/if !w.readsOthers(dir) {/if false {/'
 
 plant 'sectors: an excise ignores a read error' \
   --test ./storage TestReadErrorDuringExciseLosesNothing \
-  --edit storage/internal/sectors/fs.go 's/if calledBy(/if false \&\& calledBy(/'
+  --edit storage/internal/pebblefs/reads.go 's/if excising() {/if false {/'
 
 plant 'sectors: the rewrite for a filter skips blocks' \
   --test ./storage TestRenewedFilterCostsNoCachedBlock \

@@ -15,7 +15,7 @@ plant 'synopses: one outlives the cut of its pack' \
 
 plant 'synopses: one outlives its trimmed or salvaged pack' \
   --test ./storage/internal/runs TestSalvageLeavesNoSynopsisOfALostPack \
-  --edit storage/internal/runs/edit.go 's/_, err := s.deleteSynopses(b, src, packs)/var err error/'
+  --edit storage/internal/runs/edit.go 's/return e.deleteSynopses(src, packs)/return nil/'
 
 plant 'synopses: an erasure leaves their files alone' \
   --test ./storage/internal/runs TestRemnantsCoverSynopses \

@@ -3,15 +3,15 @@
 
 plant 'windows: reads trust an index that is being rebuilt' \
   --test ./replica TestReadsDistrustAnIncompleteIndex \
-  --edit replica/window_index.go 's/d.complete.Load() && //'
+  --edit replica/internal/directory/lookup.go 's/d.complete.Load() && //'
 
 plant 'windows: reads trust an index that was rebuilt beside damage' \
   --test ./replica TestIndexIsVerifiedAfterDamageHasPassed \
-  --edit replica/window_index.go 's/d.verified.Load() && //'
+  --edit replica/internal/directory/lookup.go 's/d.verified.Load() && //'
 
 plant 'windows: the index leaves out the oldest window of a read' \
   --test ./replica TestReadsSkipEmptyWindows \
-  --edit replica/window_index.go 's/append(oldest.Append(nil), 0)/oldest.Append(nil)/'
+  --edit replica/internal/directory/lookup.go 's/append(oldest.Append(nil), 0)/oldest.Append(nil)/'
 
 plant 'windows: a restore shortens a period that has too many windows' \
   --test ./internal/backup/target TestAnotherWidthShortensNoPeriod \

@@ -12,7 +12,7 @@ import (
 // readersOfMessages are the functions that may search the text of an error, each with its reason.
 // A function that depends on a library's words names the test that pins them.
 var readersOfMessages = map[string]string{
-	"dataDir.openError":        "Pebble has no type for an unknown format: TestNewerPebbleFormatIsRefused",
+	"dataDir.openError":       "Pebble has no type for an unknown format: TestNewerPebbleFormatIsRefused",
 	"isLocked":                "Pebble has no type for its own lock: TestIdentity",
 	"readBody":                "encoding/json has no type for an unknown field: TestChangesThatMakeNoSense",
 	"explainNegativePosition": "pflag's words choose only the advice: TestMistakesAreExplainedOnce",
