@@ -7,8 +7,32 @@ import (
 	"testing"
 )
 
-// manualWordLimit covers the pages directly in docs/, which people read from top to bottom.
-const manualWordLimit = 50_000
+// The most words of a page, as "wc -w" counts them in a UTF-8 locale. Split a longer page, and never squeeze a sentence.
+const (
+	taskWordsMax      = 1500
+	referenceWordsMax = 2500
+)
+
+var (
+	// lookUpPages lie directly in docs/, but are pages of reference.
+	lookUpPages    = strings.Fields("ARCHITECTURE backup-format concepts cql limits logql performance storage-format tested testing troubleshooting")
+	generatedPages = strings.Fields("reference/admin-api reference/cli reference/configuration reference/metrics")
+)
+
+// pagesOfTheManual returns names such as "tutorial" and "reference/cli".
+func pagesOfTheManual(t *testing.T) (pages []string) {
+	t.Helper()
+	for _, folder := range []string{"", "reference/"} {
+		files, err := filepath.Glob("../../../docs/" + folder + "*.md")
+		if err != nil || len(files) == 0 {
+			t.Fatalf("docs/%s has no page (%v)", folder, err)
+		}
+		for _, file := range files {
+			pages = append(pages, folder+strings.TrimSuffix(filepath.Base(file), ".md"))
+		}
+	}
+	return pages
+}
 
 // readMatching returns the text of all files that match a pattern.
 func readMatching(t *testing.T, pattern string) string {
@@ -24,11 +48,28 @@ func readMatching(t *testing.T, pattern string) string {
 	return strings.Join(texts, "\n")
 }
 
-// TestTheManualIsShort counts as "wc -w" does in a UTF-8 locale.
-func TestTheManualIsShort(t *testing.T) {
-	words := len(strings.Fields(readMatching(t, "../../../docs/*.md")))
-	if words >= manualWordLimit {
-		t.Errorf("the pages directly in docs/ have %d words, and must stay under %d: cut what stands twice", words, manualWordLimit)
+func TestEachPageIsShort(t *testing.T) {
+	for _, page := range pagesOfTheManual(t) {
+		limit := taskWordsMax
+		if strings.HasPrefix(page, "reference/") || slices.Contains(lookUpPages, page) {
+			limit = referenceWordsMax
+		}
+		words := len(strings.Fields(readText(t, "../../../docs/"+page+".md")))
+		if words > limit && !slices.Contains(generatedPages, page) {
+			t.Errorf("docs/%s.md has %d words, and may have %d: split it, or cut what stands twice", page, words, limit)
+		}
+	}
+}
+
+// TestTheIndexListsEachPage leaves out the pointers that moved pages have left, which are short.
+func TestTheIndexListsEachPage(t *testing.T) {
+	const pointerWordsMax = 150
+	index := readText(t, "../../../docs/README.md")
+	for _, page := range pagesOfTheManual(t) {
+		isPointer := len(strings.Fields(readText(t, "../../../docs/"+page+".md"))) <= pointerWordsMax
+		if page != "README" && !isPointer && !strings.Contains(index, "]("+page+".md)") {
+			t.Errorf("docs/README.md does not list %s.md", page)
+		}
 	}
 }
 
