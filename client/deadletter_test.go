@@ -3,6 +3,7 @@ package client
 import (
 	"testing"
 
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/internal/test/vectors"
 )
 
@@ -29,11 +30,10 @@ func pickedLetters(_ *testing.T, given struct {
 	for _, ev := range given.Events {
 		p.add(&ev)
 	}
-	older := olderLetters{}
-	letters, done := p.pick(older)
+	letters, done := p.pick()
 	var ids [][]string
 	for _, l := range letters {
-		ids = append(ids, append(older[l], l.ID))
+		ids = append(ids, append(apitypes.OlderLetters(&l), l.ID))
 	}
 	return map[string]any{"letters": ids, "done": done}
 }

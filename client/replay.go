@@ -13,6 +13,7 @@ import (
 
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // A replay deletes nothing. After each letter it appends a replay record to the dead-letter stream, and
@@ -216,7 +217,7 @@ func (r *Replay) record(ctx context.Context, picked *DeadLetter) error {
 func (r *Replay) finish(ctx context.Context, picked *DeadLetter, outcome groupsync.Record) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deadLetterTimeout)
 	defer cancel()
-	for _, id := range slices.Concat(r.older[*picked], []string{picked.ID}) {
+	for _, id := range slices.Concat(apitypes.OlderLetters(picked), []string{picked.ID}) {
 		parsed, err := event.ParseID(id)
 		if err != nil {
 			return fmt.Errorf("the letter's id %w", err)

@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // ReplayOptions pick the dead letters of a replay.
@@ -38,11 +38,7 @@ type Replay struct {
 	c       *Client
 	group   string
 	options ReplayOptions
-	older   olderLetters
 }
-
-// olderLetters has, for a picked letter, the ids of its event's earlier letters, which are replayed with it.
-type olderLetters map[DeadLetter][]string
 
 // PlanReplay reads a group's dead letters at a quorum, and changes nothing.
 func (c *Client) PlanReplay(ctx context.Context, group string, o ReplayOptions) (*Replay, error) {
@@ -56,7 +52,7 @@ func (c *Client) PlanReplay(ctx context.Context, group string, o ReplayOptions) 
 	if err != nil {
 		return nil, err
 	}
-	r := &Replay{Streams: streams, c: c, group: group, options: o, older: olderLetters{}}
+	r := &Replay{Streams: streams, c: c, group: group, options: o}
 	for _, stream := range streams {
 		p := letterPicker{group: group, stream: stream, options: o, replayed: map[string]bool{}}
 		for ev, err := range c.Events(ctx, stream, ReadOptions{From: o.From, To: o.To, Level: "quorum"}) {
@@ -65,7 +61,7 @@ func (c *Client) PlanReplay(ctx context.Context, group string, o ReplayOptions) 
 			}
 			p.add(&ev)
 		}
-		letters, done := p.pick(r.older)
+		letters, done := p.pick()
 		r.Letters = append(r.Letters, letters...)
 		r.Done += done
 	}
@@ -118,7 +114,7 @@ func (p *letterPicker) add(ev *Event) {
 }
 
 // pick takes the newest letter of an event that has several, as after a seek.
-func (p *letterPicker) pick(older olderLetters) (letters []DeadLetter, done int) {
+func (p *letterPicker) pick() (letters []DeadLetter, done int) {
 	places := map[string]int{}
 	for _, letter := range p.matching {
 		key := keyOfLetter(p.group, &letter)
@@ -127,8 +123,7 @@ func (p *letterPicker) pick(older olderLetters) (letters []DeadLetter, done int)
 		case p.replayed[letter.ID] && !p.options.Again:
 			done++
 		case seen && letter.Stream != "":
-			older[letter] = slices.Concat(older[letters[place]], []string{letters[place].ID})
-			delete(older, letters[place])
+			apitypes.Supersede(&letter, &letters[place])
 			letters[place] = letter
 		default:
 			places[key] = len(letters)

@@ -6,7 +6,8 @@ import (
 	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
-// This file names what the client shares with nodes. Package apitypes has the documentation of each.
+// This file names what the client shares with nodes. For the fields and methods of each, see
+// "go doc github.com/dunlindb/dunlin/internal/nodehttp/apitypes".
 
 // The requests and responses of the HTTP port and the admin port.
 type (

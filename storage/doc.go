@@ -26,7 +26,9 @@
 //	             +--> 3 buffer --evict--> 4 kept log + 5 pointer block ---+--seal--> 6 pack
 //
 // Take an event. Its committer writes it to Pebble's log, in one record with the other writes of its
-// Batch. That record's sync makes it durable, wherever it goes from there. It usually takes the lowest
+// Batch. That record's sync makes it durable, wherever it goes from there. With Periodic durability the
+// event is acknowledged before that sync, and with a sloppy quorum a copy may lie in another node's store of
+// hints. Package runs explains generations, seals and packs. The event usually takes the lowest
 // path (ADR 88), and the middle one (ADR 59) if, for example, both buffers are full.
 //
 // An erasure has two steps. A Batch removes the row from all places in one atomic write, and Wipe then
@@ -94,7 +96,8 @@
 //     crash it refuses only damage to what was provably synced, and never an unsynced tail: see checkLogs.
 //   - Open refuses a row store that has lost anything from before a Meta.SetAfterRows.
 //   - A log that has lost a batch with Batch.Sync is noticed at the next start, unless the power failed
-//     within a second of that batch: see synccount.
+//     within a second of that batch: see synccount. Only Paxos state and a few other writes ask for
+//     Batch.Sync. A disk that loses ordinary synced writes is found by the node's peers: see LogPosition.
 //   - After a failed write or sync of a log nothing is acknowledged any more, and
 //     Env.Fatal ends the node. Before a full disk could cause that, writes are
 //     refused with a *DiskFullError.

@@ -1,6 +1,9 @@
 package apitypes
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // GroupConfig defines a consumer group. Only its users and lease can be changed later.
 type GroupConfig struct {
@@ -205,4 +208,12 @@ type DeadLetter struct {
 	EventID string `json:"event_id"`
 	// DeadLetterStream is the stream that has the letter.
 	DeadLetterStream string `json:"dead_letter_stream,omitempty"`
+
+	older []string
 }
+
+// OlderLetters returns the ids of earlier letters of the same event, which are replayed with this letter.
+func OlderLetters(l *DeadLetter) []string { return l.older }
+
+// Supersede makes a letter stand for an earlier one of its event.
+func Supersede(l, earlier *DeadLetter) { l.older = slices.Concat(earlier.older, []string{earlier.ID}) }

@@ -91,7 +91,8 @@
 // No test can show these, so an upgrade reads Pebble's source for them:
 //
 //   - BackgroundError has only the four kinds of callers that Pacer lists. A new one that holds the store's
-//     mutex would hold it for a second. The validation of ingested files is a fifth, but is turned off.
+//     mutex would hold it for a second. So would a flush that cannot even be planned, which
+//     only a bug causes. The validation of ingested files and the rewrite of blobs report too, but are turned off.
 //   - An excise ignores read errors only in the two functions that excising names.
 //   - Property collectors run without the store's mutex, so they may give way: see elastic.go in storage.
 //   - A new iterator takes its files before its sequence number. That is a fault, for which runs restarts
