@@ -19,7 +19,7 @@ func TestMonitoringEvents(t *testing.T) {
 	}
 	nodes := startNodes(t, 194, 3)
 	awaitNewestFeatures(t, nodes)
-	blocks := regexp.MustCompile("(?s)\n```yaml\n(.*?)\n```").FindAllStringSubmatch(contents("../../../docs/reference/event-alerts.md"), -1)
+	blocks := regexp.MustCompile("(?s)\n```yaml\n(.*?)\n```").FindAllStringSubmatch(contents("../../../docs/event-alerts.md"), -1)
 	if len(blocks) < 2 {
 		t.Fatal("the page lacks its jobs or its rules")
 	}

@@ -22,7 +22,7 @@ import (
 
 var sendersDir = flag.String("senders", "", "where scripts/senders/get.sh has put programs that send events; empty: TestSenders is skipped")
 
-// sender is a program that follows a log file and sends its lines, as docs/ingest.md sets it up.
+// sender is a program that follows a log file and sends its lines, as docs/shippers.md sets it up.
 type sender struct {
 	line       string // of the log, with the number of the event, and the time in nanoseconds
 	config     string // in which FILE, DIR, URL, TRUST, SECRET and BASIC are replaced
