@@ -3,7 +3,7 @@
 #
 #   quick       the packages' own tests, which need no cluster
 #   scenarios   TestClients in internal/test/e2e; ONLY=regexp picks some of its scenarios
-#   examples    the tests of examples/shop, and those of docs/reference/test-a-worker.md
+#   examples    the tests of examples/shop, and those of docs/test-a-worker.md
 #   bench       TestClientCost, which measures the nodes' CPU for an event of each client
 #
 # "install DIR python|python-git|node" only installs one package as the last two steps do: into DIR,
@@ -80,7 +80,7 @@ run_test() {
 
 # block LANGUAGE prints the page's code in a language.
 block() {
-  awk -v fence='```'"$1" '$0 == "```" { inside = 0 } inside; $0 == fence { inside = 1 }' docs/reference/test-a-worker.md
+  awk -v fence='```'"$1" '$0 == "```" { inside = 0 } inside; $0 == fence { inside = 1 }' docs/test-a-worker.md
 }
 
 examples() {
