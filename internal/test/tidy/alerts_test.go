@@ -2,6 +2,8 @@ package tidy
 
 import (
 	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -55,6 +57,29 @@ func TestAlertsLinkToTheirSections(t *testing.T) {
 	for _, section := range sections {
 		if strings.HasPrefix(section, "dunlin") && !slices.Contains(linked, section) {
 			t.Errorf("docs/troubleshooting.md has a section %s, but there is no such alert", section)
+		}
+	}
+}
+
+var alertHeading = regexp.MustCompile(`(?m)^#+ (Dunlin[A-Z]\w*)$`)
+
+// TestAlertsOnOtherPagesAreReachable covers the alerts whose steps do not fit on the page that the rules link to.
+func TestAlertsOnOtherPagesAreReachable(t *testing.T) {
+	const docs = "../../../docs/"
+	index := readText(t, docs+"troubleshooting.md")
+	tasks, _ := filepath.Glob(docs + "*.md")
+	lookUps, _ := filepath.Glob(docs + "reference/*.md")
+	for _, path := range append(tasks, lookUps...) {
+		page := strings.TrimPrefix(filepath.ToSlash(path), docs)
+		if page == "troubleshooting.md" {
+			continue
+		}
+		for _, h := range alertHeading.FindAllStringSubmatch(readText(t, path), -1) {
+			_, section, _ := strings.Cut(index, "# "+h[1]+"\n")
+			section, _, _ = strings.Cut(section, "\n#")
+			if !strings.Contains(section, "]("+page+"#"+strings.ToLower(h[1])+")") {
+				t.Errorf("docs/%s has a section %s, but no such section of docs/troubleshooting.md links to it", page, h[1])
+			}
 		}
 	}
 }
