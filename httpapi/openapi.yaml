@@ -680,7 +680,7 @@ paths:
         A response has less than 4 KB with its headers, so `errors` lists only the first few. The counts are complete.
 
         Bodies may be compressed with gzip, zstd, deflate (with or without the zlib header) or snappy (up to 16 MiB unless framed). Beyond 64 MiB,
-        the compression ratio may be at most 200. `docs/ingest.md` has configurations for common shippers.
+        the compression ratio may be at most 200. `docs/shippers.md` has configurations for common shippers.
       parameters:
         - {name: stream, in: query, description: "the stream to append to; with `stream_field`, the default for events without that field", schema: {$ref: "#/components/schemas/Name"}}
         - {name: stream_field, in: query, description: the field that names the stream, schema: {type: string}}

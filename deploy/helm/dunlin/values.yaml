@@ -30,7 +30,7 @@ joinToken:
 # one at a time. The chart sets the addresses and directories, and adds its Services to http.hosts.
 config:
   # The width of the events' time windows, from 1h to 7d (the default). Choose it before the install,
-  # because a cluster keeps its width: see docs/sizing.md.
+  # because a cluster keeps its width: see docs/plan.md.
   # events:
   #   window: 1d
   memory:

@@ -29,6 +29,6 @@ func (e *exam) checkEventsWindow() {
 		Check: "events-window", Severity: apitypes.SeverityNote,
 		Summary: fmt.Sprintf("The events have time windows of %s, but events.window differs on %s", width, names(differing)),
 		Detail: fmt.Sprintf("The setting applies only at bootstrap, and all nodes use the cluster's width. Set events.window to %s, or remove the setting. "+
-			"To change the width, restore a backup into a new cluster (docs/sizing.md).", width),
+			"To change the width, restore a backup into a new cluster (docs/plan.md).", width),
 	})
 }

@@ -23,7 +23,7 @@ func (e *exam) checkRecoveryLoss() {
 		Detail: fmt.Sprintf("On %s, no replica of these ranges survived, so reads now succeed without the older rows. Keyspaces: %s.",
 			loss.At.UTC().Format("2006-01-02 15:04 MST"), strings.Join(loss.Keyspaces, ", ")),
 		Fixes: []apitypes.Fix{
-			{Description: "If the lost nodes' disks are readable, back them up, and refill the cluster as docs/cluster.md describes",
+			{Description: "If the lost nodes' disks are readable, back them up, and refill the cluster as docs/recover.md describes",
 				Command: "dunlin backup create LOCATION --level one --from-data-dir LOST_DIRECTORIES"},
 			{Description: "Or find a backup to restore the rows from", Command: "dunlin backup list " + e.backupDestination()},
 			e.anywhere("When the rows are back or given up, clear this finding", "dunlin recover --clear-loss"),
