@@ -48,6 +48,10 @@ $(CONSOLE)/node_modules: $(CONSOLE)/package-lock.json
 console: $(CONSOLE)/node_modules ## build the web console, which is committed; console-lint and console-test check it (need Node 20.19)
 	npm run --silent --prefix $(CONSOLE) build
 
+.PHONY: site
+site: ## build the manual as a static site, in bin/site; fails on a broken link (needs Python 3.11 and npm)
+	scripts/site/build.sh
+
 # Unless VERSION is given, scripts/dist/version.sh derives one that packages accept.
 GIVEN_VERSION = $(if $(filter file,$(origin VERSION)),,$(VERSION))
 
