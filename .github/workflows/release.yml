@@ -92,3 +92,38 @@ jobs:
           PYPI_URL: ${{ vars.PYPI_URL }}
           NPM_URL: ${{ vars.NPM_URL }}
           NPM_TOKEN: ${{ secrets.NPM_TOKEN }} # only until the package exists and trusts this workflow
+
+  # The generator runs in a job that can write nothing.
+  site:
+    needs: suites
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+          package-manager-cache: false
+      - run: make site
+      - uses: actions/upload-pages-artifact@v5
+        with:
+          path: bin/site
+          retention-days: 30 # so that a failed job below can run again
+
+  # The manual appears after the release that it describes.
+  pages:
+    needs: [suites, site, publish]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    environment: github-pages
+    permissions:
+      pages: write
+      id-token: write # to show Pages which workflow deploys
+    steps:
+      # There is one site, and a prerelease does not replace it.
+      - if: ${{ !contains(github.ref_name, '-') }}
+        uses: actions/deploy-pages@v5

@@ -181,6 +181,7 @@ func TestWaysAroundTheSuitesAreFound(t *testing.T) {
 	for _, c := range []struct{ file, old, changed, want string }{
 		{"release.yml", needs, "needs: []", "publish could publish"},
 		{"release.yml", "needs: suites", "needs: []", "dist could publish"},
+		{"release.yml", "needs: [suites, site, publish]", "needs: site", "pages could publish"},
 		{"release.yml", needs, needs + "\n    if: always()", "field if not found"},
 		{"release.yml", needs, needs + "\n    if: ${{ !failure() }}", "field if not found"},
 		{"release.yml", call, call + "\n    if: false", "field if not found"},
