@@ -127,7 +127,8 @@ func TestOneWrongResponseIsALoss(t *testing.T) {
 		name, request, pattern, replacement string
 		want                                defects
 	}{
-		{"lost put", "PUT /v1/kv", "bucket=", "bucket=other", defects{"live_keys missing": 1}},
+		{"lost put", "PUT /v1/kv", `bucket=(.*key=\d)`, "bucket=other$1", defects{"live_keys missing": 1}},
+		{"lost conditional put", "PUT /v1/kv", "bucket=(.*key=counter)", "bucket=other$1", defects{"live_conditions stale": 1}},
 		{"missed event", "GET /v1/stream/events/", "stream=", "stream=other", defects{"live_events missing": 1}},
 		{"altered event", "GET /v1/stream/events/", `"data":\{`, `$0"a":1,`, defects{"live_events altered": 1}},
 		{"doubled event", "GET /v1/stream/events?", `\[\s*(\{"[^}]*\}\})`, "[$1,$1", defects{"events doubled": 1}},
