@@ -11,8 +11,8 @@ import (
 // a type by the way to it from a public declaration, because that way survives a move:
 //
 //	example.com/m/replica.Replica.Vote(1).Ballot has type int64
-func exposedFacts(module *apidiff.Module) map[string]bool {
-	w := walker{facts: map[string]bool{}, open: map[*types.Named]bool{}}
+func exposedFacts(module *apidiff.Module, moved aliases) map[string]bool {
+	w := walker{moved: moved, facts: map[string]bool{}, open: map[*types.Named]bool{}}
 	for _, p := range module.Packages {
 		for _, name := range p.Scope().Names() {
 			object := p.Scope().Lookup(name)
@@ -20,9 +20,14 @@ func exposedFacts(module *apidiff.Module) map[string]bool {
 				continue
 			}
 			way := p.Path() + "." + name
-			if named, ok := object.Type().(*types.Named); ok && named.Obj() == object {
+			named, isNamed := types.Unalias(object.Type()).(*types.Named)
+			switch {
+			case moved.isPublic[way]:
+				w.shape(way, named)
+				w.members(way, named, true)
+			case isNamed && named.Obj() == object:
 				w.members(way, named, false)
-			} else {
+			default:
 				w.walk(way, object.Type(), false)
 			}
 		}
@@ -31,6 +36,7 @@ func exposedFacts(module *apidiff.Module) map[string]bool {
 }
 
 type walker struct {
+	moved aliases
 	facts map[string]bool
 	open  map[*types.Named]bool // the types on the current way, which may refer to themselves
 }
@@ -44,7 +50,7 @@ func (w *walker) walk(way string, t types.Type, exposed bool) {
 			w.walk(way, argument, exposed)
 		}
 		// A public type is walked from its own declaration.
-		if isInternal(t.Obj().Pkg()) && !w.open[t] {
+		if isInternal(t.Obj().Pkg()) && w.moved.publicOf[fullName(t.Obj())] == "" && !w.open[t] {
 			w.open[t] = true
 			w.shape(way, t)
 			w.members(way, t, true)
@@ -83,7 +89,7 @@ func (w *walker) shape(way string, t *types.Named) {
 	case *types.Interface: // a further method would break the programs that implement it
 		w.facts[fmt.Sprintf("%s is an interface of %d methods", way, underlying.NumMethods())] = true
 	default:
-		w.facts[way+" is a "+describe(underlying)] = true
+		w.facts[way+" is a "+w.describe(underlying)] = true
 	}
 }
 
@@ -100,17 +106,17 @@ func (w *walker) member(way string, member types.Object, exposed bool) {
 	}
 	way += "." + member.Name()
 	if exposed {
-		w.facts[way+" has type "+describe(member.Type())] = true
+		w.facts[way+" has type "+w.describe(member.Type())] = true
 	}
 	w.walk(way, member.Type(), exposed)
 }
 
 // describe leaves out the names of a function's parameters, on which no program depends.
-func describe(t types.Type) string {
+func (w *walker) describe(t types.Type) string {
 	if f, ok := t.(*types.Signature); ok {
 		t = types.NewSignatureType(nil, nil, nil, unnamed(f.Params()), unnamed(f.Results()), f.Variadic())
 	}
-	return anonymous(t.String())
+	return anonymous(w.moved.restore(t.String()))
 }
 
 func unnamed(list *types.Tuple) *types.Tuple {

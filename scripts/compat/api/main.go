@@ -45,13 +45,14 @@ func compare(oldTree, newTree string) (breaks []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	moved := findAliases(before, after)
 	for _, change := range apidiff.ModuleChanges(before, after).Changes {
-		if !change.Compatible && !isMove(change.Message) {
+		if !change.Compatible && !isMove(change.Message) && !moved.explain(after.Path, change.Message) {
 			breaks = append(breaks, change.Message)
 		}
 	}
-	offered := exposedFacts(after)
-	for fact := range exposedFacts(before) {
+	offered := exposedFacts(after, moved)
+	for fact := range exposedFacts(before, moved) {
 		if !offered[fact] {
 			breaks = append(breaks, "no longer true: "+fact)
 		}

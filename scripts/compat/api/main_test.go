@@ -71,3 +71,27 @@ func TestCompare(t *testing.T) {
 		})
 	}
 }
+
+func TestAPublicTypeMayBecomeAnAlias(t *testing.T) {
+	const types = "type Problem struct{ Status int }\nfunc (Problem) Denied() bool { return false }\ntype Fix struct{ Status int }\n"
+	const uses = "func Read(id int, p ...*Problem) Fix { return Fix{} }\n"
+	const head = "\n-- go.mod\nmodule example.com/m\ngo 1.26\n-- client/client.go\npackage client\n"
+	old := unpack(t, head+types+uses)
+	moved := head + "import \"example.com/m/internal/shared\"\ntype Problem = shared.Problem\ntype Fix = shared.Fix\n" + uses +
+		"-- internal/shared/shared.go\npackage shared\n" + types
+	for _, c := range []struct{ name, from, to, want string }{
+		{"only the move", "", "", ""},
+		{"a field of another type", "Problem struct{ Status int }", "Problem struct{ Status uint }", "Problem.Status has type int"},
+		{"a removed method", "Denied", "denied", "Problem.Denied has type"},
+		{"no longer comparable", "Fix struct{ Status int }", "Fix struct{ Status int; steps []int }", "Fix is comparable"},
+		{"another parameter", "id int", "id uint", "Read: changed"},
+		{"another moved type", "...*Problem", "...*Fix", "Read: changed"},
+		{"two types in one", "shared.Fix", "shared.Problem", "changed"},
+	} {
+		breaks, err := compare(old, unpack(t, strings.ReplaceAll(moved, c.from, c.to)))
+		got := strings.Join(breaks, "\n")
+		if err != nil || (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, %v; want %q", c.name, got, err, c.want)
+		}
+	}
+}
