@@ -53,7 +53,9 @@ list_surface() (
   {
     echo "$listed" | sed -n 's/^surface: //p'
     # Variables of the command line and the client are in no table.
-    grep -rhoE --include='*.go' --exclude='*_test.go' '"DUNLIN_[A-Z_]+"' cmd client | tr -d '"' | sed 's/^/variable of clients: /'
+    sources=(cmd client)
+    [[ ! -d internal/nodehttp/apitypes ]] || sources+=(internal/nodehttp/apitypes)
+    grep -rhoE --include='*.go' --exclude='*_test.go' '"DUNLIN_[A-Z_]+"' "${sources[@]}" | tr -d '"' | sed 's/^/variable of clients: /'
   } | sort -u
 )
 
