@@ -406,6 +406,11 @@ func (w *world) withCompression(r *request) {
 	default:
 		return
 	}
+	// Nodes refuse a body of over 1 MiB that has shrunk 200 times, as a run of oversized events does.
+	if len(r.body) > 1<<20 && len(r.body) > 100*packed.Len() {
+		r.header.Del("Content-Encoding")
+		return
+	}
 	r.plainBytes = len(r.body)
 	r.body = packed.Bytes()
 }
