@@ -50,7 +50,7 @@ func exportSizeLimitMetrics(t *testing.T, nodes ...*node) {
 	}
 }
 
-// TestIdleSeries holds an idle node to 1,200 series, also with more tables than get their own labels.
+// TestIdleSeries holds an idle node to the manual's 1,250 series, also with more tables than get their own labels.
 // Every metric that an alert uses must be among them, except those that need a consumer group or a size limit.
 func TestIdleSeries(t *testing.T) {
 	nodes := startNodes(t, 191, 3)
@@ -60,7 +60,7 @@ func TestIdleSeries(t *testing.T) {
 			status, page := get(n.admin() + "/metrics")
 			series := strings.Count(page, "\n") - strings.Count("\n"+page, "\n#")
 			t.Logf("%s has %d series", n.host, series)
-			if status != http.StatusOK || series > 1200 {
+			if status != http.StatusOK || series > 1250 {
 				t.Fatalf("%s: status %d, %d series", n.host, status, series)
 			}
 			for _, selector := range alertSelectors(t) {
