@@ -29,6 +29,7 @@ type fakeStore struct {
 	peers onePeer
 	view  *schema.View
 	ahead atomic.Int64 // nanoseconds that its clock is ahead
+	unfit atomic.Bool  // its node refuses writes, so it has no session token
 
 	commit   func(n int) error // of the whole write; n counts commits
 	rowError func(i int) error // of single rows
@@ -63,6 +64,13 @@ func newFakeStore(t testing.TB, tune ...func(*replica.Config)) *fakeStore {
 	t.Cleanup(f.peers.replica.Close)
 	f.Coordinator = newCoordinator(t, view, &f.peers, f.now)
 	return f
+}
+
+func (f *fakeStore) Clock() hlc.Timestamp {
+	if f.unfit.Load() {
+		return 0
+	}
+	return f.Coordinator.Clock()
 }
 
 // newCoordinator makes the coordinator of the first node.

@@ -125,9 +125,13 @@ func (a *API) after(q *request, h http.Header) ([]cursor.Cursor, error) {
 	if notTime == nil {
 		text = string(event.AppendTime(nil, at))
 	}
+	now := a.tails.Now()
+	if now < 0 {
+		return nil, tail.ErrNoTime
+	}
 	var all []cursor.Cursor
 	for one := range strings.SplitSeq(text, ",") {
-		c, err := cursor.Parse(one, a.tails.Now())
+		c, err := cursor.Parse(one, now)
 		if err != nil && notTime != nil && !strings.ContainsAny(text, ",~") {
 			return nil, problem.BadInput("after", err.Error()+". It "+notTime.Error())
 		}

@@ -142,10 +142,13 @@ func (f *follower) follow(ctx context.Context) error {
 
 // turn asks once for what is new, and reports whether another turn follows. Failed reads are
 // repeated by the next turn, with two exceptions that end the readers. A read that has panicked
-// would panic again on every tick. And while this node's disk hangs or has no space for a new
-// catalog, its clients must go to another node.
+// would panic again on every tick. And while this node does not know the time, or its disk hangs
+// or has no space for a new catalog, its clients must go to another node.
 func (f *follower) turn(ctx context.Context) (again bool, err error) {
 	now := f.t.env.Source.Clock()
+	if now == 0 {
+		return false, ErrNoTime
+	}
 	wanted := f.wanted(now)
 	if wanted.Empty() && f.t.forget(f) {
 		return false, nil

@@ -47,6 +47,7 @@ type Request struct {
 
 // Now is where those begin who want what comes from now on. Events of the last moment may come
 // too: clocks differ, and none that is written from now on may be missed.
+// The result is negative while Source.Clock is 0: see ErrNoTime.
 func (t *Tailer) Now() hlc.Timestamp { return t.env.Source.Clock() - micros(time.Second) }
 
 // Serve answers a reader. An error means that nothing was answered, or that the answer broke off.

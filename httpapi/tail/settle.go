@@ -25,6 +25,9 @@ const (
 // together miss nothing.
 func (t *Tailer) settle(ctx context.Context, ranges token.Set, level quorum.Level) (hlc.Timestamp, error) {
 	at := t.env.Source.Clock()
+	if at == 0 {
+		return 0, ErrNoTime
+	}
 	for deadline := time.Now().Add(settleTimeout); time.Now().Before(deadline); {
 		if err := conc.Sleep(ctx, settlePause); err != nil {
 			return 0, err

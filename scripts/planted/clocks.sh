@@ -20,3 +20,11 @@ plant 'clocks: a member that joins ends the lag' \
 plant 'clocks: a restart ends a hold' \
   --test ./internal/test/sim TestANodeThatStartsAloneWithALeapIsHeld \
   --edit node/internal/fitness/boot.go 's/v.time = m.found/v.time = p.own.Time/'
+
+plant 'clocks: a tail begins on a node that does not know the time' \
+  --test ./httpapi TestANodeWithoutATimeRefusesTails \
+  --edit httpapi/follow.go 's/if now < 0 {/if false {/'
+
+plant 'clocks: a tail goes on after its node has lost the time' \
+  --test ./httpapi TestANodeThatLosesItsTimeEndsItsTails \
+  --edit httpapi/tail/follower.go 's/if now == 0 {/if false {/'
