@@ -132,7 +132,7 @@ func TestSenders(t *testing.T) {
 	bin := sendersBin(t)
 	nodes := startNodes(t, 241, 3)
 	ca := protect(t, nodes)
-	secret, url := addUser(t, nodes[0], "shipper", "--append", "*"), "https://"+nodes[0].host+":7480"
+	secret, url := addUser(t, nodes[0], "shipper", "--append", "table:dunlin.events"), "https://"+nodes[0].host+":7480"
 	others := connect(t, 1, nodes[1:]...)
 	for name, s := range senders {
 		t.Run(name, func(t *testing.T) {
