@@ -129,7 +129,7 @@ func New(cfg Config, env Env) (*API, error) {
 		env:         env,
 		guard:       NewGuard(cfg.Hosts),
 		mux:         http.NewServeMux(),
-		limits:      rows.Limits{EventBytes: cfg.EventBytes, KeyBytes: cfg.KeyBytes, MaxFuture: cfg.MaxFuture},
+		limits:      rows.Limits{EventBytes: cfg.EventBytes, KeyBytes: cfg.KeyBytes, MaxFuture: cfg.MaxFuture, Node: env.Coordinator},
 		connections: bounds.New("connections", int64(cfg.Connections), bounds.Patience),
 		requests:    bounds.NewPlaces("requests", int64(cfg.Requests), bounds.Patience),
 		zstd:        bounds.NewPlaces("zstd bodies", int64(cfg.ZstdBodies), bounds.Patience),

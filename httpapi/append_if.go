@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -148,7 +149,11 @@ func (c *conditionalAppend) readEvents(w *answer, r *http.Request, media string)
 		if len(c.events) == conditionalEvents {
 			return problem.BadInput("body", fmt.Sprintf("has more than %d events, the limit of a conditional append: split it", conditionalEvents))
 		}
-		if err := c.addEvent(line); err != nil {
+		err := c.addEvent(line)
+		if errors.As(err, new(*coordinator.SkewedError)) {
+			return err
+		}
+		if err != nil {
 			return problem.BadInput("body", fmt.Sprintf("line %d: %s; no event was stored", number, problem.Of(err).Detail))
 		}
 	}

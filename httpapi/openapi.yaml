@@ -623,7 +623,7 @@ paths:
         connection or from that cursor, unless they were written again: recognise those by `stream` and `id`. `docs/reference/tail.md` names the rare exceptions.
         Watermarks lag the clock by about a second. Between two watermarks, the events of one stream are sorted by event time; there is no order across streams.
 
-        Without `wait`, the response continues until the node stops: resume on another node. With `Accept: text/event-stream`, it is server-sent
+        Without `wait`, the response continues until the node stops or distrusts its clock: resume on another node. With `Accept: text/event-stream`, it is server-sent
         events. Watermarks have the type `mark` and the cursor as their `id`, so browsers resume automatically. A browser gives up at any status
         but 200, so 429, 503 and 504 are sent as status 200 with one event of type `problem` and a `retry` time, and the response ends.
       parameters:

@@ -2,6 +2,7 @@ package rows
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -22,7 +23,12 @@ type Limits struct {
 	EventBytes int           // the JSON of one event
 	KeyBytes   int           // a stream's name, a key
 	MaxFuture  time.Duration // how far ahead an event's time may lie
+	// Node, if set, is the coordinator of the events. While that node distrusts its clock, a time
+	// beyond MaxFuture is not held against the event.
+	Node Coordinator
 }
+
+var errDistrustedClock = errors.New("it cannot check the event's time, because it distrusts its clock: use another node, and run dunlin doctor")
 
 // TooLargeError is a part of a request that has more bytes than are accepted.
 type TooLargeError struct {
@@ -68,11 +74,17 @@ func (l *Limits) Identify(ev *event.Event, now time.Time, ids *event.IDs) (event
 }
 
 func (l *Limits) checkAhead(id event.ID, now time.Time) error {
-	if ahead := id.Time().Sub(now); ahead > l.MaxFuture {
-		return &event.FieldError{Field: "time", Reason: fmt.Sprintf("is %s in the future: the limit is %s (events.max_future)",
-			units.FormatDuration(ahead.Round(time.Millisecond)), units.FormatDuration(l.MaxFuture))}
+	ahead := id.Time().Sub(now)
+	if ahead <= l.MaxFuture {
+		return nil
 	}
-	return nil
+	// A node that starts alone after a week keeps last week's time until a peer confirms the new one.
+	// Clients drop an event that is called invalid, but repeat one that the node cannot take.
+	if l.Node != nil && l.Node.Clock() == 0 {
+		return &coordinator.SkewedError{Err: errDistrustedClock}
+	}
+	return &event.FieldError{Field: "time", Reason: fmt.Sprintf("is %s in the future: the limit is %s (events.max_future)",
+		units.FormatDuration(ahead.Round(time.Millisecond)), units.FormatDuration(l.MaxFuture))}
 }
 
 // CheckRow checks an event that comes as a row of its table.

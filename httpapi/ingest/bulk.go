@@ -389,9 +389,9 @@ func (b *bulk) adopt(ev *event.Event, l *line) (err error) {
 }
 
 // despair ends a request whose lines are all bad. Events that are older than what is
-// kept are not: newer ones may follow.
+// kept are not: newer ones may follow. Neither are those whose time this node cannot check.
 func (b *bulk) despair(err error) error {
-	if err == nil || errors.As(err, new(*coordinator.RetiredError)) {
+	if err == nil || errors.As(err, new(*coordinator.RetiredError)) || errors.As(err, new(*coordinator.SkewedError)) {
 		b.bad = 0
 		return nil
 	}

@@ -24,14 +24,14 @@ import (
 // Source tells what was written: *coordinator.Coordinator.
 type Source interface {
 	Changes(ctx context.Context, q *coordinator.ChangesRequest) (*coordinator.ChangesPage, error)
-	// Clock is 0 while the node refuses writes, for example because it distrusts its clock.
+	// Clock is 0 while the node distrusts its clock, or most peers refuse the node.
 	Clock() hlc.Timestamp
 }
 
 // ErrNoTime refuses or ends a tail while Source.Clock is 0. Taken for a time, that 0 would put every
 // cursor in the future, and would begin a tail from "now" at the oldest event.
 var ErrNoTime error = &problem.UnavailableError{
-	Detail: "this node serves no tails while it refuses writes, for example because its clock is wrong: use another node, and run dunlin doctor",
+	Detail: "this node distrusts its clock, or its peers refuse it: use another node, and run dunlin doctor",
 }
 
 // Env is what readers use of the node around them. Every field but Self and Panics is needed.
