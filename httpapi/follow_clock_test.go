@@ -42,6 +42,7 @@ func TestANodeWithoutATimeRefusesTails(t *testing.T) {
 func TestANodeThatLosesItsTimeEndsItsTails(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *front, _ *pipeListener) {
 		defer f.api.tails.Wait()
+		defer f.store.unfit.Store(false) // or a follower that ignores the loss would never end
 		const lostAfter = 3 * time.Second
 		time.AfterFunc(lostAfter, func() { f.store.unfit.Store(true) })
 		began := time.Now()

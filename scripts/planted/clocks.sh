@@ -27,7 +27,7 @@ plant 'clocks: a tail begins on a node that does not know the time' \
 
 plant 'clocks: a tail goes on after its node has lost the time' \
   --test ./httpapi TestANodeThatLosesItsTimeEndsItsTails \
-  --edit httpapi/tail/follower.go 's/if now == 0 {/if false {/'
+  --edit httpapi/tail/follower.go 's/return false, ErrNoTime/return true, nil/'
 
 plant 'clocks: a node that distrusts its clock calls events invalid' \
   --test ./httpapi TestANodeWithoutATimeRejectsNoEventAsInvalid \
