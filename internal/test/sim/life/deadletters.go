@@ -20,6 +20,8 @@ type deadLetter struct {
 	Error  string
 	Event  client.Event
 	DataID string `json:"data_id"`
+
+	written time.Time // of the letter itself
 }
 
 // readDeadLetters returns the dead letters since a time, each with its event's data. known is false if
@@ -37,6 +39,10 @@ func (w *world) readDeadLetters(since time.Time) (letters map[eventName][]deadLe
 		if json.Unmarshal(e.Data, &letter) != nil || e.Type != "dunlin.dead_letter/"+groupName || letter.Group != groupName {
 			w.violate(WrongData, "event %s of %q is no dead letter of the group: %s %.300s", e.ID, deadLetterStream, e.Type, e.Data)
 			continue
+		}
+		var err error
+		if letter.written, err = time.Parse(time.RFC3339Nano, e.Time); err != nil {
+			w.violate(WrongData, "the dead letter %s has no valid time: %v", e.ID, err)
 		}
 		if letter.DataID != "" {
 			i := slices.IndexFunc(stored, func(data client.Event) bool { return data.ID == letter.DataID })
@@ -86,6 +92,14 @@ func (w *world) checkDeadLetters(letters map[eventName][]deadLetter, done ledger
 			return
 		}
 	}
+}
+
+// mayHaveExpiredLetter reports whether an audit has seen a dead letter of an event that retention may have
+// deleted since. For example, a rule of 7 days for * deletes the letter, and a rule for web/* keeps its event.
+func (w *world) mayHaveExpiredLetter(name eventName) bool {
+	written, seen := w.group.seenLetters[name]
+	t := w.table(eventsTable)
+	return seen && (written.Before(t.deadLetterCutoff) || written.Before(t.highestCutoff))
 }
 
 func hasCopy(events map[eventName][]client.Event, want client.Event) bool {

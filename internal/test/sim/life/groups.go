@@ -31,6 +31,8 @@ type consumerGroup struct {
 	// forgotten has the ids of the events that a replay has picked, which may get another dead letter.
 	forgotten map[string]bool
 	replayed  map[string]bool // the ids of the letters of replays that have succeeded
+	// seenLetters has the time of each event's newest dead letter, as audits have read it.
+	seenLetters map[eventName]time.Time
 }
 
 // groupEpoch changes with everything after which the manual wants a seek, since events may have
@@ -100,7 +102,7 @@ func (w *world) ensureGroup() bool {
 	if ready {
 		w.group = &consumerGroup{
 			epoch: w.groupEpoch(), created: w.now(), ledger: newLedger(), excused: map[eventName]bool{}, sloppy: w.tables[eventsTable].sloppy,
-			forgotten: map[string]bool{}, replayed: map[string]bool{},
+			forgotten: map[string]bool{}, replayed: map[string]bool{}, seenLetters: map[eventName]time.Time{},
 		}
 	}
 	return ready
@@ -160,9 +162,12 @@ func (w *world) auditGroup() {
 	done := g.ledger.read()
 	w.checkHandlers(done)
 	w.checkDeadLetters(letters, done)
+	for name, all := range letters {
+		g.seenLetters[name] = all[len(all)-1].written
+	}
 	w.checkConsumed(shown.Complete, func(name eventName) bool {
 		mayHaveLetter := (!known || g.sloppy) && len(done.failedAlone[name])+len(done.lostAlone[name]) > 0
-		return done.handled[name] != 0 || len(letters[name]) > 0 || mayHaveLetter || g.excused[name]
+		return done.handled[name] != 0 || len(letters[name]) > 0 || mayHaveLetter || g.excused[name] || w.mayHaveExpiredLetter(name)
 	})
 }
 

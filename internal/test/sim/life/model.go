@@ -143,6 +143,9 @@ type table struct {
 	highestRuleCutoff time.Time // likewise, of any stream
 	deletions         []deletion
 
+	// deadLetterCutoff is the highest cutoff that a rule may ever have had for the stream of dead letters.
+	deadLetterCutoff time.Time
+
 	merges int // into this table, or out of it
 }
 

@@ -29,6 +29,9 @@ func (t *table) ruleCutoff(stream string, now time.Time) time.Time {
 
 // ageByRules allows the rules to have deleted the events that are due.
 func (t *table) ageByRules(now time.Time) {
+	if due := t.ruleCutoff(deadLetterStream, now.Add(time.Second)); due.After(t.deadLetterCutoff) {
+		t.deadLetterCutoff = due
+	}
 	for stream, partition := range t.partitions {
 		due := t.ruleCutoff(stream, now.Add(time.Second)) // clocks differ a little
 		if due.IsZero() {
