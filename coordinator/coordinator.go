@@ -200,7 +200,7 @@ func (c *Coordinator) KeepPace(busy bool) { c.pacer.Turn(busy) }
 // next request has that stamped above everything this node has seen. It is 0 on a node that
 // may not stamp writes.
 func (c *Coordinator) Clock() hlc.Timestamp {
-	if c.env.View() == nil || c.env.Unfit != nil && c.env.Unfit() != nil {
+	if c.env.View() == nil || c.unfit() != nil {
 		return 0
 	}
 	return c.env.Clock.Last()

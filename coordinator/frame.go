@@ -38,8 +38,9 @@ func (c *Coordinator) serveRead(ctx context.Context, o op, table *schema.TableVi
 			c.observeRead(ctx, o, options.Level, table.ID, e.start, rows, err)
 		}
 	}()
-	if err := c.env.Clock.CheckClient(options.Session); err != nil {
-		return &SkewedError{Client: true, Field: "session", Err: err}
+	// A read does not use the session token, so a node that cannot check the token still serves the read.
+	if err := c.checkSession(options.Session); err != nil && err.Client {
+		return err
 	}
 	if err := c.admission.BeginRead(); err != nil {
 		return err

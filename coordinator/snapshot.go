@@ -306,7 +306,7 @@ func (s *snapshot) expiresSoon(row *record.Row) bool {
 // agrees on the rows and on a finished proposal, and has promised no ballot above that: an attempt
 // that has such a promise may still take effect, and a read that has missed it must rule that out.
 func (c *Coordinator) readSettled(ctx context.Context, u *update, v *voters) *ReadResult {
-	if c.env.Unfit != nil && c.env.Unfit() != nil {
+	if c.unfit() != nil {
 		return nil // its clock cannot judge what is expired
 	}
 	s := c.newSnapshot(v, []*update{u}, c.env.Clock.WithoutLead(c.env.Clock.Last()).Seconds())

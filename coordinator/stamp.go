@@ -13,16 +13,14 @@ func (c *Coordinator) stamp(ctx context.Context, opts WriteOptions, deadline tim
 	if err := c.stalled(); err != nil {
 		return 0, 0, err
 	}
-	if c.env.Unfit != nil {
-		if err := c.env.Unfit(); err != nil {
-			return 0, 0, &SkewedError{Err: err}
-		}
+	if err := c.unfit(); err != nil {
+		return 0, 0, &SkewedError{Err: err}
 	}
 	if err := c.env.Clock.CheckClient(opts.Timestamp); err != nil {
 		return 0, 0, &SkewedError{Client: true, Field: "timestamp", Err: err}
 	}
-	if err := c.env.Clock.CheckClient(opts.Session); err != nil {
-		return 0, 0, &SkewedError{Client: true, Field: "session", Err: err}
+	if err := c.checkSession(opts.Session); err != nil {
+		return 0, 0, err
 	}
 	now, err := c.now(ctx, deadline)
 	switch {
@@ -33,6 +31,30 @@ func (c *Coordinator) stamp(ctx context.Context, opts WriteOptions, deadline tim
 	}
 	timestamp = max(now, opts.Session+1)
 	return timestamp, timestamp, nil
+}
+
+// unfit returns why this node may coordinate no writes, or nil.
+func (c *Coordinator) unfit() error {
+	if c.env.Unfit == nil {
+		return nil
+	}
+	return c.env.Unfit()
+}
+
+// checkSession refuses a session token that is too far ahead. It blames the client only if this node
+// trusts its own clock: a node that starts after two days keeps its old time until a peer confirms
+// the new one, and each token from a healthy node is then two days ahead.
+func (c *Coordinator) checkSession(session hlc.Timestamp) *SkewedError {
+	if c.env.Clock.CheckClient(session) == nil {
+		return nil
+	}
+	if err := c.unfit(); err != nil {
+		return &SkewedError{Err: err}
+	}
+	if err := c.env.Clock.CheckClient(session); err != nil { // the confirmation may have just arrived
+		return &SkewedError{Client: true, Field: "session", Err: err}
+	}
+	return nil
 }
 
 // stalledCheck is how often a write that waits for the clock's ceiling asks whether the disk hangs.

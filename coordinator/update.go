@@ -109,8 +109,8 @@ func (c *Coordinator) Update(ctx context.Context, req *UpdateRequest) (*UpdateRe
 }
 
 func (c *Coordinator) update(ctx context.Context, req *UpdateRequest) (effect, error) {
-	if err := c.env.Clock.CheckClient(req.Write.Session); err != nil {
-		return effect{}, &SkewedError{Client: true, Field: "session", Err: err}
+	if err := c.checkSession(req.Write.Session); err != nil {
+		return effect{}, err
 	}
 	if err := c.stalled(); err != nil {
 		return effect{}, err

@@ -32,3 +32,7 @@ plant 'clocks: a tail goes on after its node has lost the time' \
 plant 'clocks: a node that distrusts its clock calls events invalid' \
   --test ./httpapi TestANodeWithoutATimeRejectsNoEventAsInvalid \
   --edit rows/event.go 's/l.Node.Clock() == 0/false/'
+
+plant 'clocks: a node that distrusts its clock blames the session token' \
+  --test ./coordinator TestANodeThatDistrustsItsClockBlamesNoSessionToken \
+  --edit coordinator/stamp.go '/^func (c \*Coordinator) checkSession/,/^}/s/SkewedError{Err: err}/SkewedError{Client: true, Err: err}/'
