@@ -52,7 +52,7 @@ func (d *damagedFiles) forget(names []string) {
 }
 
 // removeHiddenDamage removes the damaged tables between whose bounds no read finds a key, and those
-// that have only a key which the store can do without.
+// that have only keys which the store can do without, or can write again.
 func (e *Engine) removeHiddenDamage(ctx context.Context) (err error) {
 	names := e.damaged.list()
 	defer e.damaged.forget(names) // afterwards, because the reads below report the same damage again
@@ -68,9 +68,9 @@ func (e *Engine) removeHiddenDamage(ctx context.Context) (err error) {
 // removeIfHidden is removeHiddenDamage for one table of a file.
 func (e *Engine) removeIfHidden(ctx context.Context, file string, span runs.PhysicalSpan) error {
 	switch {
-	case span.IsKey(keyFlushedLog):
+	case hasOnlyLogMarks(span):
 		e.env.Logger.Warn("storage: a damaged file has no rows; removing it", "file", file)
-		return e.replaceFlushedLog(ctx, span)
+		return e.replaceLogMarks(ctx, span)
 	case span.IsBarrier():
 		e.env.Logger.Warn("storage: a damaged file has no rows; removing it, unless a file with other keys overlaps it", "file", file)
 		return e.runs.RemoveBarrier()

@@ -79,25 +79,6 @@ func flushedLog(db *pebble.DB) (uint64, error) {
 	return number, err
 }
 
-// replaceFlushedLog removes a damaged file that has only keyFlushedLog, and writes the key again. Without
-// the key, a rescue would replay the kept logs over newer keys.
-func (e *Engine) replaceFlushedLog(ctx context.Context, file runs.PhysicalSpan) error {
-	if err := e.cut(file.Lower, file.Upper); err != nil {
-		return err
-	}
-	newest := e.files.Logs.Newest()
-	flushed, err := e.rows.AsyncFlush()
-	if err != nil {
-		return err
-	}
-	select {
-	case <-flushed:
-		return e.noteFlushedLog(newest)
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // evictionAtStopMax limits the time that a stop spends on eviction, since a failing flush never ends.
 const evictionAtStopMax = 10 * time.Second
 

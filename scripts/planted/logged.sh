@@ -75,7 +75,15 @@ plant 'logged: a rescue leaves out the commits whose keys are damaged' \
 
 plant 'logged: a damaged file with the number of the flushed log stays' \
   --test ./storage TestDamagedFileWithoutRowsIsRemoved \
-  --edit storage/hidden.go 's/case span.IsKey(keyFlushedLog):/case false:/'
+  --edit storage/hidden.go 's/case hasOnlyLogMarks(span):/case false:/'
+
+plant 'logged: the removal of a damaged file loses the checkpoint' \
+  --test ./storage TestDamagedLogMarksAreWrittenAgain \
+  --edit storage/logmarks.go 's/{keyRowCheckpoint: e.facts.checkpoint}/{}/'
+
+plant 'logged: the removal of a damaged file loses the counts of synced batches' \
+  --test ./storage TestDamagedLogMarksAreWrittenAgain \
+  --edit storage/logmarks.go 's/= c.syncs/= 0/'
 
 plant 'logged: a promise: a fence does not wait for the rows' \
   --test ./storage TestFenceIsNotAheadOfLoggedRows \

@@ -1,0 +1,58 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/dunlindb/dunlin/storage/internal/runs"
+)
+
+// The damaged file has the newest checkpoint and the newest count of synced batches, which a start needs.
+func TestDamagedLogMarksAreWrittenAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		e := mustOpen(t, testConfig(), fs)
+		compact := func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			succeed(t, e.rows.Set([]byte(syncCountPrefix), nil, nil)) // between the marks, and shadows none
+			return e.rows.Compact(ctx, []byte(keyRowCheckpoint), []byte(keyFlushedLog), false)
+		}
+		// The count moves from the file of the row to a file that has only marks.
+		commitSynced(t, e)
+		succeed(t, flush(t.Context(), e.rows))
+		succeed(t, e.rows.Excise(t.Context(), pebble.KeyRange{Start: []byte(keyRowCheckpoint), End: []byte(keyRowStore)}))
+		succeed(t, e.rows.Set(syncCountKey(0), []byte{1}, nil))
+		succeed(t, e.facts.SetAfterRows("fence", []byte{1}))
+		succeed(t, compact())
+		synctest.Wait()
+		levels, err := e.rows.SSTables()
+		succeed(t, err)
+		for _, file := range slices.Concat(levels...) {
+			if hasOnlyLogMarks(runs.PhysicalSpan(fileSpan(&file))) {
+				flipBit(t, fs, fmt.Sprintf("data/rows/%s.sst", file.BackingSSTNum), 10)
+			}
+		}
+		if compact() == nil {
+			t.Error("no compaction has met the damage")
+		}
+
+		_, err = e.RetryUnreadable(t.Context())
+		succeed(t, err)
+		if err := compact(); err != nil {
+			t.Errorf("compactions still fail: %v", err)
+		}
+		succeed(t, e.Close())
+		e = mustOpen(t, testConfig(), fs)
+		defer e.Close()
+		succeed(t, e.HandleLostWrites(func() error { return errors.New("an intact log counts as damaged") }))
+	})
+}
