@@ -70,7 +70,7 @@ func (e *Engine) removeIfHidden(ctx context.Context, file string, span runs.Phys
 	switch {
 	case hasOnlyLogMarks(span):
 		e.env.Logger.Warn("storage: a damaged file has no rows; removing it", "file", file)
-		return e.replaceLogMarks(ctx, span)
+		return e.replaceLogMarks(ctx)
 	case span.IsBarrier():
 		e.env.Logger.Warn("storage: a damaged file has no rows; removing it, unless a file with other keys overlaps it", "file", file)
 		return e.runs.RemoveBarrier()

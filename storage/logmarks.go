@@ -1,8 +1,10 @@
 package storage
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -11,17 +13,23 @@ import (
 
 // Log marks are the keys that record how far the row store's log has come: the checkpoint, the counts of
 // synced batches, and the number of the flushed log. They are neighbours, and often have a file to
-// themselves. Only a start reads them, so damage to that file begins no repair. But each compaction that
+// themselves. No request reads them, so damage to that file begins no repair. But each compaction that
 // needs the file fails, until level 0 is so deep that the node refuses writes.
+var logMarks = runs.PhysicalSpan{Lower: []byte(keyRowCheckpoint), Upper: []byte(keyFlushedLog + "\x00")}
 
 func hasOnlyLogMarks(span runs.PhysicalSpan) bool {
-	return string(span.Lower) >= keyRowCheckpoint && string(span.Upper) <= keyFlushedLog+"\x00"
+	return bytes.Compare(span.Lower, logMarks.Lower) >= 0 && bytes.Compare(span.Upper, logMarks.Upper) <= 0
 }
 
-// replaceLogMarks removes a damaged file that hasOnlyLogMarks.
-func (e *Engine) replaceLogMarks(ctx context.Context, file runs.PhysicalSpan) error {
+// replaceLogMarks removes each damaged file that hasOnlyLogMarks. It salvages the span of all marks,
+// because the bounds of one such file may lie in the damage of another, which Salvage refuses.
+func (e *Engine) replaceLogMarks(ctx context.Context) error {
+	if e.rows.Metrics().Levels[0].Sublevels >= sublevelStop {
+		// Pebble would hold up the flush with no limit, while the committers wait.
+		return errors.New("storage: level 0 is too deep to write the marks of the log again; empty the node and let it rejoin")
+	}
 	newest := e.files.Logs.Newest() // Salvage flushes this log
-	salvage := func() error { return e.runs.Salvage(ctx, file, func([]byte) bool { return true }) }
+	salvage := func() error { return e.runs.Salvage(ctx, logMarks, func([]byte) bool { return true }) }
 	err := e.Quiesce(ctx, func() error {
 		e.facts.checkpointing <- struct{}{}
 		defer func() { <-e.facts.checkpointing }()
@@ -30,7 +38,7 @@ func (e *Engine) replaceLogMarks(ctx context.Context, file runs.PhysicalSpan) er
 		if err := e.rewriteSyncedMarks(); err != nil {
 			return err
 		}
-		return e.replace(file, salvage)
+		return e.replace(logMarks, salvage)
 	})
 	if err != nil {
 		return err

@@ -34,18 +34,12 @@ func TestDamagedLogMarksAreWrittenAgain(t *testing.T) {
 		succeed(t, e.facts.SetAfterRows("fence", []byte{1}))
 		succeed(t, compact())
 		synctest.Wait()
-		levels, err := e.rows.SSTables()
-		succeed(t, err)
-		for _, file := range slices.Concat(levels...) {
-			if hasOnlyLogMarks(runs.PhysicalSpan(fileSpan(&file))) {
-				flipBit(t, fs, fmt.Sprintf("data/rows/%s.sst", file.BackingSSTNum), 10)
-			}
-		}
+		damageLogMarks(t, e, fs, map[string]bool{})
 		if compact() == nil {
 			t.Error("no compaction has met the damage")
 		}
 
-		_, err = e.RetryUnreadable(t.Context())
+		_, err := e.RetryUnreadable(t.Context())
 		succeed(t, err)
 		if err := compact(); err != nil {
 			t.Errorf("compactions still fail: %v", err)
@@ -55,4 +49,54 @@ func TestDamagedLogMarksAreWrittenAgain(t *testing.T) {
 		defer e.Close()
 		succeed(t, e.HandleLostWrites(func() error { return errors.New("an intact log counts as damaged") }))
 	})
+}
+
+// Each of the two files has a bound inside the other, so neither can be removed alone.
+func TestOverlappingFilesOfLogMarksAreRemovedTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		e := mustOpen(t, testConfig(), fs)
+		defer e.Close()
+		succeed(t, flush(t.Context(), e.rows))
+		succeed(t, e.rows.Excise(t.Context(), pebble.KeyRange{Start: logMarks.Lower, End: logMarks.Upper}))
+		damaged := map[string]bool{}
+		for _, keys := range [][]string{{keyRowCheckpoint, string(syncCountKey(0))}, {syncCountPrefix, keyFlushedLog}} {
+			for _, key := range keys {
+				succeed(t, e.rows.Set([]byte(key), []byte{0}, nil))
+			}
+			succeed(t, flush(t.Context(), e.rows))
+			synctest.Wait()
+			damageLogMarks(t, e, fs, damaged) // at once, so that no compaction merges the files
+		}
+		if len(damaged) != 2 {
+			t.Fatalf("%d files have only marks, want 2", len(damaged))
+		}
+		compact := func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			return e.rows.Compact(ctx, logMarks.Lower, logMarks.Upper, false)
+		}
+		if compact() == nil {
+			t.Error("no compaction has met the damage")
+		}
+
+		_, err := e.RetryUnreadable(t.Context())
+		succeed(t, err)
+		if err := compact(); err != nil {
+			t.Errorf("compactions still fail: %v", err)
+		}
+	})
+}
+
+// damageLogMarks flips a bit in each file that hasOnlyLogMarks and is not yet in damaged, and adds it.
+func damageLogMarks(t *testing.T, e *Engine, fs vfs.FS, damaged map[string]bool) {
+	levels, err := e.rows.SSTables()
+	succeed(t, err)
+	for _, file := range slices.Concat(levels...) {
+		name := fmt.Sprintf("data/rows/%s.sst", file.BackingSSTNum)
+		if hasOnlyLogMarks(runs.PhysicalSpan(fileSpan(&file))) && !damaged[name] {
+			flipBit(t, fs, name, 10)
+			damaged[name] = true
+		}
+	}
 }

@@ -50,7 +50,7 @@ func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options 
 	o.MemTableSize = e.memory.memtable
 	o.MemTableStopWritesThreshold = memtableStop
 	o.L0CompactionThreshold = l0CompactionThreshold
-	o.L0StopWritesThreshold = 40
+	o.L0StopWritesThreshold = sublevelStop
 	o.L0CompactionFileThreshold = 500 // many disjoint files are normal with windows
 	o.LBaseMaxBytes = e.memory.scaled(baseLevelBytes)
 	o.CompactionConcurrencyRange = func() (int, int) {

@@ -22,6 +22,8 @@ const (
 	memtableMax = 256 << 20
 	// memtableStop is how many memtables the row store may have before it stops writes.
 	memtableStop = 4
+	// sublevelStop is how many sublevels level 0 may have before the row store stops writes.
+	sublevelStop = 40
 
 	// leanMemtable is the size on a nearly full disk. It is that of a budget of 160 MiB.
 	leanMemtable = 8 << 20
