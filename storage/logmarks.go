@@ -35,7 +35,7 @@ func (e *Engine) replaceLogMarks(ctx context.Context) error {
 		defer func() { <-e.facts.checkpointing }()
 		// The file may have the newest marks. Without them, a start would take the store for an older
 		// copy. So they are written again first, and Salvage keeps them through any crash.
-		if err := e.rewriteSyncedMarks(); err != nil {
+		if err := writeSyncedMarks(e.rows, e.facts.checkpoint, e.committers); err != nil {
 			return err
 		}
 		return e.replace(logMarks, salvage)
@@ -46,13 +46,13 @@ func (e *Engine) replaceLogMarks(ctx context.Context) error {
 	return e.noteFlushedLog(newest) // without it, a rescue would replay the kept logs over newer keys
 }
 
-// rewriteSyncedMarks syncs the checkpoint and the counts from memory. Neither may change meanwhile.
-func (e *Engine) rewriteSyncedMarks() error {
-	marks := map[string]uint64{keyRowCheckpoint: e.facts.checkpoint}
-	for _, c := range e.committers {
+// writeSyncedMarks syncs the checkpoint and the committers' counts. Neither may change meanwhile.
+func writeSyncedMarks(db *pebble.DB, checkpoint uint64, committers []*committer) error {
+	marks := map[string]uint64{keyRowCheckpoint: checkpoint}
+	for _, c := range committers {
 		marks[string(syncCountKey(c.number))] = c.syncs
 	}
-	batch := e.rows.NewBatch()
+	batch := db.NewBatch()
 	defer batch.Close()
 	for key, number := range marks {
 		if err := batch.Set([]byte(key), binary.AppendUvarint(nil, number), nil); err != nil {
