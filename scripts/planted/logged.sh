@@ -79,7 +79,7 @@ plant 'logged: a damaged file with the number of the flushed log stays' \
 
 plant 'logged: the removal of a damaged file loses the checkpoint' \
   --test ./storage TestDamagedLogMarksAreWrittenAgain \
-  --edit storage/logmarks.go 's/{keyRowCheckpoint: e.facts.checkpoint}/{}/'
+  --edit storage/logmarks.go 's/{keyRowCheckpoint: checkpoint}/{}/'
 
 plant 'logged: the removal of a damaged file loses the counts of synced batches' \
   --test ./storage TestDamagedLogMarksAreWrittenAgain \
