@@ -78,7 +78,9 @@ func (s sizeStory) daysKept(rows int) (days int) {
 // fits under the limit. All days but the last are written in one go, because simulated days are costly.
 func TestSizeLimitOutlastsAWriter(t *testing.T) {
 	const (
-		room       = 8 << 20 // beyond the reserve
+		// The room beyond the reserve holds the limit of 5 MiB, 1 MiB that is written until a drop, and
+		// the logs, which the limit does not count. They peak at over 2 MiB.
+		room       = 10 << 20
 		rowsPerDay = 80
 		days       = 3*room/(rowsPerDay*sizeRowBytes) + 1
 	)
@@ -86,7 +88,7 @@ func TestSizeLimitOutlastsAWriter(t *testing.T) {
 		for _, m := range s.c.machines {
 			m.disk.Limit(sizeReserve + room)
 		}
-		s.mustCall(http.MethodPut, "/v1/tables/ks.w", api.TableSettings{MaxDisk: "21%", MinRetention: "2d"}, nil)
+		s.mustCall(http.MethodPut, "/v1/tables/ks.w", api.TableSettings{MaxDisk: "19%", MinRetention: "2d"}, nil)
 		for age := days - 1; age >= 0; age-- {
 			s.writeDay(age, rowsPerDay)
 		}
