@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/event"
 )
 
 // readResult is an item of the response to POST /v1/read.
@@ -18,12 +19,17 @@ type readResult struct {
 type plannedRead struct {
 	names     map[string]string
 	partition partitionKey
+	hidden    bool // the request's tenant must get 403
 	judge     func(result readResult, by reader)
 }
 
 // readMany reads events and values in one request. Each item must do what a request of its own must.
 func (w *world) readMany() {
 	reads := []plannedRead{w.planRead(), w.planRead(), w.planRead()}
+	tenant := oneOf(w.extra, "", "", "a")
+	if tenant != "" {
+		reads = append(reads, w.planHiddenRead(tenant+"b"))
+	}
 	var items []map[string]string
 	for _, read := range reads {
 		items = append(items, read.names)
@@ -31,6 +37,7 @@ func (w *world) readMany() {
 	r := newRequest(http.MethodPost, "/v1/read")
 	r.setBody("application/json", mustJSON(map[string]any{"reads": items}))
 	r.partition = reads[0].partition
+	withTenant(r, tenant)
 	asked := w.withReadLevel(r, true)
 	w.withTimeout(r)
 	w.withClock(r)
@@ -56,6 +63,10 @@ func (w *world) readMany() {
 		return
 	}
 	for i, result := range body.Results {
+		if reads[i].hidden && result.Status == http.StatusForbidden {
+			w.happened("hidden item of a read")
+			continue
+		}
 		if result.Status == http.StatusOK || result.Status == http.StatusNotFound {
 			reads[i].judge(result, w.reader(asked, got.began))
 			continue
@@ -76,7 +87,7 @@ func (w *world) planRead() plannedRead {
 			t := w.table(eventsTable)
 			w.judge(t, d.stream, w.recognizeAll(t, d.stream, events), onlyRow(d.key), by)
 		}
-		return plannedRead{map[string]string{"stream": d.stream, "id": d.id}, keyOf(eventsTable, d.stream), judge}
+		return plannedRead{names: map[string]string{"stream": d.stream, "id": d.id}, partition: keyOf(eventsTable, d.stream), judge: judge}
 	}
 	bucket, key := w.drawKey()
 	judge := func(result readResult, by reader) {
@@ -86,5 +97,15 @@ func (w *world) planRead() plannedRead {
 		}
 		w.judge(t, bucket, found, onlyRow(key), by)
 	}
-	return plannedRead{map[string]string{"bucket": bucket, "key": key}, keyOf(valuesTable, bucket, key), judge}
+	return plannedRead{names: map[string]string{"bucket": bucket, "key": key}, partition: keyOf(valuesTable, bucket, key), judge: judge}
+}
+
+// planHiddenRead asks for an event of another tenant. Even a 404 would show that the node has looked.
+func (w *world) planHiddenRead(owner string) plannedRead {
+	stream, _ := streamOf(owner, labels{"namespace": "p", "app": "c"})
+	judge := func(result readResult, _ reader) {
+		w.violate(BrokenPromise, "a read of the hidden stream %q has the status %d", stream, result.Status)
+	}
+	id := event.FirstID(w.now()).String()
+	return plannedRead{names: map[string]string{"stream": stream, "id": id}, partition: keyOf(eventsTable, stream), hidden: true, judge: judge}
 }

@@ -23,6 +23,9 @@ func (w *world) scrapeEvents() {
 	s.query.Del("progress")
 	s.query.Set("name", "life")
 	s.query.Set("query", fmt.Sprintf(counting().format, "type", s.text, window.Milliseconds()))
+	if w.extra.IntN(2) == 0 {
+		s.header.Set("X-Prometheus-Scrape-Timeout-Seconds", "10") // Prometheus' default
+	}
 	got := w.send(s.request)
 	switch {
 	case s.forbidden:
