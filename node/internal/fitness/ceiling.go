@@ -46,6 +46,8 @@ type Ceiling struct {
 	storing atomic.Pointer[time.Time] // since when a new ceiling has been due; nil: none is
 	syncing atomic.Pointer[time.Time] // since when no store of a ceiling has succeeded; nil: none is tried
 	took    atomic.Int64              // the duration of the last store
+
+	storedAt time.Time // when the last successful store began; only Reserve uses it
 }
 
 // NewCeiling stores nothing until Reserve is called. dir names the disk in errors.
@@ -55,20 +57,22 @@ func NewCeiling(clock *hlc.Clock, store CeilingStore, dir string) *Ceiling {
 
 // Reserve raises the ceiling when that is due. It is a job, and belongs to one goroutine.
 func (c *Ceiling) Reserve(context.Context) (idle bool, err error) {
-	next, due := c.clock.Reserve()
+	next, due := c.next()
 	if !due {
 		c.storing.Store(nil)
 		return true, nil
 	}
 	c.storing.CompareAndSwap(nil, new(time.Now()))
 	c.syncing.CompareAndSwap(nil, new(time.Now()))
+	began := time.Now()
 	if err := c.store.Set(keyCeiling, binary.BigEndian.AppendUint64(nil, uint64(next))); err != nil {
 		return false, fmt.Errorf("node: store the clock's ceiling: %w", err)
 	}
 	c.took.Store(int64(time.Since(*c.syncing.Load())))
 	c.syncing.Store(nil)
+	c.storedAt = began
 	c.clock.Raise(next)
-	if c.clock.Last() >= next {
+	if c.exhausted(began) {
 		// The sync has outlasted its own ceiling. The node stays stalled, and the next sync begins at once.
 		return false, nil
 	}
@@ -76,11 +80,29 @@ func (c *Ceiling) Reserve(context.Context) (idle bool, err error) {
 	return true, nil
 }
 
+// next returns the ceiling to store, and whether that is due.
+//
+// A clock that was ahead and has been corrected leaves a ceiling that may lie years ahead, and that cannot
+// fall (ADR 46). That ceiling is stored again at the usual pace, or no sync would show that the disk hangs.
+func (c *Ceiling) next() (_ hlc.Timestamp, due bool) {
+	next, due := c.clock.Reserve()
+	if stored := c.clock.Ceiling(); stored >= next {
+		return stored, time.Since(c.storedAt) >= c.clock.ReserveAhead()/2
+	}
+	return next, due
+}
+
+// exhausted reports whether the clock has reached its ceiling. A ceiling that lies far ahead counts
+// as reached once an ordinary one, reserved at some time, would be.
+func (c *Ceiling) exhausted(reserved time.Time) bool {
+	return c.clock.Last() >= c.clock.Ceiling() || time.Since(reserved) >= c.clock.ReserveAhead()
+}
+
 // Stalled returns an error, which wraps hlc.ErrCeiling, while the clock stands at its ceiling because
 // the disk hangs. It is cheap enough for each request.
 func (c *Ceiling) Stalled() error {
 	since := c.storing.Load()
-	if since == nil || time.Since(*since) < stalledAfter || c.clock.Last() < c.clock.Ceiling() {
+	if since == nil || time.Since(*since) < stalledAfter || !c.exhausted(*since) {
 		return nil
 	}
 	return c.stalled

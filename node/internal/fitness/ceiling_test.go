@@ -81,3 +81,38 @@ func TestASlowSyncBelowTheCeilingStallsNothing(t *testing.T) {
 		}
 	})
 }
+
+// A corrected clock leaves such a ceiling.
+func TestACeilingFarAheadHidesNoHang(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		clock, store := hlc.New(time.Now, 0, 5*time.Second), &slowStore{}
+		farAhead := hlc.FromTime(time.Now().Add(40 * hlc.Day))
+		clock.Raise(farAhead)
+		c := NewCeiling(clock, store, "/data")
+		reserve := func(sync time.Duration) {
+			store.sync = sync
+			if _, err := c.Reserve(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		reserve(0)
+		store.value = nil
+		if reserve(0); store.value != nil {
+			t.Error("the ceiling is stored again without a pause")
+		}
+
+		time.Sleep(clock.ReserveAhead())
+		asked := make(chan error, 1)
+		time.AfterFunc(5*time.Second, func() { asked <- c.Stalled() })
+		reserve(time.Minute)
+		if during, after := <-asked, c.Stalled(); during == nil || after == nil {
+			t.Errorf("a disk that hangs: %v, then %v", during, after)
+		}
+		if reserve(10 * time.Millisecond); c.Stalled() != nil {
+			t.Errorf("a disk that has recovered: %v", c.Stalled())
+		}
+		if stored, err := StoredCeiling(store); err != nil || stored != farAhead {
+			t.Errorf("stored %d, want %d: %v", stored, farAhead, err)
+		}
+	})
+}
