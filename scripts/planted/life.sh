@@ -19,10 +19,13 @@ plant 'life: a full disk takes the source of a merge' \
   --edit node/internal/undo/merge.go 's/\.Then(l\.Hold())//' \
   --edit node/internal/undo/room.go 's/known && room < needed/false \&\& known \&\& room < needed/'
 
+# A clean stop flushes the log if it has rows to evict, so that damage to the log costs nothing. The last edit
+# is no bug: it makes each stop skip the eviction, as a stop on a slow disk does.
 plant 'life: a node starts without the end of its row log' \
-  --life 90 'wrong rows, such as' \
+  --life 90 'wrong rows, such as' --fault 'flip a bit at the end of a log' \
   --edit storage/acceptlog.go 's/range damaged {/range damaged[:0] {/' \
-  --edit storage/checkpoint.go 's/return errOlderRows/return nil/'
+  --edit storage/checkpoint.go 's/return errOlderRows/return nil/' \
+  --edit storage/engine.go '/^\t*e.evictAtStop()$/d'
 
 plant 'life: a node starts with an older catalog' \
   --life 10 'it has the rows of another|stopped cleanly with catalog version' \
