@@ -91,7 +91,8 @@ func TestReadsEndAtTheirLimitOfBytes(t *testing.T) {
 	f := start(t, newFakeStore(t), nil)
 	const size, keys = 900 << 10, 40
 	f.want(f.do("PUT /v1/kv/b/k", strings.Repeat("x", size)), 200)
-	statuses := f.statusesOf("", slices.Repeat([]string{valueItem("k")}, keys))
+	// With the default timeout, a slow machine reaches the limit of time first.
+	statuses := f.statusesOf("timeout=5m", slices.Repeat([]string{valueItem("k")}, keys))
 	slices.Sort(statuses)
 	if want := slices.Concat(slices.Repeat([]int{200}, 4), slices.Repeat([]int{503}, keys-4)); !slices.Equal(statuses, want) {
 		t.Errorf("statuses %v", statuses)
