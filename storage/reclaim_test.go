@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,7 +21,13 @@ import (
 // volume is a file system in memory of a given size.
 type volume struct {
 	vfs.FS
-	size uint64
+	size atomic.Uint64 // a test may change it while the engine measures the disk
+}
+
+func newVolume(size uint64) *volume {
+	v := &volume{FS: vfs.NewMem()}
+	v.size.Store(size)
+	return v
 }
 
 // used is the size of the stores' files with a suffix.
@@ -39,7 +46,8 @@ func (v *volume) used(suffix string) (total uint64) {
 }
 
 func (v *volume) GetDiskUsage(string) (vfs.DiskUsage, error) {
-	return vfs.DiskUsage{TotalBytes: v.size, AvailBytes: v.size - min(v.size, v.used(""))}, nil
+	size := v.size.Load()
+	return vfs.DiskUsage{TotalBytes: size, AvailBytes: size - min(size, v.used(""))}, nil
 }
 
 // filled is a store with rows of noise in two windows of one table.
@@ -59,7 +67,7 @@ const (
 )
 
 func newFilled(t *testing.T, size uint64, reserve int64) *filled {
-	f := &filled{t: t, cfg: testConfig(), disk: &volume{vfs.NewMem(), size}, noise: rand.NewChaCha8([32]byte{1})}
+	f := &filled{t: t, cfg: testConfig(), disk: newVolume(size), noise: rand.NewChaCha8([32]byte{1})}
 	f.cfg.DiskReserve = reserve
 	f.e = mustOpen(t, f.cfg, f.disk)
 	t.Cleanup(func() { f.close() })

@@ -69,7 +69,7 @@ func TestMoreMemoryDoesNotFillTheDisk(t *testing.T) {
 	value := row.Append(nil)
 	cfg := testConfig()
 	cfg.Memory, cfg.DiskReserve, cfg.DiskReserveGrows = gib, reserve, false
-	env := testEnv(&volume{vfs.NewMem(), reserve + room})
+	env := testEnv(newVolume(reserve + room))
 	env.Simulated = false // or the memtables are tiny
 	for range 2 {         // until Pebble's pools have let go of what belongs to an earlier test's virtual time
 		runtime.GC()

@@ -89,7 +89,7 @@ func TestFullDiskFreesRecycledLogs(t *testing.T) {
 		f.fill()
 		time.Sleep(time.Minute)
 		logs := f.disk.used(".log")
-		f.disk.size = f.disk.used("") + reserve - logs/4
+		f.disk.size.Store(f.disk.used("") + reserve - logs/4)
 		if err := f.add(1); !errors.As(err, new(*DiskFullError)) {
 			t.Fatalf("a write, with %d bytes of logs: %v", logs, err)
 		}

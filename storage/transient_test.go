@@ -50,7 +50,7 @@ func TestDroppedWindowIsTransientAtOnce(t *testing.T) {
 
 func TestRowsAreTransientUntilTheirSeal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		disk := &volume{vfs.NewMem(), gib}
+		disk := newVolume(gib)
 		e := fillLogged(t, testConfig(), disk)
 		defer e.Close()
 		lasting := func() int {
