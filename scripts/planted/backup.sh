@@ -87,7 +87,7 @@ plant 'backups: one replica says that a segment is unchanged' \
 
 plant 'backups: checksums are not compared' \
   --test ./internal/test/sim TestBackupSeesChangesToOldRows \
-  --edit internal/backup/segment/layers.go 's/return p.Count > 0 && bytes.Equal(p.Sum, previous.Sum)/p.Sum = previous.Sum\n\treturn p.Count > 0/'
+  --edit internal/backup/segment/layers.go 's/return p.Count > 0 && bytes.Equal(p.Sum, previous.Sum)/p.Sum = previous.Sum\n\t&/'
 
 plant 'backups: a plain quorum of two datacenters' \
   --test ./internal/test/sim TestBackupOfTwoDatacenters \

@@ -21,7 +21,7 @@ plant_in_model 'a leader that lacks writes has no followers' replica/tallies.go 
 
 plant 'shortcuts in a cluster: an erasure leaves synopses' \
   --test ./internal/test/sim/life TestJournals \
-  --edit $runs/synopses.go 's/if src.kind != run || !s.KeepsSynopses() || packs.empty() {/if true {/'
+  --edit $runs/synopses.go 's/if src.kind != run || .*KeepsSynopses() || packs.empty() {/if true {/'
 
 # TestJournals finds this bug in only some of its runs.
 plant 'shortcuts: a damaged synopsis ends its run' \

@@ -11,13 +11,17 @@ plant 'life: a full node keeps a deleted stream' \
   --edit antientropy/hash.go 's/h.full = a.env.Engine.DiskShortfall() > 0/h.full = false/'
 
 plant 'life: a lifted retention period keeps its cutoff' \
-  --life 3 'the retention cutoff of .*, and its period asks for' \
+  --life 27 'the retention cutoff of .*, and its period asks for' \
   --edit node/internal/reopen/attempt.go 's/case len(due) > 0:/case false:/'
 
+# A shortage must last before it ends an undo, and few do so during an unfinished merge. The last two
+# edits let any shortage end it, which the model excuses unless a merge has begun.
 plant 'life: a full disk takes the source of a merge' \
-  --life 81 'wrong rows, such as .* is missing at' --fault 'fill a disk' \
+  --life 89 'wrong rows, such as .* is missing at' --fault 'fill a disk' \
   --edit node/internal/undo/merge.go 's/\.Then(l\.Hold())//' \
-  --edit node/internal/undo/room.go 's/known && room < needed/false \&\& known \&\& room < needed/'
+  --edit node/internal/undo/room.go 's/known && room < needed/false \&\& known \&\& room < needed/' \
+  --edit node/internal/undo/relieve.go 's/err != nil || !s.isLasting(now)/err != nil || s.deficit() == 0/' \
+  --edit node/internal/undo/relieve.go 's/ids := s.cure(now, kept, bytes)/ids := kept/'
 
 # A clean stop flushes the log if it has rows to evict, so that damage to the log costs nothing. The last edit
 # is no bug: it makes each stop skip the eviction, as a stop on a slow disk does.
