@@ -51,6 +51,21 @@ func TestSizeLimitOvertakesAGroup(t *testing.T) {
 	})
 }
 
+// exceedSizeLimitBriefly sizes a temporary file by the nodes' own figures. The file of approach may stay
+// under the limit, because a node also leaves out its unsealed rows and the logs of its other stores.
+func (w *world) exceedSizeLimitBriefly(name string) {
+	t := w.table(name)
+	limit := halfDiskLimit(t)
+	w.setTable(t, limit)
+	time.Sleep(temporaryFrom)
+	w.occupyDisks(name, limit, len(w.members()), temporaryExcess)
+	time.Sleep(temporaryUntil - temporaryFrom)
+	w.vacateDisks()
+	t.age(w.now())
+	w.checkCutoffs(w.status(w.connectedNode()))
+	w.endSizeLimit(t)
+}
+
 // TestSizeLimitIgnoresWhatDoesNotLast: logs and a temporary file cost no window, although a lasting excess then does.
 func TestSizeLimitIgnoresWhatDoesNotLast(t *testing.T) {
 	if testing.Short() {
@@ -65,6 +80,7 @@ func TestSizeLimitIgnoresWhatDoesNotLast(t *testing.T) {
 			time.Sleep(6 * time.Minute)
 			w.approach(eventsTable, 1<<10)
 			w.approach(eventsTable, 1<<30)
+			w.exceedSizeLimitBriefly(eventsTable)
 			w.readEverything()
 			w.squeeze(eventsTable, 3, 16<<10)
 			time.Sleep(squeezeTime)
