@@ -37,7 +37,7 @@ type days struct {
 	keys  []string              // sorted, as of the last call of Catalog
 	now   time.Time
 	old   bool // the node runs release 0.3
-	keeps bool // the table has no retention period, so its layers are not cut between windows
+	uncut bool // the table has no retention period, so its layers are not cut between windows
 	read  int  // rows that the scans of the last backup have returned
 }
 
@@ -84,7 +84,7 @@ func (d *days) Catalog(context.Context) (*protocol.Catalog, error) {
 	d.keys = slices.Sorted(maps.Keys(d.rows))
 	table := *d.table.Table
 	table.Retention = schema.Seconds(365 * 24 * time.Hour) // so that layers are cut
-	if d.keeps {
+	if d.uncut {
 		table.Retention = 0
 	}
 	return &protocol.Catalog{Cluster: d.view.Cluster, Time: d.now, Tables: []*schema.Table{&table}, Skips: !d.old}, nil
@@ -230,10 +230,10 @@ func TestSkippingSeesEveryChange(t *testing.T) {
 		},
 	} {
 		// Only a layer with several windows can have both skipped rows and rows that are read.
-		for layers, keeps := range map[string]bool{"cut": false, "uncut": true} {
+		for layers, uncut := range map[string]bool{"cut": false, "uncut": true} {
 			t.Run(name+"/"+layers, func(t *testing.T) {
 				d := newDays(t)
-				d.keeps = keeps
+				d.uncut = uncut
 				d.put(5, 4, 60)
 				d.backUp(false)
 				change(d)

@@ -58,7 +58,10 @@ func (w *world) exceedSizeLimitBriefly(name string) {
 	limit := halfDiskLimit(t)
 	w.setTable(t, limit)
 	time.Sleep(temporaryFrom)
-	w.occupyDisks(name, limit, len(w.members()), temporaryExcess)
+	members := len(w.members())
+	if occupied := w.occupyDisks(name, limit, members, temporaryExcess); occupied != members {
+		w.violate(BrokenPromise, "only %d of %d disks have the temporary file", occupied, members)
+	}
 	time.Sleep(temporaryUntil - temporaryFrom)
 	w.vacateDisks()
 	t.age(w.now())
