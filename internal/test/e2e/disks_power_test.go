@@ -25,9 +25,10 @@ var (
 
 const diskPatience = 2 * time.Minute
 
-// TestDiskLosesPower cuts the power of all nodes at once: under writes, while files come and go,
-// during a stop, and during the next start. The disks then lose what was not synced. Every node
-// must start again, no acknowledged write may be lost, and no deleted key may come back.
+// TestDiskLosesPower cuts the power of all nodes at once: after a response, under writes, while
+// files come and go, during a stop, and during the next start. The disks then lose what was not
+// synced. Every node must start again, no acknowledged write may be lost, and no deleted key may
+// come back.
 func TestDiskLosesPower(t *testing.T) {
 	for i, setup := range []struct {
 		nodes      int
@@ -36,6 +37,9 @@ func TestDiskLosesPower(t *testing.T) {
 		t.Run(fmt.Sprintf("%d-%s", setup.nodes, setup.durability), func(t *testing.T) {
 			nodes := newDiskNodes(t, 1+3*i, setup.nodes, "--storage-durability", setup.durability)
 			p := newPowerTest(t, rand.New(rand.NewPCG(*powerSeed, uint64(i))), nodes, setup.durability == "periodic")
+			if setup.durability == "sync" {
+				p.cutAfterAResponse()
+			}
 			for cut := 0; cut < *powerCuts && !t.Failed(); cut++ {
 				p.cutAndCheck(cut)
 			}
@@ -66,11 +70,28 @@ func newPowerTest(t *testing.T, r *rand.Rand, nodes []*node, periodic bool) *pow
 	return p
 }
 
+// cutAfterAResponse has the power fail as soon as a lone append is acknowledged. The other cuts can
+// miss a response that precedes its sync, because a concurrent conditional write syncs the same log.
+func (p *powerTest) cutAfterAResponse() {
+	entries, err := p.writers[0].appendEvents(p.t.Context())
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.powerOff()
+	p.events.acknowledge(entries...)
+	p.killAll()
+	p.restartAndCheck("a cut after a response", sickfs.LoseAll)
+}
+
 func (p *powerTest) cutAndCheck(number int) {
 	// The first cuts have each moment and each kind of loss. Later ones have the other pairs.
 	moments := []func() string{p.cutUnderWrites, p.cutAtAFile, p.cutDuringStop, p.cutDuringStart}
 	loss := sickfs.Losses[(1+number+number/len(moments))%len(sickfs.Losses)]
 	after := fmt.Sprintf("cut %d %s, losing %s", number, moments[number%len(moments)](), loss)
+	p.restartAndCheck(after, loss)
+}
+
+func (p *powerTest) restartAndCheck(after string, loss sickfs.Loss) {
 	p.t.Log(after)
 	p.powerOn(loss)
 	for _, n := range p.nodes {
@@ -176,14 +197,18 @@ func (p *powerTest) arm(matches func(sickfs.Op) bool, within int) *powerCut {
 func (c *powerCut) await(over func() bool) string {
 	await(c.p.t, diskPatience, "the power to fail", func() bool { return c.at.Load() != nil || (over != nil && over()) })
 	c.p.powerOff()
-	for _, n := range c.p.nodes {
-		_ = n.cmd.Process.Kill() // a node may have ended at its disk's first error
-		<-n.done
-	}
+	c.p.killAll()
 	if op := c.at.Load(); op != nil {
 		return fmt.Sprintf("before %s %s", op.Kind, op.Path)
 	}
 	return "at its end"
+}
+
+func (p *powerTest) killAll() {
+	for _, n := range p.nodes {
+		_ = n.cmd.Process.Kill() // a node may have ended at its disk's first error
+		<-n.done
+	}
 }
 
 func (p *powerTest) powerOff() {
