@@ -5,9 +5,10 @@ plant 'undo: a retry writes to the truncated table' \
   --test ./internal/test/sim TestUndropAfterTruncate \
   --edit coordinator/retry.go 's/t = view.Current(was)/_ = was/'
 
+# The node's own time follows its peers too (ADR 95), so the bug takes the machine's clock.
 plant 'undo: the window begins by one clock' \
   --test ./internal/test/sim TestUndoWindowRestsOnNoOneClock \
-  --edit node/internal/fitness/monitor.go 's/return now.Add(all\[len(all)\/2\])/return now/'
+  --edit node/internal/fitness/monitor.go 's/^func (m \*Monitor) Median() time.Time {$/& return m.env.Machine()/'
 
 plant 'undo: erasure leaves the truncated events' \
   --test ./internal/test/sim TestEraseCoversTruncatedEvents \
