@@ -94,8 +94,11 @@ const (
 	FeatureGroupPauses FeatureLevel = 9
 	// FeatureSyncedPositions lets responses say how far their node has synced its rows. It is the same level.
 	FeatureSyncedPositions = FeatureGroupPauses
+	// FeatureWriteOrder is the first level after release 0.7. It lets a replica's acknowledgement name a
+	// newer timestamp that the replica holds.
+	FeatureWriteOrder FeatureLevel = 10
 )
 
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,
 // because it changes between releases and exported constants do not.
-func NewestFeatureLevel() FeatureLevel { return FeatureGroupPauses }
+func NewestFeatureLevel() FeatureLevel { return FeatureWriteOrder }
