@@ -191,6 +191,8 @@ func (r *releaseCluster) checkStored(while string, through ...*node) {
 		}
 		r.checkLogged(where, n)
 		r.checkSizeLimit(where, n)
+		r.checkPause(where, n)
+		r.checkSyncedPositions(where, n)
 		c := connect(r.t, 4, n)
 		r.events.check(r.t, c, where, "all", "kept/0", "kept/1", "kept/2", "kept/3")
 		for _, ev := range r.deleted {

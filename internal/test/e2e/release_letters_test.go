@@ -128,8 +128,10 @@ func (r *releaseCluster) superviseOlderWorker(n *node) {
 	r.must(err)
 	awaitCommittedBy(r.t, c, group)
 	stopWorker(w)
-	awaitGroup("an unknown number of letters", func(g client.Group) bool { return g.DeadLetters.Unnamed && g.DeadLetters.Count == nil })
-	_, err = c.SetGroup(ctx, group, client.GroupChange{DeadLetterStreams: []string{stream}})
-	r.must(err)
+	if !r.releaseHasPauses() { // its workers do not name their dead-letter stream
+		awaitGroup("an unknown number of letters", func(g client.Group) bool { return g.DeadLetters.Unnamed && g.DeadLetters.Count == nil })
+		_, err = c.SetGroup(ctx, group, client.GroupChange{DeadLetterStreams: []string{stream}})
+		r.must(err)
+	}
 	awaitGroup("the letter to be counted", func(g client.Group) bool { return g.DeadLetters.Count != nil && g.DeadLetters.Count.Waiting == 1 })
 }

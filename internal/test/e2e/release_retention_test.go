@@ -83,6 +83,20 @@ func (r *releaseCluster) storeArchive() {
 	if list := r.runRelease("backup", "list", location); !strings.Contains(list, "archived") {
 		r.t.Fatalf("the release's prune has written no extract:\n%s", list)
 	}
+	if r.releaseHasPauses() { // the release that has added erasure from archives
+		r.runRelease("event", "erase", "--archive", location, `{stream=~"archived/.+"} | json | n="8"`, "--yes")
+		r.expectErased(`{"n":8}`)
+	}
+}
+
+// expectErased takes one event out of what a search of the archive must find.
+func (r *releaseCluster) expectErased(data string) {
+	lines := slices.Collect(strings.Lines(r.archive.found))
+	i := slices.IndexFunc(lines, func(line string) bool { return strings.Contains(line, data) })
+	if i < 0 {
+		r.t.Fatalf("the archive had no event with %s", data)
+	}
+	r.archive.found = strings.Join(slices.Delete(lines, i, i+1), "")
 }
 
 func (r *releaseCluster) eventsTable(n *node) admin.Table {
@@ -144,11 +158,7 @@ func (r *releaseCluster) checkExtract(n *node) {
 	// The release must also read and prune the replacements that an erasure writes.
 	succeed(r.t, "event", "erase", "--archive", r.archive.location, `{stream=~"archived/.+"} | json | n="3"`, "--yes")
 	succeed(r.t, "event", "erase", "--archive", r.archive.location, `{stream="kept/1"} | json | n="1"`, "--yes")
-	left := slices.DeleteFunc(slices.Collect(strings.Lines(r.archive.found)), func(line string) bool { return strings.Contains(line, `{"n":3}`) })
-	if len(left) != archivedEvents-1 {
-		r.t.Fatalf("%d events are to be left", len(left))
-	}
-	r.archive.found = strings.Join(left, "")
+	r.expectErased(`{"n":3}`)
 	r.runRelease("backup", "prune", r.archive.location, "--keep", "0")
 	r.runRelease("backup", "create", r.archive.location, "--data-dir", n.dir)
 	r.runRelease("backup", "verify", "--read", r.archive.location)

@@ -40,10 +40,11 @@ type releaseCluster struct {
 	events   *journal
 	secrets  map[string]string // by user
 	deleted  []client.Event
-	features *storedFeatures // nil for 0.2, which has none of them
-	policies *storedPolicies // nil before 0.4
-	lines    *storedLines    // nil before 0.5
-	archive  *storedArchive  // nil before 0.6
+	features *storedFeatures    // nil for 0.2, which has none of them
+	policies *storedPolicies    // nil before 0.4
+	lines    *storedLines       // nil before 0.5
+	archive  *storedArchive     // nil before 0.6
+	pause    *client.GroupPause // nil before 0.7
 
 	loggedStreams int // that appendLogged has written
 
@@ -58,7 +59,8 @@ type releaseCluster struct {
 // the release's backup of it must restore. From 0.4 on it also holds a consumer group, retention
 // rules, a user's limit and the sums of runs. From 0.5 on it also holds synopses, pushed lines and
 // dead letters, and programs in Python and Node use it throughout. From 0.6 on it also has narrow windows,
-// a size limit, unsealed rows in its logs, an archive, and a program in Go. No write fails, nothing is lost
+// a size limit, unsealed rows in its logs, an archive, and a program in Go. From 0.7 on it also has a
+// paused group, a dismissed dead letter, and an erasure in its archive. No write fails, nothing is lost
 // or comes back, and the feature level, with the features that need it, waits for the last node.
 func TestUpgradeFromRelease(t *testing.T) {
 	if *releaseDir == "" {
@@ -127,6 +129,7 @@ func TestUpgradeFromRelease(t *testing.T) {
 	r.checkLines("all nodes have crashed", r.nodes...)
 	r.checkDeadLetters("all nodes have crashed", last)
 	r.passDeadLetters(last)
+	r.endPause(last)
 	programs.check("all nodes have crashed")
 	r.checkWritten()
 	r.checkFeatures("after the upgrade", last)
@@ -161,6 +164,9 @@ func (r *releaseCluster) storeAll() {
 	}
 	if r.releaseHasSynopses() {
 		r.storeDeadLetters()
+	}
+	if r.releaseHasPauses() {
+		r.storePause()
 	}
 }
 
