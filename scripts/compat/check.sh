@@ -3,7 +3,7 @@
 #
 #   check.sh [api] [surface] [upgrade]     all three by default; RELEASE=0.4 checks only that release
 #
-#   api      no incompatible change in any public package, or in the internal types that they expose
+#   api      no incompatible change in the Go packages that the manual shows, or in the internal types that they expose
 #   surface  every command, flag, setting, variable, metric, label, route and parameter is still there
 #   upgrade  a cluster of the release is upgraded node by node, and keeps all that it holds
 #
@@ -31,7 +31,10 @@ prepare_api() {
   go build -C scripts/compat -o "$out/api" ./api
 }
 
-check_api() { "$out/api" "$1" "$root"; }
+# docs/upgrade.md promises these. The exported names of all other packages may change.
+stable_packages=(client client/dunlintest event access)
+
+check_api() { "$out/api" "$1" "$root" "${stable_packages[@]}"; }
 
 # The tests with the build tag "surface" list what their package offers. They have to be inside
 # it to see hidden flags and tables of routes, so a release that lacks them borrows this tree's.

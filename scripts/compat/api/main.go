@@ -1,6 +1,8 @@
-// Command api prints the changes of a module's Go API that can break a program, and then exits with 1.
+// Command api prints the changes of some Go packages that can break a program, and then exits with 1.
 //
-//	api OLD_TREE NEW_TREE
+//	api OLD_TREE NEW_TREE PACKAGE...
+//
+// A package is a directory of the trees, such as client/dunlintest. One that the old tree lacks is new.
 //
 // apidiff does most of the work, but misjudges the internal types that public declarations name.
 // A program cannot name such a type, so moving or renaming the type breaks nothing, although
@@ -11,8 +13,10 @@ import (
 	"errors"
 	"fmt"
 	"go/types"
+	"io/fs"
 	"log"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,10 +27,10 @@ import (
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) != 3 {
-		log.Fatal("usage: api OLD_TREE NEW_TREE")
+	if len(os.Args) < 4 {
+		log.Fatal("usage: api OLD_TREE NEW_TREE PACKAGE...")
 	}
-	breaks, err := compare(os.Args[1], os.Args[2])
+	breaks, err := compare(os.Args[1], os.Args[2], os.Args[3:]...)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -36,12 +40,12 @@ func main() {
 	fmt.Println("no incompatible change of the Go API")
 }
 
-func compare(oldTree, newTree string) (breaks []string, err error) {
-	before, err := loadPublic(oldTree)
+func compare(oldTree, newTree string, stable ...string) (breaks []string, err error) {
+	before, err := load(oldTree, stable)
 	if err != nil {
 		return nil, err
 	}
-	after, err := loadPublic(newTree)
+	after, err := load(newTree, stable)
 	if err != nil {
 		return nil, err
 	}
@@ -61,21 +65,28 @@ func compare(oldTree, newTree string) (breaks []string, err error) {
 	return breaks, nil
 }
 
-// loadPublic loads the packages of a module that other modules can import.
-func loadPublic(dir string) (*apidiff.Module, error) {
+// load loads those of some packages that a module has.
+func load(dir string, names []string) (*apidiff.Module, error) {
+	var patterns []string
+	for _, name := range names {
+		if _, err := os.Stat(filepath.Join(dir, name)); !errors.Is(err, fs.ErrNotExist) {
+			patterns = append(patterns, "./"+name)
+		}
+	}
+	if len(patterns) == 0 {
+		return nil, fmt.Errorf("%s has none of the packages %q", dir, names)
+	}
 	config := &packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes | packages.NeedModule}
-	loaded, err := packages.Load(config, "./...")
+	loaded, err := packages.Load(config, patterns...)
 	if err != nil {
 		return nil, err
 	}
-	if len(loaded) == 0 || packages.PrintErrors(loaded) > 0 {
-		return nil, errors.New(dir + " has no packages, or they do not compile")
+	if packages.PrintErrors(loaded) > 0 {
+		return nil, fmt.Errorf("the packages of %s do not compile", dir)
 	}
 	module := &apidiff.Module{Path: loaded[0].Module.Path}
 	for _, p := range loaded {
-		if !isInternal(p.Types) {
-			module.Packages = append(module.Packages, p.Types)
-		}
+		module.Packages = append(module.Packages, p.Types)
 	}
 	return module, nil
 }

@@ -60,7 +60,7 @@ func TestCompare(t *testing.T) {
 		{"a removed public method", "*Replica) Vote", "*Replica) vote", "(*Replica).Vote: removed"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			breaks, err := compare(old, unpack(t, strings.ReplaceAll(moved, c.from, c.to)))
+			breaks, err := compare(old, unpack(t, strings.ReplaceAll(moved, c.from, c.to)), "replica")
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -88,7 +88,24 @@ func TestAPublicTypeMayBecomeAnAlias(t *testing.T) {
 		{"another moved type", "...*Problem", "...*Fix", "Read: changed"},
 		{"two types in one", "shared.Fix", "shared.Problem", "changed"},
 	} {
-		breaks, err := compare(old, unpack(t, strings.ReplaceAll(moved, c.from, c.to)))
+		breaks, err := compare(old, unpack(t, strings.ReplaceAll(moved, c.from, c.to)), "client")
+		got := strings.Join(breaks, "\n")
+		if err != nil || (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, %v; want %q", c.name, got, err, c.want)
+		}
+	}
+}
+
+func TestOnlyTheNamedPackagesAreStable(t *testing.T) {
+	const module = "\n-- go.mod\nmodule example.com/m\ngo 1.26\n-- client/client.go\npackage client\nfunc Read() {}\n"
+	const event, ring = "-- event/event.go\npackage event\nfunc Parse() {}\n", "-- ring/ring.go\npackage ring\nfunc Walk() {}\n"
+	old := unpack(t, module+event+ring)
+	for _, c := range []struct{ name, tree, want string }{
+		{"another package is removed", module + event, ""},
+		{"a stable package is added", module + event + "-- access/access.go\npackage access\n", ""},
+		{"a stable package is removed", module + ring, "example.com/m/event: removed"},
+	} {
+		breaks, err := compare(old, unpack(t, c.tree), "client", "event", "access")
 		got := strings.Join(breaks, "\n")
 		if err != nil || (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, %v; want %q", c.name, got, err, c.want)
