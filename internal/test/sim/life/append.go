@@ -164,6 +164,7 @@ func (w *world) stored(d *draft, p promise, began time.Time) {
 		}
 	}
 	v.rewritable = w.rewritableUntil(d, r, p, began)
+	v.endedOutages = w.endedOutages(began)
 	if d.exact {
 		v.payload = d.data
 	}

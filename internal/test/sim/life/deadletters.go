@@ -87,7 +87,7 @@ func (w *world) checkDeadLetters(letters map[eventName][]deadLetter, done ledger
 				return
 			}
 		}
-		if r := t.event(name); len(all) > 1 && r != nil && !r.mayComeAgain(time.Time{}) && !w.group.forgotten[all[0].Event.ID] {
+		if r := t.event(name); len(all) > 1 && r != nil && !w.mayComeAgain(r, time.Time{}) && !w.group.forgotten[all[0].Event.ID] {
 			w.violate(WrongData, "event %s of %.40q has %d dead letters, and was not written again: %s", name.key, name.stream, len(all), r)
 			return
 		}

@@ -23,6 +23,7 @@ func (w *world) fillDisk() {
 		return
 	}
 	w.filling = true
+	w.upheavals.outages++
 	free := oneOf[uint64](w.draw, diskReserve+8<<10, diskReserve+64<<10, diskReserve+256<<10, 200<<20, 200<<20, 4<<20)
 	if w.chance(2) {
 		w.loadLargeStream(false)
@@ -80,6 +81,7 @@ func (w *world) hang(m *machine, duration time.Duration) {
 	inService := !m.troubles.away.excuses(began)
 	holds := func() bool { return inService && m.troubles.away.seen.Before(began) && time.Now().Before(ends) }
 	m.hangBegan = began
+	w.upheavals.outages++
 	m.troubles.hung.seen = ends
 	w.cluster.Disk(m.index).Hang(duration)
 	w.note("the disk of machine %d hangs for %s", m.index, duration)

@@ -140,6 +140,7 @@ func (w *world) setCutOff(m *machine, cutOff bool) {
 	m.troubles.cutOff.seen = time.Now()
 	change := w.cluster.Network().Unblock
 	if cutOff {
+		w.upheavals.outages++
 		change = w.cluster.Network().Block
 	}
 	for _, other := range w.machines {

@@ -184,7 +184,7 @@ func (w *world) checkHandlers(done ledgerEntries) {
 		}
 	}
 	for _, name := range done.repeated {
-		if r := t.event(name); r != nil && !r.mayComeAgain(time.Time{}) {
+		if r := t.event(name); r != nil && !w.mayComeAgain(r, time.Time{}) {
 			w.violate(WrongData, "a worker has handled event %s of %.40q twice under one token, and it was not written again: %s", name.key, name.stream, r)
 			return
 		}

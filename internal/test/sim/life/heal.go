@@ -53,6 +53,7 @@ func (w *world) heal() {
 	w.revealDamage((*machine).fragile)
 	wait(w.unfinishedChores)
 	wait(w.unfinishedMerges)
+	w.upheavals.merging = false
 	w.revealDamage(func(*machine) bool { return true })
 	wait(w.unrepaired(time.Now())) // the scrub reports the time of the process, not of the machine
 	wait(w.uncollected(w.now()))

@@ -97,6 +97,8 @@ type world struct {
 
 	ring *tokenRing // nil: the topology is changing, or has not been read since
 
+	upheavals upheavals
+
 	troubled time.Time // when a fault was last seen to excuse some request
 	looked   time.Time // for evidence of recovery
 	moved    time.Time // when a topology change was last seen to be in progress

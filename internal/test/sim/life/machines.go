@@ -226,6 +226,7 @@ func (w *world) kill(m *machine) {
 func (w *world) markDown(m *machine) {
 	m.disown()
 	m.down = true
+	w.upheavals.outages++
 	w.cluster.Absent(m.index)
 	w.markAway(m)
 }

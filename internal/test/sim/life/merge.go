@@ -100,6 +100,10 @@ func (w *world) mergeTable(id uint32, patience time.Duration) (interrupted bool)
 	old := w.offline[id]
 	began := w.now()
 	got, done := w.sendMerge(old, id, patience)
+	if old.name == eventsTable {
+		w.upheavals.undone = w.now()
+		w.upheavals.merging = w.upheavals.merging || !done
+	}
 	full := w.anyDiskFull()
 	mayBeGone := old.endangered || w.now().After(old.until)
 	refused := old.dropped || old.name == countersTable

@@ -20,6 +20,8 @@ type version struct {
 	written time.Time
 	// rewritable is the latest time at which an event may get a second ingest time; zero: it has only one.
 	rewritable time.Time
+	// endedOutages counts the outages that had ended when an event was written (see upheavals).
+	endedOutages int
 	promise
 	harmed  uint8 // a bit for each machine that may have lost its copy
 	cutOff  bool  // the tombstone stands for a window that retention may have dropped

@@ -104,6 +104,7 @@ func (w *world) observeFaults() {
 			w.endangerOffline()
 		}
 	}
+	w.observeUpheavals()
 	if w.moving > 0 {
 		w.moved = now
 		w.ring = nil

@@ -13,12 +13,49 @@ import (
 //	cause                                              the last ingest time is
 //	a user has sent the event's id again               during that request
 //	a replica has found the write late or misrouted    during that request
-//	a hint has counted for the level, and is replayed  at any time
+//	no quorum of replicas has acknowledged the write   at any time
 //	another proposer completes a conditional append    at any time
-//	a merge has brought the event back                 at any time
+//	two outages since the write, or one of upheavals   at any time
 //
-// Repair, ordinary hints, an undrop, a restore and a topology change copy ingest times, and so excuse
-// no repeat. Neither does a slow reader, a stalled range, or a move to another node.
+// One outage excuses no repeat of a quorum's write, although a hint or repair brings it late to a
+// replica. Neither does a slow reader, a stalled range, or a move to another node.
+
+// upheavals are what may have consumers get old events again. The times are true times.
+type upheavals struct {
+	// outages counts the nodes that have gone down or were cut off, and the disks that have hung or filled.
+	// After one, a replica gets an event late. A second keeps it from learning that a quorum had it in time.
+	outages int
+	// refilled is when damage or a topology change may last have made a replica copy old events.
+	refilled time.Time
+	// undone is when a change of the table of events may last have moved cursors back.
+	undone time.Time
+	// merging says that a merge of events may be unfinished, and may end at any time.
+	merging bool
+}
+
+// observeUpheavals records the time of each upheaval that lasts.
+func (w *world) observeUpheavals() {
+	if w.moving > 0 || w.damagedMachines() != 0 {
+		w.upheavals.refilled = w.now()
+	}
+	if w.upheavals.merging {
+		w.upheavals.undone = w.now()
+	}
+}
+
+// endedOutages returns version.endedOutages for a write that has just ended.
+func (w *world) endedOutages(began time.Time) int {
+	ended, since := w.upheavals.outages, time.Now().Add(began.Sub(w.now()))
+	for _, m := range w.machines {
+		if (m.member && m.down) || m.cutOff || m.troubles.excuse(since) {
+			ended--
+		}
+	}
+	if w.filling { // it has been counted, and the disk may not be full yet
+		ended--
+	}
+	return ended
+}
 
 const (
 	// lateAfter is how long a request must take to fall behind a watermark, which trails by 300 ms or more.
@@ -35,7 +72,7 @@ var anyTime = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 func (w *world) rewritableUntil(d *draft, r *row, p promise, began time.Time) time.Time {
 	resent := len(r.versions) > 1
 	switch {
-	case p.copies == 0, d.conditional:
+	case p.copies < w.settings.quorum(), d.conditional:
 		return anyTime
 	case resent, w.now().Sub(began) >= lateAfter, w.mayRetryQuickWrites():
 		return w.now().Add(ingestLead)
@@ -50,8 +87,13 @@ func (w *world) mayRetryQuickWrites() bool {
 }
 
 // mayComeAgain reports whether an event can have a second ingest time that is after a watermark.
-func (r *row) mayComeAgain(watermark time.Time) bool {
-	return slices.ContainsFunc(r.versions, func(v version) bool { return v.merged || v.rewritable.After(watermark) })
+func (w *world) mayComeAgain(r *row, watermark time.Time) bool {
+	w.observeUpheavals()
+	u := &w.upheavals
+	return slices.ContainsFunc(r.versions, func(v version) bool {
+		isUpset := u.outages >= v.endedOutages+2 || !v.written.After(u.refilled) || !v.written.After(u.undone)
+		return v.value != "" && (isUpset || v.rewritable.After(watermark))
+	})
 }
 
 // acknowledgedBy is a time, by the nodes' clocks, at which an event's last write had ended.
@@ -124,7 +166,7 @@ func (c *tailCheck) addEvent(line tailLine) {
 	switch {
 	case !repeated:
 		c.passed[name] = time.Time{}
-	case r.mayComeAgain(watermark):
+	case c.w.mayComeAgain(r, watermark):
 		c.w.happened("event that was written again")
 	default:
 		c.w.violate(WrongData, "a tail repeats event %s of %.40q, which was not written again after the watermark %s: %s; %s",

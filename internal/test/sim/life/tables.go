@@ -106,6 +106,9 @@ func (w *world) adopt(t *table) {
 		t.minRetention = previous.minRetention
 	}
 	t.adopted = w.now()
+	if t.name == eventsTable {
+		w.upheavals.undone = t.adopted
+	}
 	w.tables[t.name] = t
 	var limit *client.SizeLimit
 	w.insist("reading the settings of "+t.name, func(to *machine) bool {
