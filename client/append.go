@@ -44,8 +44,11 @@ func (c *Client) Append(ctx context.Context, stream string, ev Event, level stri
 		return m.result.appended, m.result.err
 	}
 	r := singleAppend(stream, ev, level)
-	if m.result.outcome == attemptFailed {
+	switch m.result.outcome {
+	case attemptFailed:
 		r.resume(b.timestamp, m.result.err)
+	case superseded:
+		r.rewriteAbove(m.result.newer)
 	}
 	return c.appendAlone(ctx, r)
 }

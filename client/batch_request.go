@@ -15,6 +15,7 @@ type result struct {
 	outcome  outcome
 	appended Appended
 	err      error
+	newer    int64 // the timestamp that has superseded the event
 }
 
 // outcome is what a member has to do next. A batch is sent once. Every retry is a request of the
@@ -28,6 +29,8 @@ const (
 	decided
 	// attemptFailed: the event may have been written, so a retry must keep the batch's timestamp.
 	attemptFailed
+	// superseded: the event is stored, but hidden. A member that still waits writes it again.
+	superseded
 )
 
 // unbatchedFor is how long appends are sent alone after a node has turned out not to know ack=each.
@@ -102,6 +105,8 @@ type lineResponse struct {
 	Acks      int      `json:"acks"`
 	Replicas  int      `json:"replicas"`
 	Error     *Problem `json:"error"`
+
+	Superseded int64 `json:"superseded"`
 }
 
 // readResults gives each member the result of its line, and returns the latest timestamp. Only a
@@ -129,6 +134,9 @@ func readResults(response *answer, members []*member) (latest int64) {
 				ID: l.ID, Time: FormatTime(m.name.id.Time()), Timestamp: l.Timestamp, Behind: behind, Acks: l.Acks, Replicas: l.Replicas,
 			}
 			m.result.outcome = decided
+			if l.Superseded > 0 {
+				m.result = result{outcome: superseded, newer: l.Superseded}
+			}
 			latest = max(latest, l.Timestamp)
 		default:
 			m.result = result{outcome: attemptFailed, err: errNoResponse}

@@ -132,10 +132,10 @@ func clockRequest(first *node) *request {
 // ask asks a node for the time. It counts from when the answer is there, however long the
 // node took: a clock that is ahead hides what others write later. One that came late may
 // have waited for this process, and be old.
-func (c *Client) ask(n *node, req *http.Request) error {
+func (c *Client) ask(n *node, r *request, req *http.Request) error {
 	for try := 1; ; try++ {
 		sent := time.Now()
-		resp, err := c.send(n, req)
+		resp, err := c.send(n, r, req)
 		if err != nil {
 			return err
 		}
@@ -149,7 +149,7 @@ func (c *Client) ask(n *node, req *http.Request) error {
 // timestamp is for a write that may be tried several times, first at the node that is
 // returned. It asks that for the time if it was not asked lately. It begins with a preferred node,
 // unless that is nil.
-func (c *Client) timestamp(ctx context.Context, preferred *node) (string, *node, error) {
+func (c *Client) timestamp(ctx context.Context, preferred *node) (int64, *node, error) {
 	if preferred == nil {
 		preferred = c.pick()
 	}
@@ -157,10 +157,10 @@ func (c *Client) timestamp(ctx context.Context, preferred *node) (string, *node,
 	for {
 		n := question.first
 		if ts, ok := c.clock.stamp(n, time.Now()); ok {
-			return strconv.FormatInt(ts, 10), n, nil
+			return ts, n, nil
 		}
 		if _, err := c.do(ctx, question); err != nil {
-			return "", nil, err
+			return 0, nil, err
 		}
 	}
 }

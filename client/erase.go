@@ -46,11 +46,8 @@ type PrefixErasure struct {
 // members respond.
 func (c *Client) PlanErasure(ctx context.Context, prefix string) (PrefixErasure, error) {
 	e := PrefixErasure{Prefix: prefix, Streams: []string{}}
-	timestamp, _, err := c.timestamp(ctx, nil)
-	if err != nil {
-		return e, err
-	}
-	if e.At, err = strconv.ParseInt(timestamp, 10, 64); err != nil {
+	var err error
+	if e.At, _, err = c.timestamp(ctx, nil); err != nil {
 		return e, err
 	}
 	type list struct {

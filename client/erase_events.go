@@ -8,7 +8,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strconv"
 )
 
 // EventErasure is the plan for erasing the matches of a query.
@@ -44,14 +43,11 @@ type erasureRequest struct {
 // kept for undo. It changes nothing, and fails unless all members respond. The node refuses a query
 // with a mistake that widens it: see ReasonWideErasure.
 func (c *Client) PlanEventErasure(ctx context.Context, s EventSelection, limit int) (EventErasure, error) {
-	timestamp, _, err := c.timestamp(ctx, nil)
+	began, _, err := c.timestamp(ctx, nil)
 	if err != nil {
 		return EventErasure{}, err
 	}
-	e := EventErasure{EventSelection: s}
-	if e.Began, err = strconv.ParseInt(timestamp, 10, 64); err != nil {
-		return EventErasure{}, err
-	}
+	e := EventErasure{EventSelection: s, Began: began}
 	type matchPage struct {
 		Matches    []StoredMatch    `json:"matches"`
 		Unsearched []Waiting        `json:"unsearched"`

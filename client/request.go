@@ -36,6 +36,9 @@ type request struct {
 	// end who has answered.
 	first *node
 	tried nodeSet
+	// superseded is the newer timestamp that the last attempt's response has named, or 0.
+	superseded int64
+	rewrite    *rewrite // nil in the first write of a call
 	// failed is the error of a first attempt that was made as part of a batch.
 	failed error
 	// mayRetry, if set, hears of each failed attempt, and can forbid another.
@@ -104,11 +107,11 @@ func paged[T any](cursor string, size, limit int, read func(cursor string, n int
 	}
 }
 
-// do tries a request until a node has served it, or refused it for good. The
+// failOver tries a request until a node has served it, or refused it for good. The
 // nodes are asked in turn; there is a pause after each round of them.
-func (c *Client) do(ctx context.Context, r *request) (*answer, error) {
+func (c *Client) failOver(ctx context.Context, r *request) (*answer, error) {
 	if err := c.stamp(ctx, r); err != nil {
-		return nil, err
+		return nil, r.markDoubt(err)
 	}
 	r.tried = nil // the request may have been sent before, in another form
 	var last error
@@ -125,12 +128,17 @@ func (c *Client) do(ctx context.Context, r *request) (*answer, error) {
 		if err == nil {
 			return a, nil
 		}
+		unsafe := r.unsafeToRepeat(err) // before the error speaks for earlier attempts too
 		last = r.keepDoubt(err)
+		if r.noteRefusedRewrite(err) {
+			allowed++
+			continue
+		}
 		if c.waitsOut(err) {
 			c.reportRateLimit()
 			allowed = attempt + 1 + c.cfg.Attempts // or a dead node would use up the attempts during a long wait
 		}
-		if r.mayRetry != nil && !r.mayRetry(err) {
+		if unsafe || (r.mayRetry != nil && !r.mayRetry(err)) {
 			break
 		}
 		if asks := retryAfter(err); asks > 0 && (asked == 0 || asks < asked) {
@@ -152,10 +160,14 @@ func (c *Client) do(ctx context.Context, r *request) (*answer, error) {
 // refusal covers only its own attempt: the one before may have been applied, and its response lost.
 // A 500 or a proxy's error leaves its own attempt in doubt, although its body does not say so.
 func (r *request) keepDoubt(err error) error {
-	if !r.stamped && !r.appends {
+	if !r.stamped && !r.appends && r.rewrite == nil {
 		return err
 	}
 	r.inDoubt = r.inDoubt || mayHaveApplied(err)
+	return r.markDoubt(err)
+}
+
+func (r *request) markDoubt(err error) error {
 	if p, ok := errors.AsType[*Problem](err); ok && r.inDoubt {
 		p.MayHaveApplied = true
 	}
@@ -178,8 +190,8 @@ func (c *Client) doAppend(ctx context.Context, r *request) (*answer, error) {
 	return a, err
 }
 
-// stamp fixes a write's timestamp for all its attempts: one that is repeated cannot
-// bring back what was deleted between them, nor hide what was written.
+// stamp fixes a write's timestamp for all its attempts. So an attempt that arrives after the call has
+// ended cannot hide a later write.
 func (c *Client) stamp(ctx context.Context, r *request) error {
 	if !r.stamped || r.failed != nil {
 		return nil
@@ -188,11 +200,14 @@ func (c *Client) stamp(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
+	if r.rewrite != nil {
+		ts = c.raise(ts, r.rewrite)
+	}
 	r.first = n
 	if r.header == nil {
 		r.header = map[string]string{}
 	}
-	r.header["Dunlin-Timestamp"] = ts
+	r.header["Dunlin-Timestamp"] = strconv.FormatInt(ts, 10)
 	return nil
 }
 
@@ -227,6 +242,7 @@ func (c *Client) attempt(ctx context.Context, r *request) (*answer, error) {
 func (c *Client) once(ctx context.Context, r *request) (*answer, error) {
 	ctx, cancel := c.attemptContext(ctx, r)
 	defer cancel()
+	r.superseded = 0
 	n := r.first
 	if r.first = nil; n == nil {
 		n = c.pick(r.tried...)
@@ -238,12 +254,12 @@ func (c *Client) once(ctx context.Context, r *request) (*answer, error) {
 		return nil, err
 	}
 	if r.clock {
-		if err = c.ask(n, req); err == nil {
+		if err = c.ask(n, r, req); err == nil {
 			r.first = n
 		}
 		return nil, err
 	}
-	resp, err := c.send(n, req)
+	resp, err := c.send(n, r, req)
 	if err != nil {
 		return nil, err
 	}
@@ -254,6 +270,7 @@ func (c *Client) once(ctx context.Context, r *request) (*answer, error) {
 		return nil, fmt.Errorf("client: read the response from %s: %w", n.url, err)
 	}
 	c.clock.observe(readClock(resp.Trailer)) // of a response that began before the write
+	r.superseded = readSuperseded(resp.Header)
 	if !succeeded(resp) {
 		return nil, newProblem(resp.StatusCode, resp.Header, body)
 	}
@@ -283,7 +300,7 @@ func (c *Client) open(ctx context.Context, n *node, r *request, body io.Reader) 
 	if err != nil {
 		return nil, err
 	}
-	resp, err := c.send(n, req)
+	resp, err := c.send(n, r, req)
 	if err != nil {
 		return nil, silence(ctx, err)
 	}
@@ -321,7 +338,7 @@ func (c *Client) newRequest(ctx context.Context, n *node, r *request, body io.Re
 }
 
 // send sends a request and notes what its answer's head tells.
-func (c *Client) send(n *node, req *http.Request) (*http.Response, error) {
+func (c *Client) send(n *node, r *request, req *http.Request) (*http.Response, error) {
 	sent := time.Now()
 	resp, err := c.cfg.HTTP.Do(req)
 	if err != nil {
@@ -333,7 +350,9 @@ func (c *Client) send(n *node, req *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	n.responded()
-	c.clock.observe(readClock(resp.Header))
+	if !r.rewrittenByNode() {
+		c.clock.observe(readClock(resp.Header))
+	}
 	reportCutoff(req.Context(), resp.Header)
 	return resp, nil
 }

@@ -135,7 +135,7 @@ func (c *Client) startProbe(ctx context.Context, n *node) {
 		defer close(p.done)
 		defer n.probe.Store(nil)
 		defer cancel()
-		if resp, err := c.send(n, req); err == nil { // send notes the result
+		if resp, err := c.send(n, question, req); err == nil { // send notes the result
 			resp.Body.Close()
 		}
 	}()

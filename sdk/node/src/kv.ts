@@ -5,6 +5,7 @@ import type { Scope } from "./core/scope.js";
 import { durationMs, isDurationText } from "./core/time.js";
 import type { Cluster, Request } from "./net/cluster.js";
 import { bodyWith, type Response } from "./net/exchange.js";
+import { targetOf } from "./net/rewrite.js";
 import { sendIf } from "./write/conditional.js";
 
 export interface Value {
@@ -79,7 +80,8 @@ export async function remove(cluster: Cluster, scope: Scope, bucket: string, key
 function write(cluster: Cluster, scope: Scope, request: Request, options: PutOptions): Promise<string> {
   const version = expectedVersion(options);
   if (version === undefined) {
-    return cluster.send(scope, { ...request, isWrite: true, stamped: true }, writtenVersion);
+    const targets = [targetOf("key", request.query!["bucket"]!, request.query!["key"]!)];
+    return cluster.write(scope, { ...request, targets }, targets, writtenVersion);
   }
   return sendIf(cluster, scope, { ...request, isWrite: true }, { version, recognized: false }, writtenVersion);
 }

@@ -3,6 +3,7 @@ import type { Scope } from "./core/scope.js";
 import { formatTime, parseBound, type Ticks, type Time } from "./core/time.js";
 import type { Cluster } from "./net/cluster.js";
 import { bodyWith } from "./net/exchange.js";
+import { targetOf } from "./net/rewrite.js";
 import { warner, type WarningOptions } from "./read/warnings.js";
 
 export interface DeleteStreamOptions extends WriteOptions, WarningOptions {
@@ -18,9 +19,8 @@ export async function deleteStream(cluster: Cluster, scope: Scope, now: Ticks, s
     before: "before" in options ? formatTime(parseBound("before", options.before, now)) : undefined,
     w: levelText("w", options.w),
   };
-  // With one timestamp for all attempts, a retry deletes no event that was appended meanwhile.
-  const request = { method: "DELETE", path: "/v1/stream", query, isWrite: true, stamped: true };
-  await cluster.send(scope, request, (response) => bodyWith<{ timestamp: number }>("timestamp", response));
+  const request = { method: "DELETE", path: "/v1/stream", query, targets: [targetOf("stream", stream)] };
+  await cluster.write(scope, request, [], (response) => bodyWith<{ timestamp: number }>("timestamp", response));
   if (stream.endsWith("*")) {
     warn(`only the stream named ${JSON.stringify(stream)} was deleted: the star is an ordinary character here`);
   }

@@ -144,6 +144,53 @@ async function outcomeOfWrite({ call, attempts }, t) {
   return error instanceof ConditionFailedError ? "condition failed" : "not applied";
 }
 
+const farAhead = 2n ** 60n;
+
+const rewritten = {
+  put: writes.put,
+  delete: (db) => db.delete("b", "k"),
+  "delete stream": (db) => db.deleteStream("s"),
+  append: writes.append,
+  "append many": (db) => db.appendMany(range(2).map((data) => ({ stream: "s", data }))),
+};
+
+function acknowledge(call, superseded) {
+  const timestamp = "dunlin-timestamp" in call.headers ? 1n : farAhead + 1n;
+  const headers = { "Dunlin-Clock": String(timestamp) };
+  if (call.query.ack === "each") {
+    const rest = `"status":"ok","timestamp":${timestamp}${superseded ? `,"superseded":${farAhead}` : ""}`;
+    call.lines(call.events.map(({ id }, i) => `{"line":${i + 1},"id":"${id}",${rest}}`), headers);
+  } else {
+    call.json({ id: call.events[0]?.id, timestamp: 1 }, 200, superseded ? { ...headers, "Dunlin-Superseded": String(farAhead) } : headers);
+  }
+}
+
+function labelTimestamps(calls) {
+  const values = {};
+  return calls.map(({ headers }) => {
+    const value = BigInt(headers["dunlin-timestamp"] ?? 0);
+    const label = (value > farAhead && "above") || (value > 0n && "first") || "none";
+    return (values[label] ??= value) === value ? label : `another ${label}`;
+  });
+}
+
+async function rewritesOf({ call, attempts }, t) {
+  const serve = (request, i) => {
+    const name = attempts[i] ?? "ok";
+    return name === "ok" || name === "superseded" ? acknowledge(request, name === "superseded") : attemptOutcomes[name](request);
+  };
+  const { db, calls } = await cluster(t, serve, { attempts: 3 });
+  const error = await rewritten[call](db).then(() => undefined, (thrown) => thrown.failures?.[0].error ?? thrown);
+  const timestamps = labelTimestamps(calls);
+  await db.put("b", "next", "");
+  const { headers } = calls.at(-1);
+  assert.ok(BigInt(headers["dunlin-timestamp"]) < farAhead && BigInt(headers["dunlin-clock"]) < farAhead, "the next write is far ahead");
+  if (error === undefined) {
+    return { timestamps, outcome: "applied" };
+  }
+  return { timestamps, outcome: error.mayBeApplied ? "unknown" : "not applied" };
+}
+
 /** The calls that send a name, each with the parameter or field that must have it, and its path. */
 const nameUses = {
   append: ["stream", "/v1/stream/events", (db, name) => db.append(name, 1)],
@@ -208,6 +255,7 @@ const files = {
   "letters.json": { hops, picks },
   "ids.json": { new: newIds, given: givenId, conditional: conditionalId, dead_letters: deadLetterIds },
   "errors.json": { responses: classify, writes: outcomeOfWrite },
+  "rewrites.json": { writes: rewritesOf },
   "names.json": { names: fateOfName, groups: pathOfGroup },
 };
 

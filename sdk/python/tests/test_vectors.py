@@ -5,7 +5,7 @@ import json
 from pathlib import Path
 
 import pytest
-from fake import NODES, Cluster, healthy, lose_response, refuse, reply, response
+from fake import NODES, Cluster, healthy, lose_response, ndjson, refuse, reply, response
 
 import dunlindb
 from dunlindb import _codec, _host, _ids, _node
@@ -163,6 +163,60 @@ async def outcome_of_write(call, attempts):
     return "condition failed" if isinstance(error, dunlindb.ConditionFailed) else "not applied"
 
 
+FAR_AHEAD = 2**60
+REWRITTEN = {
+    "put": WRITES["put"],
+    "delete": lambda db: db.delete("b", "k"),
+    "delete stream": lambda db: db.delete_stream("s"),
+    "append": WRITES["append"],
+    "append many": lambda db: db.append_many([{"stream": "s", "data": n} for n in range(2)]),
+}
+
+
+def acknowledge(request, superseded):
+    timestamp = 1 if "Dunlin-Timestamp" in request.headers else FAR_AHEAD + 1
+    headers = {"Dunlin-Clock": str(timestamp)}
+    if request.method != "POST":
+        return response({"acks": 2}, 200, headers | ({"Dunlin-Superseded": str(FAR_AHEAD)} if superseded else {}))
+    report = {"status": "ok", "timestamp": timestamp} | ({"superseded": FAR_AHEAD} if superseded else {})
+    reports = [{"line": number, "id": line["id"]} | report for number, line in enumerate(request.lines, 1)]
+    return response(ndjson(*reports), 200, headers)
+
+
+def label_timestamps(requests):
+    values, labels = {}, []
+    for request in requests:
+        value = int(request.headers.get("Dunlin-Timestamp", 0))
+        label = "above" if value > FAR_AHEAD else "first" if value else "none"
+        labels.append(label if values.setdefault(label, value) == value else f"another {label}")
+    return labels
+
+
+async def rewrites_of(call, attempts):
+    script = [*attempts, "ok"]  # for the next write
+    outcome = "applied"
+
+    async def serve(request, _serve):
+        name = script.pop(0)
+        if name in ("ok", "superseded"):
+            return acknowledge(request, name == "superseded")
+        return await ATTEMPTS[name](request, stored)
+
+    async def calls(db):
+        nonlocal outcome
+        try:
+            await REWRITTEN[call](db)
+        except dunlindb.DunlinError as error:
+            cause = error.failures[0].error if isinstance(error, dunlindb.EventsFailed) else error
+            outcome = "unknown" if cause.may_be_applied else "not applied"
+        await db.put("b", "next", b"")
+
+    error, (*requests, following) = await run(calls, serve, attempts=3)
+    assert error is None
+    assert all(int(following.headers[name]) < FAR_AHEAD for name in ("Dunlin-Timestamp", "Dunlin-Clock"))
+    return {"timestamps": label_timestamps(requests), "outcome": outcome}
+
+
 # The calls that send a name, each with the parameter or field that must have it, and its path.
 NAME_USES = {
     "append": ("stream", "/v1/events", lambda db, name: db.append(name, 1)),
@@ -206,6 +260,7 @@ FILES = {
     "letters": {"hops": hops, "picks": picks},
     "ids": {"new": new_ids, "given": given_id, "conditional": conditional_id, "dead_letters": dead_letter_ids},
     "errors": {"responses": classify, "writes": outcome_of_write},
+    "rewrites": {"writes": rewrites_of},
     "names": {"names": fate_of_name, "groups": path_of_group},
 }
 

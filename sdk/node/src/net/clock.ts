@@ -1,7 +1,7 @@
 // The cluster's clock, as far as this client knows it. The file does no I/O.
 //
-// All attempts of a write carry one timestamp, so that a retry cannot bring back what was deleted between
-// them. The client's own clock cannot supply it: if that clock is slow, the write would be acknowledged
+// All attempts of a write carry one timestamp, so that a late attempt cannot overwrite a newer
+// write. The client's own clock cannot supply it: if that clock is slow, the write would be acknowledged
 // and hidden by older data. So the client asks a node for the time, and adds the time elapsed since.
 
 /** How long a node's report is used. It is well below the skew that nodes accept. */
@@ -62,7 +62,7 @@ export class ClusterClock {
   }
 }
 
-/** Reads a Dunlin-Clock header; 0 if there is none. */
+/** Reads a header that has a timestamp; 0 if there is none. */
 export function parseClock(header: unknown): bigint {
   return typeof header === "string" && /^\d+$/.test(header) ? BigInt(header) : 0n;
 }

@@ -11,6 +11,7 @@ import { Exchange, refusal, type Response, SilenceError } from "./exchange.js";
 import { Host, type Node } from "./host.js";
 import { LineSplitter } from "./lines.js";
 import { Attempts, blamesRequest, isForeign, isGatewayFault, isRateLimit, isRetryable } from "./retry.js";
+import { RecentWrites, Rewrite } from "./rewrite.js";
 import { Rotation } from "./rotation.js";
 import { Trust } from "./trust.js";
 
@@ -47,6 +48,14 @@ export interface Request extends Patience {
   /** Gives all attempts one Dunlin-Timestamp, which `timestamp` then holds. */
   stamped?: boolean;
   timestamp?: bigint | undefined;
+  /** What a stamped write replaces. */
+  targets?: string[];
+  /** Orders the stamped writes of a client. A rewrite keeps it. */
+  number?: number | undefined;
+  /** Is undefined in the first write of a call. */
+  rewrite?: Rewrite | undefined;
+  /** An attempt that arrives after the call has ended replaces only the same event. */
+  appends?: boolean;
   /** The request does not wait for a connection behind others. */
   unpooled?: boolean;
   /** Is called as each attempt begins, and returns its time limit. A 102 response starts that time again. */
@@ -61,6 +70,7 @@ function now(): Instant {
 
 export class Cluster {
   readonly clock = new ClusterClock();
+  readonly recentWrites = new RecentWrites();
   readonly #hosts: Host[];
   readonly #rotation = new Rotation<Node>([], 0);
   readonly #probes = new Scope();
@@ -94,13 +104,33 @@ export class Cluster {
     });
   }
 
+  /**
+   * Makes a stamped write, and one more if a newer timestamp has superseded it. The second response needs no check,
+   * since the first has named every write from before the call.
+   *
+   * @param replacedBy the targets of writes that replace all of this one
+   */
+  async write<T>(scope: Scope, plain: Request, replacedBy: string[], read: (response: Response) => T): Promise<T> {
+    const request = { ...plain, isWrite: true, stamped: true };
+    const [result, superseded] = await this.send(scope, request, (response) => [read(response), supersededOf(response)] as const);
+    const rewrite = superseded > 0n && Rewrite.plan(superseded, this.recentWrites.after(request.number!)(replacedBy));
+    if (!rewrite) {
+      return result;
+    }
+    try {
+      return await this.send(scope, { ...request, timestamp: undefined, rewrite }, read);
+    } catch (error) {
+      throw amend(asDunlinError(error), { mayBeApplied: true }); // the first write may have had a part of its effect
+    }
+  }
+
   /** Yields the decoded lines of an endless response from one node. The caller may take its time between them. */
   async *follow<T>(scope: Scope, request: Request, decode: (line: string) => T, round = new Set<Node>()): AsyncGenerator<T> {
     const node = await this.#pick(scope, round);
     const exchange = this.#begin(scope, node, request);
     try {
       exchange.expectWithin(this.config.timeoutMs);
-      const head = await this.#awaitHead(node, exchange);
+      const head = await this.#awaitHead(node, request, exchange);
       if (head.statusCode !== 200) {
         throw refusal(await exchange.readAll(), false);
       }
@@ -152,6 +182,13 @@ export class Cluster {
       this.clock.seen = 0n;
     }
     return field === "Dunlin-Timestamp" || field === "Dunlin-Clock";
+  }
+
+  /** Takes a time from a response into the session. */
+  observe(request: Request, micros: bigint): void {
+    if (!request.rewrite?.byNode) {
+      this.clock.observe(micros);
+    }
   }
 
   #listNodes(): void {
@@ -207,7 +244,7 @@ export class Cluster {
     try {
       for (let node = first ?? (await pick()); ; node = await pick()) {
         scope.throwIfEnded();
-        if (request.stamped && request.timestamp === undefined) {
+        if (request.stamped && request.timestamp === undefined && !request.rewrite?.byNode) {
           node = await this.#stamp(scope, node, request);
         }
         const { isPortDoubtful } = node.host;
@@ -223,6 +260,12 @@ export class Cluster {
             triedAll = true;
           }
           const allowed = request.mayRetry?.(error) !== false && (request.persist?.(error) !== false || !triedAll);
+          if (noteRefusedRewrite(request, error)) {
+            continue;
+          }
+          if (request.rewrite?.byNode && !request.appends && error.mayBeApplied) {
+            throw error; // that attempt could get a timestamp above the writes that follow a successful call
+          }
           const retriesForeign = request.outlastsGateway || (isPortDoubtful && blamesRequest(error));
           const curable = this.forgetRefusedClock(error) || isRetryable(error) || (retriesForeign && isGatewayFault(error));
           const pauseMs = allowed && curable ? attempts.failed(error) : undefined;
@@ -249,8 +292,11 @@ export class Cluster {
   async #stamp(scope: Scope, preferred: Node, write: Request): Promise<Node> {
     const question = this.#clockRequest(write);
     for (let node = preferred; ; ) {
-      write.timestamp = this.clock.stamp(node, now());
-      if (write.timestamp !== undefined) {
+      const fresh = this.clock.stamp(node, now());
+      if (fresh !== undefined) {
+        write.timestamp = write.rewrite?.timestamp(fresh) ?? fresh;
+        write.number ??= this.recentWrites.nextNumber();
+        this.recentWrites.note(write.number, write.targets ?? [], write.timestamp);
         return node;
       }
       ({ node } = await this.#failOver(scope, question, node, (asked) => this.#askTime(scope, asked, question)));
@@ -285,9 +331,9 @@ export class Cluster {
     const exchange: Exchange = this.#begin(scope, node, request, () => exchange.expectWithin(timeoutMs));
     try {
       exchange.expectWithin(timeoutMs);
-      await this.#awaitHead(node, exchange);
+      await this.#awaitHead(node, request, exchange);
       const response = await exchange.readAll();
-      this.clock.observe(parseClock(response.trailers["dunlin-clock"])); // of a response that began before the write
+      this.observe(request, parseClock(response.trailers["dunlin-clock"])); // of a response that began before the write
       return response;
     } catch (error) {
       this.#noteFailure(node, exchange, error);
@@ -321,14 +367,14 @@ export class Cluster {
     return new Exchange(node, request.unpooled ? node.unpooled : node.pooled, message, scope, onProgress);
   }
 
-  async #awaitHead(node: Node, exchange: Exchange): Promise<http.IncomingMessage> {
+  async #awaitHead(node: Node, request: Request, exchange: Exchange): Promise<http.IncomingMessage> {
     const head = await exchange.head;
     node.hasResponded = true;
     if ("dunlin-clock" in head.headers) {
       node.host.confirmPort();
     }
     this.#rotation.responded(node);
-    this.clock.observe(parseClock(head.headers["dunlin-clock"]));
+    this.observe(request, parseClock(head.headers["dunlin-clock"]));
     return head;
   }
 
@@ -342,6 +388,24 @@ export class Cluster {
       this.#rotation.fellSilent(node, performance.now());
     }
   }
+}
+
+/** Returns the newer timestamp that has superseded a write; 0 if there is none. */
+export function supersededOf(response: Response): bigint {
+  return parseClock(response.headers["dunlin-superseded"]);
+}
+
+/** Reports whether a rewrite's timestamp is too far ahead for a node. That is no fault of the client's clock. */
+function noteRefusedRewrite(request: Request, error: DunlinError): boolean {
+  const { rewrite } = request;
+  if (rewrite === undefined || request.timestamp === undefined || !(error instanceof ResponseError) || error.problem.field !== "Dunlin-Timestamp") {
+    return false;
+  }
+  rewrite.refusals++;
+  if (rewrite.byNode) {
+    request.timestamp = undefined;
+  }
+  return true;
 }
 
 function malformed(node: Node, request: Request, cause: unknown): ConnectionError {

@@ -45,6 +45,8 @@ export interface Encoded {
   json: string;
   /** About the size of its line. */
   bytes: number;
+  /** The caller has given the id or a key, so the event may have other versions. */
+  mayReplace?: boolean;
 }
 
 /** About what the names of the fields and an id take. */
@@ -61,7 +63,7 @@ export class Encoder {
     const type = optionalText("type", options.type) || undefined;
     const json = exactText(stringify(data), optionalText("json", options.json));
     const bytes = fieldBytes + Buffer.byteLength(stream) + Buffer.byteLength(type ?? "") + Buffer.byteLength(json);
-    return { stream, id: this.#identify(options), type, json, bytes };
+    return { stream, id: this.#identify(options), type, json, bytes, mayReplace: (options.id ?? options.key) !== undefined };
   }
 
   newId(time: Time | undefined): string {

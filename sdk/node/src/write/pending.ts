@@ -6,6 +6,8 @@ export class Pending {
   settled = false;
   /** A request with the event has had no result yet. */
   inFlight = false;
+  /** The newer timestamp that hides the event, until a second write is planned. */
+  superseded: bigint | undefined;
   /** An attempt that has failed may have stored the event. */
   #inDoubt = false;
   /** Tells the event's batch, which is canceled when nobody waits for it. */
@@ -19,6 +21,13 @@ export class Pending {
   attemptFailed(error: DunlinError): void {
     this.inFlight = false;
     this.#inDoubt ||= error.mayBeApplied;
+  }
+
+  /** The event is stored, but a newer timestamp hides it. */
+  supersede(timestamp: bigint): void {
+    this.superseded = timestamp;
+    this.inFlight = false;
+    this.#inDoubt = true;
   }
 
   /** Without an error, the event is stored. The event's own attempts decide `mayBeApplied`, not the error. */

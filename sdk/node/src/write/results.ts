@@ -8,6 +8,7 @@ interface ResultLine {
   id?: string;
   status?: string;
   timestamp?: number | bigint;
+  superseded?: number | bigint;
   error?: Problem;
 }
 
@@ -19,15 +20,21 @@ function parseLine(text: string): ResultLine {
   }
 }
 
-/**
- * Returns an error, or undefined, for each id that was sent, and the latest timestamp. The response's status
- * is 200 whatever happened, so only a line with an event's number and id acknowledges it.
- */
-export function readResults(lines: string[], ids: string[]): { errors: (DunlinError | undefined)[]; latest: bigint } {
+interface Results {
+  /** An error, or undefined, for each id that was sent. */
+  errors: (DunlinError | undefined)[];
+  latest: bigint;
+  /** The newer timestamps that hide some of the stored events, by index. */
+  superseded: Map<number, bigint>;
+}
+
+/** The response's status is 200 whatever happened, so only a line with an event's number and id acknowledges it. */
+export function readResults(lines: string[], ids: string[]): Results {
   const unreported = () => new ConnectionError("the response did not report on the event", { mayBeApplied: true });
   const errors: (DunlinError | undefined)[] = [];
   let rest: DunlinError | undefined;
   let latest = 0n;
+  const superseded = new Map<number, bigint>();
   for (const text of lines.slice(0, ids.length)) {
     const result = parseLine(text);
     const error = result.error && problemError(result.error, true);
@@ -36,6 +43,9 @@ export function readResults(lines: string[], ids: string[]): { errors: (DunlinEr
       break;
     }
     const stored = !error && result.status === "ok" && result.id === ids[errors.length];
+    if (stored && result.superseded) {
+      superseded.set(errors.length, BigInt(result.superseded));
+    }
     errors.push(stored ? undefined : (error ?? unreported()));
     if (stored && (result.timestamp ?? 0) > latest) {
       latest = BigInt(result.timestamp!);
@@ -45,5 +55,5 @@ export function readResults(lines: string[], ids: string[]): { errors: (DunlinEr
     rest ??= unreported();
     errors.push(rest);
   }
-  return { errors, latest };
+  return { errors, latest, superseded };
 }

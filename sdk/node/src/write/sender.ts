@@ -1,10 +1,11 @@
 // Stores batches of events, for append, appendMany and producers alike.
 import { AbortError, amend, asDunlinError, type DunlinError, hasStatus } from "../core/errors.js";
 import { Scope } from "../core/scope.js";
-import { type Cluster, ndjson, type Patience, type Request } from "../net/cluster.js";
+import { type Cluster, ndjson, type Patience, type Request, supersededOf } from "../net/cluster.js";
 import type { Response } from "../net/exchange.js";
 import { linesOf } from "../net/lines.js";
 import { blamesRequest, isForeign, isGatewayFault, isRateLimit, isRetryable } from "../net/retry.js";
+import { Rewrite, targetOf } from "../net/rewrite.js";
 import { eventJson } from "./encode.js";
 import type { Pending } from "./pending.js";
 import { readResults } from "./results.js";
@@ -22,9 +23,14 @@ interface Delivery extends SendOptions {
   scope: Scope;
   /** Of the first request. Every retry keeps it, even one that sends an event alone. */
   timestamp?: bigint | undefined;
+  number?: number | undefined;
+  rewrite?: Rewrite;
 }
 
-const unsettled = (events: Pending[]) => events.filter((pending) => !pending.settled);
+/** Leaves out the events that wait for a second write. */
+const unsettled = (events: Pending[]) => events.filter((pending) => !pending.settled && pending.superseded === undefined);
+
+const eventTarget = ({ event }: Pending) => targetOf("event", event.stream, event.id);
 
 export class Sender {
   /** The user may append, but may not choose timestamps. */
@@ -45,8 +51,36 @@ export class Sender {
         }
       };
     }
-    await this.#deliver({ ...options, scope }, events);
+    const first: Delivery = { ...options, scope };
+    await this.#deliver(first, events);
+    for (const [rewrite, group] of this.#planRewrites(first, events)) {
+      await this.#deliver({ ...first, timestamp: undefined, rewrite }, group);
+    }
     scope.end();
+  }
+
+  /** Groups the superseded events that somebody still waits for. It settles those that need no second write. */
+  #planRewrites(first: Delivery, events: Pending[]): [Rewrite, Pending[]][] {
+    const hidden = events.filter((pending) => !pending.settled);
+    if (hidden.length === 0) {
+      return [];
+    }
+    const later = this.cluster.recentWrites.after(first.number!);
+    const groups = new Map<bigint, [Rewrite, Pending[]]>();
+    for (const pending of hidden) {
+      const rewrite = Rewrite.plan(pending.superseded!, later([targetOf("stream", pending.event.stream), eventTarget(pending)]));
+      pending.superseded = undefined;
+      if (rewrite === undefined) {
+        pending.settle();
+        continue;
+      }
+      const key = rewrite.followed ? rewrite.above : 0n;
+      const [shared, group] = groups.get(key) ?? [rewrite, []];
+      shared.above = rewrite.above > shared.above ? rewrite.above : shared.above;
+      group.push(pending);
+      groups.set(key, [shared, group]);
+    }
+    return [...groups.values()];
   }
 
   /**
@@ -75,7 +109,7 @@ export class Sender {
   async #sendTogether(delivery: Delivery, events: Pending[]): Promise<void> {
     let open = events;
     const request: Request = {
-      ...this.#request(delivery),
+      ...this.#request(delivery, events),
       path: "/v1/events",
       query: { ack: "each", w: delivery.w },
       headers: { "Content-Type": ndjson },
@@ -91,7 +125,7 @@ export class Sender {
     };
     try {
       await this.cluster.send(delivery.scope, request, (response) => {
-        const retries = this.#applyResults(response, open);
+        const retries = this.#applyResults(request, response, open);
         open = [...retries.keys()];
         const errors = [...retries.values()];
         const reason = errors.find(isRateLimit) ?? errors[0];
@@ -106,18 +140,19 @@ export class Sender {
       }
     }
     delivery.timestamp = request.timestamp;
+    delivery.number = request.number;
   }
 
   /** Settles the events whose results are final, and returns those that need another attempt. */
-  #applyResults(response: Response, sent: Pending[]): Map<Pending, DunlinError> {
+  #applyResults(request: Request, response: Response, sent: Pending[]): Map<Pending, DunlinError> {
     const ids = sent.map(({ event }) => event.id);
-    const { errors, latest } = readResults(linesOf(response.body), ids);
-    this.cluster.clock.observe(latest);
+    const { errors, latest, superseded } = readResults(linesOf(response.body), ids);
+    this.cluster.observe(request, latest);
     const retries = new Map<Pending, DunlinError>();
     for (const [i, pending] of sent.entries()) {
       const error = errors[i];
       if (error === undefined) {
-        pending.settle();
+        acknowledge(request, pending, superseded.get(i));
         continue;
       }
       pending.attemptFailed(error);
@@ -133,7 +168,7 @@ export class Sender {
   async #sendAlone(delivery: Delivery, pending: Pending): Promise<void> {
     const { event } = pending;
     const request: Request = {
-      ...this.#request(delivery),
+      ...this.#request(delivery, [pending]),
       path: "/v1/stream/events",
       query: { stream: event.stream, w: delivery.w },
       headers: { "Content-Type": "application/json" },
@@ -149,24 +184,40 @@ export class Sender {
         return true;
       },
     };
-    const read = (response: Response) => checkAcknowledged(response, event.id);
+    const read = (response: Response) => {
+      checkAcknowledged(response, event.id);
+      return supersededOf(response);
+    };
     try {
-      await this.cluster.send(delivery.scope, request, read).catch(async (error: unknown) => {
+      const superseded = await this.cluster.send(delivery.scope, request, read).catch(async (error: unknown) => {
         if (!hasStatus(error, 403) || isForeign(error) || !request.stamped || this.cluster.config.authorization === undefined) {
           throw error;
         }
         await this.cluster.send(delivery.scope, { ...request, stamped: false, timestamp: undefined }, read);
         this.#appendOnly = true;
+        return undefined;
       });
-      pending.settle();
+      delivery.number ??= request.number;
+      acknowledge(request, pending, superseded);
     } catch (error) {
       pending.settle(asDunlinError(error));
     }
   }
 
-  #request({ timestamp, patience }: Delivery) {
+  #request({ timestamp, number, rewrite, patience }: Delivery, events: Pending[]) {
     const stamped = !this.#appendOnly;
-    return { method: "POST", isWrite: true, stamped, timestamp: stamped ? timestamp : undefined, ...patience };
+    const targets = events.filter(({ event }) => event.mayReplace).map(eventTarget);
+    const keeps = stamped && !rewrite?.byNode;
+    return { method: "POST", isWrite: true, appends: true, stamped, timestamp: keeps ? timestamp : undefined, targets, number, rewrite, ...patience };
+  }
+}
+
+/** Settles a stored event, unless its first write is superseded. */
+function acknowledge(request: Request, pending: Pending, superseded: bigint | undefined): void {
+  if (superseded && request.stamped && request.rewrite === undefined) {
+    pending.supersede(superseded);
+  } else {
+    pending.settle();
   }
 }
 

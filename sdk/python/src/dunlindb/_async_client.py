@@ -196,7 +196,7 @@ class AsyncClient(GroupCalls):
         params = {"stream": stream, "w": w}
         if before is not None:
             params["before"] = _times.to_text(min(_times.bound(before, "before", time_ns()), _times.END - _ids.TICK))
-        await self._write(Request("DELETE", "/v1/stream", params), deadline)
+        await self._write(Request("DELETE", "/v1/stream", params, targets=[("stream", stream)]), deadline)
 
     async def get(
         self, bucket: Name, key: Name, *, r: Level | None = None, deadline: Duration | None = None
@@ -280,7 +280,11 @@ class AsyncClient(GroupCalls):
             )
         request.writes = True
         request.stamped = True
-        await self._session.call(request)
+        key = None
+        if "key" in request.params:  # a later write of a key replaces all of this one, unlike a stream's later delete
+            key = ("key", request.params["bucket"], request.params["key"])
+            request.targets = [key]
+        await self._session.write(request, replaced_by=key)
         return None
 
     def query(

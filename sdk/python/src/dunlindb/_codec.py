@@ -27,6 +27,7 @@ class Line(NamedTuple):
     stream: str
     id: str
     text: bytes
+    may_replace: bool = False  # the caller has given the id or a key, so the event may have other versions
 
 
 def is_model(value: object) -> bool:
@@ -121,7 +122,8 @@ def encode(
     encoder: json.JSONEncoder = _encoder,
 ) -> Line:
     at = None if time is None else _times.check_event_time(_times.instant(time, "time"), "time")
-    return assemble(stream, _identify(id, at, key, seq), type, dumps(data, encoder))
+    line = assemble(stream, _identify(id, at, key, seq), type, dumps(data, encoder))
+    return line if id is None and key is None else line._replace(may_replace=True)
 
 
 def _identify(id: str | UUID | None, at: int | None, key: Name | None, seq: int | None) -> str:

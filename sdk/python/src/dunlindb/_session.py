@@ -6,10 +6,10 @@ import asyncio
 import logging
 import secrets
 import time
-from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Mapping, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import dataclass, field, replace
-from typing import TypeVar
+from typing import Any, TypeVar
 from urllib.parse import urlencode
 
 import httpx
@@ -30,6 +30,7 @@ from ._host import Host
 from ._names import plain
 from ._node import Node
 from ._retry import Retries, jitter
+from ._rewrite import RecentWrites, Rewrite, Target, plan_rewrite
 from ._waiting import cancel_and_wait, now, within
 
 T = TypeVar("T")
@@ -58,6 +59,9 @@ class Request:
     body: bytes = b""
     writes: bool = False
     stamped: bool = False  # all attempts carry one timestamp
+    targets: Sequence[Target] = ()  # of a stamped write
+    number: int = 0  # orders the stamped writes of a session; a rewrite keeps it
+    rewrite: Rewrite | None = None  # None in the first write of a call
     timeout: float | None = None  # replaces Config.timeout
     attempts: float | None = None  # replaces Config.attempts
     deadline: float | None = None  # seconds for all attempts
@@ -65,6 +69,11 @@ class Request:
     limited: bool = True  # false: the request does not wait for a connection behind others
     may_retry: Callable[[DunlinError], bool] = lambda _: True
     is_genuine: Callable[[Response], bool] = lambda _: True  # false: a gateway may have sent this success
+
+    @property
+    def rewritten_by_node(self) -> bool:
+        """The node's timestamp may then lie far ahead, so it must not enter the session."""
+        return self.rewrite is not None and self.rewrite.by_node
 
 
 @dataclass
@@ -98,6 +107,7 @@ class Session:
     def __init__(self, config: Config) -> None:
         self.config = config
         self.clock = Clock()
+        self.recent_writes = RecentWrites()
         self.append_only = False  # the user may append, but may not choose timestamps
         self.closed = False
         self.hosts = {url: Host(url, config.trust) for url in config.urls}
@@ -145,8 +155,32 @@ class Session:
     async def retry(self, request: Request, attempt: Callable[[Node, Request], Awaitable[T]]) -> T:
         """Makes attempts until a node has served the request or has refused it for good."""
         history = _History()
+        return await self._within_deadline(request, history, self._attempts(request, attempt, history))
+
+    async def write(self, request: Request, replaced_by: Target | None) -> None:
+        """Makes a stamped write, and one more if a newer timestamp has superseded it.
+
+        The second response needs no check, since the first has named every write from before the call.
+        """
+        history = _History()
+
+        async def both() -> None:
+            response = await self._attempts(request, self._read_whole, history)
+            superseded = _micros(response.headers, "Dunlin-Superseded")
+            if not superseded:
+                return
+            own_later = self.recent_writes.after(request.number).get(replaced_by, []) if replaced_by else []
+            request.rewrite = plan_rewrite(superseded, own_later)
+            if request.rewrite:
+                history.in_doubt = True  # the first write is stored, and may have had a part of its effect
+                del request.headers[TIMESTAMP]
+                await self._attempts(request, self._read_whole, history)
+
+        await self._within_deadline(request, history, both())
+
+    async def _within_deadline(self, request: Request, history: _History, work: Coroutine[Any, Any, T]) -> T:
         try:
-            return await within(request.deadline, self._attempts(request, attempt, history))
+            return await within(request.deadline, work)
         except TimeoutError:
             if request.deadline is None:
                 raise
@@ -162,16 +196,22 @@ class Session:
         while True:
             try:
                 node = await self.pick(tried)
-                if request.stamped and TIMESTAMP not in request.headers:
+                if request.stamped and TIMESTAMP not in request.headers and not request.rewritten_by_node:
                     # Clocks differ, so a write goes first to the node by whose clock it is stamped.
-                    request.headers[TIMESTAMP] = str(await self._timestamp(node))
+                    await self._stamp(node, request)
                 history.sending = True
                 return await attempt(node, request)
             except DunlinError as error:
-                history.in_doubt = history.in_doubt or (request.writes and history.sending and error.may_be_applied)
+                may_arrive = request.writes and history.sending and error.may_be_applied
+                history.in_doubt = history.in_doubt or may_arrive
                 history.sending = False
                 history.error = error
                 error.may_be_applied = history.in_doubt
+                if _note_refused_rewrite(request, error):
+                    tried.append(node)
+                    continue
+                if may_arrive and request.rewritten_by_node:
+                    raise  # that attempt could get a timestamp above the writes that follow a successful call
                 pause = retries.pause_after(error)
                 # A gateway's limit on the size is the same at each attempt.
                 waits = request.outlasts_gateways and is_foreign(error) and error.status != 413
@@ -181,7 +221,7 @@ class Session:
                     request.headers.pop(TIMESTAMP, None)
                 self._report_rate_limit(error)
             tried.append(node)
-            if len(tried) == len(self.hosts) * _ROUNDS_REMEMBERED:
+            if len(tried) >= len(self.hosts) * _ROUNDS_REMEMBERED:
                 tried.clear()
             await asyncio.sleep(jitter(pause))
 
@@ -201,7 +241,8 @@ class Session:
         try:
             async with AsyncExitStack() as stack:
                 response, body = await self._exchange(stack, node, request)
-                self.clock.observe(_clock_of(response.headers))
+                if not request.rewritten_by_node:
+                    self.clock.observe(_micros(response.headers, "Dunlin-Clock"))
                 if response.is_success:
                     yield response.headers, body
                     return
@@ -254,6 +295,14 @@ class Session:
                 raise malformed("it lacks the fields of a success")
             return response
 
+    async def _stamp(self, node: Node, request: Request) -> None:
+        timestamp = await self._timestamp(node)
+        if request.rewrite:
+            timestamp = request.rewrite.timestamp(timestamp)
+        request.number = request.number or self.recent_writes.next_number()
+        self.recent_writes.note(request.number, request.targets, timestamp)
+        request.headers[TIMESTAMP] = str(timestamp)
+
     async def _timestamp(self, node: Node) -> int:
         while (stamp := self.clock.stamp((node.url, node.address), now(), time.time())) is None:
             self.clock.set_reading((node.url, node.address), await self.ask_time(node), now(), time.time())
@@ -268,7 +317,7 @@ class Session:
             response = await self._read_whole(node, self._time_request())
             if now() - response.sent < _CLOCK_QUICK:
                 break
-        value = _clock_of(response.headers)
+        value = _micros(response.headers, "Dunlin-Clock")
         if not value:
             raise Unavailable(
                 f"{node} cannot timestamp writes: it has not joined a cluster, its clock is skewed, or it is no node"
@@ -283,8 +332,18 @@ class Session:
             await host.close()
 
 
-def _clock_of(headers: httpx.Headers) -> int:
-    text = headers.get("Dunlin-Clock", "")
+def _note_refused_rewrite(request: Request, error: DunlinError) -> bool:
+    """Returns whether a rewrite's timestamp is too far ahead for a node. That is no fault of the client's clock."""
+    if request.rewrite is None or request.rewrite.by_node or error.problem.get("field") != TIMESTAMP:
+        return False
+    request.rewrite.refusals += 1
+    if request.rewrite.by_node:
+        request.headers.pop(TIMESTAMP, None)
+    return True
+
+
+def _micros(headers: httpx.Headers, name: str) -> int:
+    text = headers.get(name, "")
     return int(text) if text.isdecimal() else 0
 
 

@@ -14,6 +14,7 @@ from ._codec import Line
 from ._errors import DunlinError, Failure, InvalidRequest, Unavailable, events_failed, expired, from_problem, malformed
 from ._model import Level, NewEvent
 from ._node import Node
+from ._rewrite import Rewrite, Target, plan_rewrite
 from ._session import NDJSON, TIMESTAMP, Request, Session, split_lines
 from ._waiting import now, within
 
@@ -56,6 +57,7 @@ class Pending:
     in_doubt: bool = False  # an attempt may have stored the event
     sending: bool = False  # an attempt has the event, and no result for it yet
     error: DunlinError | None = None  # of the last attempt
+    superseded: int = 0  # the newer timestamp that hides the event's first write
 
     def end_attempt(self, error: DunlinError) -> None:
         self.sending = False
@@ -100,7 +102,37 @@ async def write(
         made.may_retry = may_retry
         return made
 
-    await _Write(session, request(stamped=True), request(stamped=False)).run(events)
+    first = request(stamped=True)
+    first.targets = _targets(events)
+    await _Write(session, first, request(stamped=False)).run(events)
+    for rewrite, group in _plan_rewrites(session, first.number, events):
+        second = request(stamped=True)
+        second.targets = _targets(group)
+        second.number = first.number
+        second.rewrite = rewrite
+        await _Write(session, second, request(stamped=False)).run(group)
+
+
+def _targets(events: list[Pending]) -> list[Target]:
+    return [("event", event.line.stream, event.line.id) for event in events if event.line.may_replace]
+
+
+def _plan_rewrites(session: Session, number: int, events: list[Pending]) -> list[tuple[Rewrite, list[Pending]]]:
+    """Groups the superseded events that somebody still waits for. It settles those that need no second write."""
+    hidden = [event for event in events if event.superseded and not event.result.done()]
+    later = session.recent_writes.after(number) if hidden else {}
+    groups: dict[int, tuple[Rewrite, list[Pending]]] = {}
+    for event in hidden:
+        line = event.line
+        own_later = later.get(("stream", line.stream), []) + later.get(("event", line.stream, line.id), [])
+        rewrite = plan_rewrite(event.superseded, own_later)
+        if rewrite is None:
+            event.result.set_result(None)
+            continue
+        shared, group = groups.setdefault(rewrite.above if rewrite.followed else 0, (rewrite, []))
+        shared.above = max(shared.above, rewrite.above)
+        group.append(event)
+    return list(groups.values())
 
 
 def _may_be_due_to_one_event(error: DunlinError) -> bool:
@@ -176,7 +208,7 @@ class _Write:
             async with self._session.open(node, request) as (_, body), aclosing(split_lines(body)) as arrivals:
                 async for lines in arrivals:
                     for text in lines:
-                        self._take(_codec.loads(text), reported, sent)
+                        self._take(request, _codec.loads(text), reported, sent)
                         reported += 1
             if reported < len(sent):
                 raise malformed("it ends before it has reported on all events")
@@ -187,7 +219,7 @@ class _Write:
         if errors:
             raise copy.copy(errors[-1]) from errors[-1].__cause__
 
-    def _take(self, report: dict[str, Any], index: int, sent: list[Pending]) -> None:
+    def _take(self, request: Request, report: dict[str, Any], index: int, sent: list[Pending]) -> None:
         """Applies a line of the response. Only a line with an event's number and id acknowledges that event."""
         problem = report.get("error")
         error = from_problem(problem.get("status", 500), problem) if isinstance(problem, dict) else None
@@ -200,8 +232,12 @@ class _Write:
             if report.get("status") != "ok" or report.get("id") != event.line.id:
                 raise malformed("it acknowledges another event")
             # The response's Dunlin-Clock is in a trailer, which httpx does not read.
-            self._session.clock.observe(report.get("timestamp", 0))
-            if not event.result.done():
+            if not request.rewritten_by_node:
+                self._session.clock.observe(report.get("timestamp", 0))
+            if request.stamped and not request.rewrite and report.get("superseded"):
+                event.superseded = report["superseded"]
+                event.in_doubt = True
+            elif not event.result.done():
                 event.result.set_result(None)
         elif isinstance(error, Unavailable) or error.problem.get("field") == TIMESTAMP:
             self._keep(event, error)

@@ -1,0 +1,135 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/dunlindb/dunlin/internal/test/vectors"
+)
+
+// farAhead is the timestamp that supersedes the writes of these tests.
+const farAhead = 1 << 60
+
+func TestRewriteVectors(t *testing.T) {
+	vectors.Run(t, "../sdk/vectors/rewrites.json", map[string]vectors.Kind{"writes": inVirtualTime(rewritesOf)})
+}
+
+func rewritesOf(t *testing.T, given struct {
+	Call     string
+	Attempts []string
+}) any {
+	var sent []http.Header
+	script := append(given.Attempts, "ok") // for the next write
+	c := virtual(t, telling(func(r *http.Request) (*http.Response, error) {
+		if len(sent) == len(script) {
+			t.Fatal("a request has come after the last attempt")
+		}
+		sent = append(sent, r.Header)
+		switch outcome := script[len(sent)-1]; {
+		case outcome == "superseded":
+			return reply(201, "{}", fmt.Sprint("Dunlin-Superseded: ", farAhead)), nil
+		case outcome == "ok" && r.Header.Get("Dunlin-Timestamp") == "":
+			return reply(201, "{}", fmt.Sprint("Dunlin-Clock: ", farAhead+1)), nil
+		default:
+			return attemptOutcomes[outcome]()
+		}
+	}))
+	c.cfg.Attempts = 3
+	err := rewrittenCall(t, c, given.Call)
+	timestamps := labelTimestamps(sent)
+	if err := c.Put(t.Context(), "b", "next", Value{}, 0, ""); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"Dunlin-Timestamp", "Dunlin-Clock"} {
+		if value, _ := strconv.ParseInt(sent[len(sent)-1].Get(name), 10, 64); value >= farAhead {
+			t.Errorf("the next write has %s: %d", name, value)
+		}
+	}
+	outcome := verdictOf(err)
+	if err != nil && mayHaveApplied(err) {
+		outcome = "unknown"
+	}
+	return map[string]any{"timestamps": timestamps, "outcome": outcome}
+}
+
+func rewrittenCall(t *testing.T, c *Client, call string) (err error) {
+	switch ev := (Event{Stream: "s", Data: []byte("1")}); call {
+	case "put":
+		err = c.Put(t.Context(), "b", "k", Value{}, 0, "")
+	case "delete":
+		err = c.Delete(t.Context(), "b", "k", "")
+	case "delete stream":
+		err = c.DeleteStream(t.Context(), "s", "")
+	case "append":
+		_, err = c.Append(t.Context(), "s", ev, "")
+	case "append many":
+		_, err = c.AppendBatch(t.Context(), []Event{ev, ev}, "")
+	default:
+		t.Fatalf("the call %q is unknown", call)
+	}
+	return err
+}
+
+func labelTimestamps(sent []http.Header) (labels []string) {
+	values := map[string]int64{}
+	for _, h := range sent {
+		value, _ := strconv.ParseInt(h.Get("Dunlin-Timestamp"), 10, 64)
+		label := "first"
+		switch {
+		case value == 0:
+			label = "none"
+		case value > farAhead:
+			label = "above"
+		}
+		if known, ok := values[label]; ok && known != value {
+			label = "another " + label
+		}
+		values[label] = value
+		labels = append(labels, label)
+	}
+	return labels
+}
+
+// TestPartlyAcceptedBatchIsRewritten: the count of a failed batch must not include hidden events.
+func TestPartlyAcceptedBatchIsRewritten(t *testing.T) {
+	const partly = `{"accepted":1,"errors":[{"line":2,"error":{"type":"urn:dunlin:problem:bad-input","status":400}}]}`
+	var sent []http.Header
+	c := virtual(t, telling(func(r *http.Request) (*http.Response, error) {
+		sent = append(sent, r.Header)
+		return reply(422, partly, "Content-Type: application/json", fmt.Sprint("Dunlin-Superseded: ", farAhead)), nil
+	}))
+	accepted, err := c.AppendBatch(t.Context(), []Event{{Stream: "s", Data: []byte("1")}, {Data: []byte("2")}}, "")
+	bad, ok := errors.AsType[*BatchError](err)
+	if got := fmt.Sprint(labelTimestamps(sent)); got != "[first above]" || accepted != 1 || !ok || bad.Index != 1 {
+		t.Errorf("the timestamps are %s, and the result is %d, %v", got, accepted, err)
+	}
+}
+
+// TestOnlyWaitingMembersAreRewritten: an event whose caller has left must not rise above a later delete.
+func TestOnlyWaitingMembersAreRewritten(t *testing.T) {
+	withBusyClient(t, func(t *testing.T, c *busyClient) {
+		impatient, leave := context.WithCancel(t.Context())
+		c.start(impatient, "left", Event{}, "")
+		calls := c.startAll("hidden", "visible")
+		shared := c.next()
+		leave()
+		hidden := func(line int) string {
+			return strings.Replace(shared.ok(line), "}", fmt.Sprintf(`,"superseded":%d}`, farAhead), 1)
+		}
+		synctest.Wait()
+		shared.response <- reply(200, hidden(1)+hidden(2)+shared.ok(3))
+		second := c.received(1)[0]
+		if got := fmt.Sprint(second.URL.RawQuery, labelTimestamps([]http.Header{second.Header})); got != "stream=hidden[above]" || calls[0].returned {
+			t.Errorf("the second write is %s, and its call is %+v", got, calls[0])
+		}
+		second.acknowledge()
+		c.wantStored(calls...)
+		c.received(0)
+	})
+}

@@ -1,0 +1,80 @@
+// When a superseded write is sent once more, and with which timestamp. The file does no I/O.
+//
+// A node never raises a client's timestamp, because the request may be a delayed attempt of a call that has
+// ended. The node reports the newer timestamp that a replica holds. The client knows that its caller still
+// waits, and sends the write once more, above that timestamp.
+import { randomInt } from "node:crypto";
+
+/**
+ * Keeps apart the clients that were told the same timestamp, in microseconds. Two writes with one timestamp
+ * could be stored as a mix of both.
+ */
+const spread = 64;
+/** The first refusal may come from a node whose clock is behind. */
+const refusalsMax = 2;
+const remembered = 4096;
+const timestampMax = 2n ** 63n - 1n;
+
+/** Names what a write replaces. */
+export function targetOf(kind: "key" | "event" | "stream", ...names: string[]): string {
+  return JSON.stringify([kind, ...names]);
+}
+
+/** The second write of a call. */
+export class Rewrite {
+  refusals = 0;
+
+  /**
+   * @param above the timestamp that has superseded the first write
+   * @param followed this client has begun a later write of the same target, which must stay the later one
+   */
+  constructor(
+    public above: bigint,
+    readonly followed: boolean,
+  ) {}
+
+  /** Returns undefined if the newer timestamp is among those of this client's later writes of the same target. */
+  static plan(superseded: bigint, ownLater: bigint[]): Rewrite | undefined {
+    return ownLater.includes(superseded) ? undefined : new Rewrite(superseded, ownLater.length > 0);
+  }
+
+  /** Nodes refuse the timestamp as too far ahead, so the write goes without one. The node's own must not enter the session. */
+  get byNode(): boolean {
+    return this.refusals >= refusalsMax;
+  }
+
+  /** The clock does not learn the result, which may lie far ahead. */
+  timestamp(fresh: bigint): bigint {
+    const least = this.above + BigInt(this.followed ? 1 : 2 + randomInt(spread));
+    const chosen = this.followed || least > fresh ? least : fresh;
+    return chosen < timestampMax ? chosen : timestampMax;
+  }
+}
+
+/** Keeps a write from rising above a later write of this client, such as a producer's event above a delete. */
+export class RecentWrites {
+  #count = 0;
+  #noted = 0;
+  readonly #writes: { number: number; target: string; timestamp: bigint }[] = [];
+
+  nextNumber(): number {
+    return ++this.#count;
+  }
+
+  note(number: number, targets: string[], timestamp: bigint): void {
+    for (const target of targets) {
+      this.#writes[this.#noted++ % remembered] = { number, target, timestamp };
+    }
+  }
+
+  /** Returns a function that gives the timestamps of the writes of some targets that began after the one with a number. */
+  after(number: number): (targets: string[]) => bigint[] {
+    const later = new Map<string, bigint[]>();
+    for (const { target, timestamp } of this.#writes.filter((write) => write.number > number)) {
+      const timestamps = later.get(target) ?? [];
+      timestamps.push(timestamp);
+      later.set(target, timestamps);
+    }
+    return (targets) => targets.flatMap((target) => later.get(target) ?? []);
+  }
+}
