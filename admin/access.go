@@ -53,8 +53,9 @@ func reachesStreams(pattern string) bool {
 	return path == "/v1/doctor" || slices.ContainsFunc(starts, func(start string) bool { return strings.HasPrefix(path, start) })
 }
 
-// serve makes a route's handler, which lets in its audience and audits what they change.
+// serve makes a route's handler, which lets in its audience, confirms the catalog, and audits what they change.
 func (s *Server) serve(rt route) http.HandlerFunc {
+	handle := s.confirming(rt)
 	return func(w http.ResponseWriter, r *http.Request) {
 		if status, err := s.guard(r, rt.who); err != nil {
 			stranger := s.env.Logins.Anonymous(r.RemoteAddr)
@@ -74,7 +75,7 @@ func (s *Server) serve(rt route) http.HandlerFunc {
 			return
 		}
 		if r.Method == http.MethodGet || r.Method == http.MethodHead {
-			rt.handle(w, r)
+			handle(w, r)
 			return
 		}
 		if r.URL.Query().Has("dry_run") { // a route that ignored the parameter would make the change
@@ -94,7 +95,7 @@ func (s *Server) serve(rt route) http.HandlerFunc {
 		r.Body = &receivedBody{ReadCloser: io.NopCloser(bytes.NewReader(body)), data: body}
 		out := &audited{ResponseWriter: w, who: caller.Name, did: rt.pattern}
 		// ServeHTTP would recover too, but the audit log would miss a change that may have been made.
-		panicked := s.env.Panics.Run(panics.Admin, func() { rt.handle(out, r) })
+		panicked := s.env.Panics.Run(panics.Admin, func() { handle(out, r) })
 		if !out.repeated {
 			caller.AuditDetail(out.did, out.on, out.detail, cmp.Or(panicked, out.err))
 		}

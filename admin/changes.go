@@ -3,15 +3,11 @@ package admin
 import (
 	"net/http"
 
-	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/internal/diagnose/schemadiff"
 	"github.com/dunlindb/dunlin/schema"
 )
 
 // This file gives the audit log the old and new values of what a request changes.
-
-// catalogReader is *catalog.Catalog. A function in its place would make Env incomparable.
-type catalogReader interface{ Document() *document.Document }
 
 // currentSchema is empty before the node is a member.
 func (s *Server) currentSchema() *schema.Schema {

@@ -74,12 +74,26 @@ func (s *Server) safeToStop(w http.ResponseWriter, r *http.Request) {
 	if !knownParameters(w, r, "node", "ignore_keyspace") {
 		return
 	}
+	query := r.URL.Query()
+	request := apitypes.StopRequest{Nodes: query["node"], IgnoreKeyspaces: query["ignore_keyspace"]}
 	snapshot := s.examine(w, r)
 	if snapshot == nil {
 		return
 	}
-	query := r.URL.Query()
-	verdict, err := doctor.SafeToStop(snapshot, apitypes.StopRequest{Nodes: query["node"], IgnoreKeyspaces: query["ignore_keyspace"]})
+	verdict, err := doctor.SafeToStop(snapshot, request)
+	// An outdated catalog may lack a topology change, or a name. "Not safe" is always harmless.
+	if verdict.Safe || err != nil {
+		if _, err := s.confirm(r.Context()); err != nil {
+			unavailable(w, err)
+			return
+		}
+		if s.isOutdated(snapshot.View) {
+			if snapshot = s.examine(w, r); snapshot == nil {
+				return
+			}
+			verdict, err = doctor.SafeToStop(snapshot, request)
+		}
+	}
 	if err != nil {
 		fail(w, http.StatusBadRequest, err.Error(), "")
 		return
@@ -87,14 +101,14 @@ func (s *Server) safeToStop(w http.ResponseWriter, r *http.Request) {
 	answer(w, verdict)
 }
 
-// addReports adds to a status what each member says about itself.
-func (s *Server) addReports(ctx context.Context, status *Status) {
+// addReports adds to a status what each member says about itself, and reports whether they were asked.
+func (s *Server) addReports(ctx context.Context, status *Status) (asked bool) {
 	if s.env.Examiner == nil {
-		return
+		return false
 	}
 	snapshot, err := s.env.Examiner.Examine(ctx)
 	if err != nil {
-		return // the status of a node that is no member lists none
+		return false // the status of a node that is no member lists none
 	}
 	for i := range snapshot.Members {
 		m := &snapshot.Members[i]
@@ -133,4 +147,5 @@ func (s *Server) addReports(ctx context.Context, status *Status) {
 			row.HintsHeld.Bytes += h.Bytes
 		}
 	}
+	return true
 }

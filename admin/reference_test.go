@@ -55,6 +55,11 @@ func servedRoutes(t *testing.T) map[string]string {
 
 func (r routeText) markdown(objects *jsonObjects) string {
 	text := fmt.Sprintf("\n### %s\n\n%s\n\n- Permission: %s\n", strings.TrimSuffix(r.Pattern, "{$}"), r.Does, r.Permission)
+	for _, rt := range new(Server).routes() {
+		if rt.pattern == r.Pattern && rt.exemption != confirmed {
+			text += "- Needs no majority. " + string(rt.exemption) + "\n"
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(r.Parameters)) {
 		text += fmt.Sprintf("- `?%s=`: %s\n", name, r.Parameters[name])
 	}

@@ -24,17 +24,17 @@ const restoreTimeout = 150 * time.Second
 const receiveTimeout = 2 * time.Minute
 
 func (s *Server) restoreRoutes() []route {
-	step := func(path string, handle http.HandlerFunc) route {
-		return route{"POST " + path, administrators, s.restoring(handle)}
+	step := func(path string, exempt exemption, handle http.HandlerFunc) route {
+		return route{"POST " + path, administrators, exempt, s.restoring(handle)}
 	}
 	return []route{
-		step(protocol.PlanPath, tablesStep("restore plan", s.env.Restores.Plan)),
-		step(protocol.BeginPath, tablesStep("restore begin", s.env.Restores.Begin)),
-		step(protocol.RowsPath, s.restoreRows),
-		step(protocol.ProbePath, s.probeRestore),
-		step(protocol.ChecksumPath, s.checksumRestore),
-		step(protocol.FinishPath, tablesStep("restore finish", s.env.Restores.Finish)),
-		step(protocol.AbortPath, s.abortRestore),
+		step(protocol.PlanPath, confirmed, tablesStep("restore plan", s.env.Restores.Plan)),
+		step(protocol.BeginPath, confirmed, tablesStep("restore begin", s.env.Restores.Begin)),
+		step(protocol.RowsPath, movesRows, s.restoreRows),
+		step(protocol.ProbePath, movesRows, s.probeRestore),
+		step(protocol.ChecksumPath, movesRows, s.checksumRestore),
+		step(protocol.FinishPath, confirmed, tablesStep("restore finish", s.env.Restores.Finish)),
+		step(protocol.AbortPath, confirmed, s.abortRestore),
 	}
 }
 

@@ -71,7 +71,8 @@ type Env struct {
 	Local LocalReadiness
 	// Data answers /readyz?data=true. If it is nil, the node lacks no data.
 	Data DataReadiness
-	// Catalog has the node's schema, for the old values in the audit log. Nil: the log has only the new ones.
+	// Catalog is confirmed for the routes that need it, and has the old values for the audit log.
+	// Nil: nothing is confirmed, and the log has only the new values.
 	Catalog catalogReader
 	// Tables plans changes of tables; nil: there are no dry runs of them.
 	Tables TablePlanner
@@ -152,66 +153,67 @@ func New(env Env) (*Server, error) {
 
 // route is one method of one path.
 type route struct {
-	pattern string // "METHOD /path", as http.ServeMux has it
-	who     audience
-	handle  http.HandlerFunc
+	pattern   string // "METHOD /path", as http.ServeMux has it
+	who       audience
+	exemption exemption
+	handle    http.HandlerFunc
 }
 
 func (s *Server) routes() []route {
 	return append(s.restoreRoutes(), []route{
-		{"GET /{$}", anybody, showRoot},
-		{"GET /healthz", anybody, s.health},
-		{"GET /readyz", anybody, s.ready},
-		{"GET /metrics", anybody, metricsHandler(s.env.Gatherer).ServeHTTP},
-		{"GET /v1/status", onlookers, timed(s.status)},
-		{"GET /v1/doctor", onlookers, s.diagnose},
-		{"GET /v1/doctor/safe-to-stop", onlookers, s.safeToStop},
-		{"GET /v1/clock", onlookers, s.clocks},
-		{"POST /v1/clock/confirm", administrators, timed(s.confirmClock)},
-		{"GET /v1/staleness", onlookers, s.staleness},
-		{"GET /v1/layout", onlookers, s.layout},
-		{"GET /v1/streams/top", onlookers, s.topStreams},
-		{"GET /v1/traffic", onlookers, s.traffic},
-		{"GET /v1/queries", onlookers, s.withQueries(s.listQueries)},
-		{"DELETE /v1/queries/{id}", administrators, s.withQueries(s.cancelQuery)},
-		{"POST /v1/layout/plan", administrators, timed(s.plan)},
-		{"POST /v1/layout/changes", administrators, timed(s.change)},
-		{"GET /v1/layout/change", onlookers, timed(s.progress)},
-		{"DELETE /v1/layout/change", administrators, withoutParameters(s.abort)},
-		{"POST /v1/init", keyHolders, s.init},
-		{"POST /v1/invitations", administrators, s.invite},
-		{"DELETE /v1/invitations", administrators, withoutParameters(s.revokeInvitations)},
-		{"POST /v1/recover", keyHolders, timed(s.recoverCluster)},
-		{"POST /v1/recover/plan", keyHolders, timed(s.recovering(planRecovery))},
-		{"DELETE /v1/recover/loss", administrators, s.recovering(clearRecoveryLoss)},
-		{"PUT /v1/tables/{table}", administrators, timed(s.setTable)},
-		{"POST /v1/tables/{table}/plan", administrators, timed(s.planTable)},
-		{"GET /v1/stream-retention", onlookers, s.retaining(s.streamRetention)},
-		{"POST /v1/stream-retention", administrators, s.retaining(s.changeStreamRetention)},
-		{"GET /v1/offline-tables", onlookers, s.undoing(s.offlineTables)},
-		{"POST /v1/tables/{table}/undrop", administrators, s.undoing(s.undrop)},
-		{"POST /v1/tables/{table}/merge", administrators, s.undoing(s.merge)},
-		{"POST /v1/tables/{table}/forget", administrators, s.undoing(s.forget)},
-		{"GET /v1/hints", onlookers, s.hints},
-		{"POST /v1/hints", administrators, s.replayHints},
-		{"GET /v1/repair", onlookers, s.repair},
-		{"POST /v1/repair", administrators, s.repairNow},
-		{"POST /v1/repair/accept-loss", administrators, withoutParameters(s.acceptLoss)},
-		{"GET /v1/synopses", onlookers, s.synopses},
-		{"POST /v1/synopses", administrators, s.buildSynopses},
-		{"POST /v1/backups", administrators, s.reportBackup},
-		{"POST /v1/backup/catalog", administrators, timed(s.backupCatalog)},
-		{"POST /v1/backup/segments", administrators, s.backupSegment},
-		{"GET /v1/users", onlookers, s.users},
-		{"POST /v1/users", administrators, s.changeUser},
-		{"POST /v1/auth", administrators, s.protect},
-		{"GET /v1/ca", onlookers, s.authority},
-		{"POST /v1/ca", administrators, s.rotateAuthority},
-		{"GET /debug/pprof/", keyHolders, pprof.Index},
-		{"GET /debug/pprof/cmdline", keyHolders, pprof.Cmdline},
-		{"GET /debug/pprof/profile", keyHolders, pprof.Profile},
-		{"GET /debug/pprof/symbol", keyHolders, pprof.Symbol},
-		{"GET /debug/pprof/trace", keyHolders, pprof.Trace},
+		{"GET /{$}", anybody, aboutNode, showRoot},
+		{"GET /healthz", anybody, aboutNode, s.health},
+		{"GET /readyz", anybody, aboutNode, s.ready},
+		{"GET /metrics", anybody, aboutNode, metricsHandler(s.env.Gatherer).ServeHTTP},
+		{"GET /v1/status", onlookers, diagnostic, timed(s.status)},
+		{"GET /v1/doctor", onlookers, diagnostic, s.diagnose},
+		{"GET /v1/doctor/safe-to-stop", onlookers, diagnostic, s.safeToStop},
+		{"GET /v1/clock", onlookers, diagnostic, s.clocks},
+		{"POST /v1/clock/confirm", administrators, loneClock, timed(s.confirmClock)},
+		{"GET /v1/staleness", onlookers, diagnostic, s.staleness},
+		{"GET /v1/layout", onlookers, confirmed, s.layout},
+		{"GET /v1/streams/top", onlookers, asksMembers, s.topStreams},
+		{"GET /v1/traffic", onlookers, asksMembers, s.traffic},
+		{"GET /v1/queries", onlookers, asksMembers, s.withQueries(s.listQueries)},
+		{"DELETE /v1/queries/{id}", administrators, asksMembers, s.withQueries(s.cancelQuery)},
+		{"POST /v1/layout/plan", administrators, confirmed, timed(s.plan)},
+		{"POST /v1/layout/changes", administrators, confirmed, timed(s.change)},
+		{"GET /v1/layout/change", onlookers, confirmed, timed(s.progress)},
+		{"DELETE /v1/layout/change", administrators, confirmed, withoutParameters(s.abort)},
+		{"POST /v1/init", keyHolders, founding, s.init},
+		{"POST /v1/invitations", administrators, confirmed, s.invite},
+		{"DELETE /v1/invitations", administrators, confirmed, withoutParameters(s.revokeInvitations)},
+		{"POST /v1/recover", keyHolders, recovery, timed(s.recoverCluster)},
+		{"POST /v1/recover/plan", keyHolders, recovery, timed(s.recovering(planRecovery))},
+		{"DELETE /v1/recover/loss", administrators, confirmed, s.recovering(clearRecoveryLoss)},
+		{"PUT /v1/tables/{table}", administrators, confirmed, timed(s.setTable)},
+		{"POST /v1/tables/{table}/plan", administrators, confirmed, timed(s.planTable)},
+		{"GET /v1/stream-retention", onlookers, confirmed, s.retaining(s.streamRetention)},
+		{"POST /v1/stream-retention", administrators, confirmed, s.retaining(s.changeStreamRetention)},
+		{"GET /v1/offline-tables", onlookers, confirmed, s.undoing(s.offlineTables)},
+		{"POST /v1/tables/{table}/undrop", administrators, confirmed, s.undoing(s.undrop)},
+		{"POST /v1/tables/{table}/merge", administrators, confirmed, s.undoing(s.merge)},
+		{"POST /v1/tables/{table}/forget", administrators, confirmed, s.undoing(s.forget)},
+		{"GET /v1/hints", onlookers, aboutNode, s.hints},
+		{"POST /v1/hints", administrators, aboutNode, s.replayHints},
+		{"GET /v1/repair", onlookers, aboutNode, s.repair},
+		{"POST /v1/repair", administrators, aboutNode, s.repairNow},
+		{"POST /v1/repair/accept-loss", administrators, confirmed, withoutParameters(s.acceptLoss)},
+		{"GET /v1/synopses", onlookers, asksMembers, s.synopses},
+		{"POST /v1/synopses", administrators, asksMembers, s.buildSynopses},
+		{"POST /v1/backups", administrators, confirmed, s.reportBackup},
+		{"POST /v1/backup/catalog", administrators, allowsStale, timed(s.backupCatalog)},
+		{"POST /v1/backup/segments", administrators, movesRows, s.backupSegment},
+		{"GET /v1/users", onlookers, confirmed, s.users},
+		{"POST /v1/users", administrators, confirmed, s.changeUser},
+		{"POST /v1/auth", administrators, confirmed, s.protect},
+		{"GET /v1/ca", onlookers, connecting, s.authority},
+		{"POST /v1/ca", administrators, confirmed, s.rotateAuthority},
+		{"GET /debug/pprof/", keyHolders, aboutNode, pprof.Index},
+		{"GET /debug/pprof/cmdline", keyHolders, aboutNode, pprof.Cmdline},
+		{"GET /debug/pprof/profile", keyHolders, aboutNode, pprof.Profile},
+		{"GET /debug/pprof/symbol", keyHolders, aboutNode, pprof.Symbol},
+		{"GET /debug/pprof/trace", keyHolders, aboutNode, pprof.Trace},
 	}...)
 }
 
@@ -266,6 +268,14 @@ func (s *Server) health(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (s *Server) status(w http.ResponseWriter, r *http.Request) {
+	query := r.URL.Query()
+	confirms := query.Get("confirmed") == "true"
+	if confirms {
+		if _, err := s.confirm(r.Context()); err != nil {
+			unavailable(w, err)
+			return
+		}
+	}
 	status, err := s.env.Node.Status()
 	if err == nil {
 		status.Change, err = s.env.Node.Progress(r.Context())
@@ -278,9 +288,8 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 		status.LastBackup = s.env.Backups.LastBackup()
 	}
 	// Asking all members is optional, because commands poll this route.
-	if r.URL.Query().Get("members") == "all" {
-		s.addReports(r.Context(), &status)
-	}
+	asked := query.Get("members") == "all" && s.addReports(r.Context(), &status)
+	status.Unconfirmed = !confirms && lacksMajority(status.Members, asked)
 	answer(w, status)
 }
 
@@ -306,9 +315,12 @@ func (s *Server) replayHints(w http.ResponseWriter, _ *http.Request) {
 func (s *Server) repair(w http.ResponseWriter, _ *http.Request) { answer(w, s.env.Node.Repair()) }
 
 func (s *Server) repairNow(w http.ResponseWriter, r *http.Request) {
-	switch err := s.env.Node.RepairNow(r.URL.Query().Get("table")); {
-	case errors.As(err, new(*schema.NotFoundError)):
+	hurry := func() error { return s.env.Node.RepairNow(r.URL.Query().Get("table")) }
+	switch err := s.confirmRefusal(r.Context(), isNotFound, hurry); {
+	case isNotFound(err):
 		fail(w, http.StatusNotFound, err.Error(), "table")
+	case isUnconfirmed(err):
+		unavailable(w, err)
 	case err != nil:
 		fail(w, http.StatusConflict, err.Error(), "")
 	default:
@@ -360,6 +372,8 @@ func respond(w http.ResponseWriter, result any, err error, refuse func(http.Resp
 	answer(w, result)
 }
 
+func isNotFound(err error) bool { return errors.As(err, new(*schema.NotFoundError)) }
+
 // isOwnDiskFault reports whether this node's disk hangs or has no space, so that another node may succeed.
 func isOwnDiskFault(err error) bool {
 	return errors.Is(err, hlc.ErrCeiling) || errors.Is(err, nospace.ErrNoSpace)
@@ -384,11 +398,18 @@ func fail(w http.ResponseWriter, status int, detail, field string) {
 
 // failWith is fail with the text and the reason code of an error.
 func failWith(w http.ResponseWriter, status int, err error, field string) {
-	p := apitypes.Problem{Status: status, Detail: err.Error(), Field: field}
-	if errors.As(err, new(*UnfinishedMergeError)) {
-		p.Reason = apitypes.ReasonMergeUnfinished
+	writeProblem(w, apitypes.Problem{Status: status, Detail: err.Error(), Reason: reasonOf(err), Field: field})
+}
+
+// reasonOf is the reason code of an error's problem, or empty.
+func reasonOf(err error) string {
+	switch {
+	case errors.As(err, new(*UnfinishedMergeError)):
+		return apitypes.ReasonMergeUnfinished
+	case isUnconfirmed(err):
+		return apitypes.ReasonCatalogUnconfirmed
 	}
-	writeProblem(w, p)
+	return ""
 }
 
 func writeProblem(w http.ResponseWriter, p apitypes.Problem) {

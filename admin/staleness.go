@@ -35,9 +35,13 @@ func (s *Server) staleness(w http.ResponseWriter, r *http.Request) {
 		fail(w, http.StatusNotImplemented, "this node does not measure staleness", "")
 		return
 	}
-	cluster, err := s.env.Staleness.Staleness(r.Context(), cmp.Or(query.Get("table"), schema.BuiltinKeyspace+".events"), window)
+	var cluster *staleness.Cluster
+	err = s.confirmRefusal(r.Context(), isNotFound, func() (err error) {
+		cluster, err = s.env.Staleness.Staleness(r.Context(), cmp.Or(query.Get("table"), schema.BuiltinKeyspace+".events"), window)
+		return err
+	})
 	switch {
-	case errors.As(err, new(*schema.NotFoundError)):
+	case isNotFound(err):
 		fail(w, http.StatusNotFound, err.Error(), "table")
 	case err != nil:
 		unavailable(w, err)

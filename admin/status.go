@@ -19,6 +19,9 @@ type Status struct {
 	Protected      bool     `json:"protected"` // clients have to log in
 	Ready          bool     `json:"ready"`
 	Unready        []string `json:"unready,omitempty"` // why not
+	// Unconfirmed says that this node reaches no majority of the voters, so it may have missed changes.
+	// A node notices that only after seconds: to be sure, ask with ?confirmed=true.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 	// FeatureLevel is the cluster's. It is below SupportedFeatureLevel, which is this node's,
 	// until all members have been upgraded.
 	FeatureLevel          int `json:"feature_level"`

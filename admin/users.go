@@ -50,8 +50,17 @@ func (s *Server) protect(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *Server) authority(w http.ResponseWriter, _ *http.Request) {
-	a, err := s.env.Access.Authority()
+func (s *Server) authority(w http.ResponseWriter, r *http.Request) {
+	var a apitypes.Authority
+	isOpen := func(error) bool { return true } // its only refusal is that authentication is off
+	err := s.confirmRefusal(r.Context(), isOpen, func() (err error) {
+		a, err = s.env.Access.Authority()
+		return err
+	})
+	if isUnconfirmed(err) {
+		unavailable(w, err)
+		return
+	}
 	respond(w, a, err, refuse)
 }
 

@@ -61,7 +61,7 @@ func (c *Catalog) proposeOnNewest(ctx context.Context, p *proposal) error {
 	if err := c.propose(ctx, p); !errors.As(err, &declined) {
 		return err
 	}
-	if err := c.awaitNewest(ctx); err != nil {
+	if err := c.AwaitNewest(ctx); err != nil {
 		return err
 	}
 	if c.current.Load() != before {

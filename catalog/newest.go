@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -26,11 +27,16 @@ func (c *Catalog) Refresh(ctx context.Context) error {
 	return c.newest(ctx)
 }
 
-// awaitNewest is newest with the patience of a proposal.
-func (c *Catalog) awaitNewest(ctx context.Context) error {
+// AwaitNewest is Refresh with the patience of a proposal. Like a proposal, it does not wait for
+// this node's own disk, because another node can respond at once.
+func (c *Catalog) AwaitNewest(ctx context.Context) error {
 	var wait backoff
 	for begun := time.Now(); ; {
-		if err := c.newest(ctx); err == nil || time.Since(begun) >= loneMax || !c.pause(ctx, &wait) {
+		err := c.newest(ctx)
+		if err == nil || errors.Is(err, ErrNoCatalog) || c.checkDiskToPropose() != nil {
+			return err
+		}
+		if time.Since(begun) >= loneMax || !c.pause(ctx, &wait) {
 			return err
 		}
 	}

@@ -29,6 +29,9 @@ import (
 // then it returns ErrUnchanged, and Propose succeeds. Its other errors end the
 // proposal. When Propose succeeds this node has adopted the document.
 //
+// ErrUnchanged and the other errors of change are judged by this node's copy, with no vote. If a
+// client is to hear of them, call AwaitNewest first, as the admin port's routes do, or use Enact.
+//
 // Without a majority of voters the error is a *document.NoMajorityError after loneMax, or when ctx
 // ends; the change may then still be decided later.
 func (c *Catalog) Propose(ctx context.Context, change func(document.Document) (document.Document, error)) error {

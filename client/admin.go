@@ -62,6 +62,12 @@ func (a *Admin) Status(ctx context.Context) (json.RawMessage, error) {
 	return a.call(ctx, http.MethodGet, "/v1/status", nil)
 }
 
+// ConfirmedStatus is Status with every change of the catalog that preceded the call. Without a
+// majority, the error is a Problem with ReasonCatalogUnconfirmed. Release 0.7 confirms nothing.
+func (a *Admin) ConfirmedStatus(ctx context.Context) (json.RawMessage, error) {
+	return a.call(ctx, http.MethodGet, "/v1/status?confirmed=true", nil)
+}
+
 // Layout returns the owner table's summary as JSON.
 func (a *Admin) Layout(ctx context.Context) (json.RawMessage, error) {
 	return a.call(ctx, http.MethodGet, "/v1/layout", nil)

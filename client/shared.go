@@ -104,35 +104,36 @@ type (
 
 // The names and values that nodes use too.
 const (
-	CAFile                = apitypes.CAFile
-	CAVariable            = apitypes.CAVariable
-	FirstLoginFile        = apitypes.FirstLoginFile
-	KeyFile               = apitypes.KeyFile
-	KindDecommission      = apitypes.KindDecommission
-	KindJoin              = apitypes.KindJoin
-	KindRecover           = apitypes.KindRecover
-	KindRemove            = apitypes.KindRemove
-	KindReplace           = apitypes.KindReplace
-	KindReplication       = apitypes.KindReplication
-	KindZone              = apitypes.KindZone
-	NodeVariable          = apitypes.NodeVariable
-	PasswordVariable      = apitypes.PasswordVariable
-	ReasonLogQuery        = apitypes.ReasonLogQuery
-	ReasonMergeUnfinished = apitypes.ReasonMergeUnfinished
-	ReasonWideErasure     = apitypes.ReasonWideErasure
-	ReplicationBlocked    = apitypes.ReplicationBlocked
-	ReplicationCopying    = apitypes.ReplicationCopying
-	ReplicationQueued     = apitypes.ReplicationQueued
-	RotateAfter           = apitypes.RotateAfter
-	SelfNode              = apitypes.SelfNode
-	SeverityCritical      = apitypes.SeverityCritical
-	SeverityNote          = apitypes.SeverityNote
-	SeverityWarning       = apitypes.SeverityWarning
-	URLFile               = apitypes.URLFile
-	UserVariable          = apitypes.UserVariable
-	WaitingAtLeast        = apitypes.WaitingAtLeast
-	WaitingCounted        = apitypes.WaitingCounted
-	WaitingEstimated      = apitypes.WaitingEstimated
+	CAFile                   = apitypes.CAFile
+	CAVariable               = apitypes.CAVariable
+	FirstLoginFile           = apitypes.FirstLoginFile
+	KeyFile                  = apitypes.KeyFile
+	KindDecommission         = apitypes.KindDecommission
+	KindJoin                 = apitypes.KindJoin
+	KindRecover              = apitypes.KindRecover
+	KindRemove               = apitypes.KindRemove
+	KindReplace              = apitypes.KindReplace
+	KindReplication          = apitypes.KindReplication
+	KindZone                 = apitypes.KindZone
+	NodeVariable             = apitypes.NodeVariable
+	PasswordVariable         = apitypes.PasswordVariable
+	ReasonCatalogUnconfirmed = apitypes.ReasonCatalogUnconfirmed
+	ReasonLogQuery           = apitypes.ReasonLogQuery
+	ReasonMergeUnfinished    = apitypes.ReasonMergeUnfinished
+	ReasonWideErasure        = apitypes.ReasonWideErasure
+	ReplicationBlocked       = apitypes.ReplicationBlocked
+	ReplicationCopying       = apitypes.ReplicationCopying
+	ReplicationQueued        = apitypes.ReplicationQueued
+	RotateAfter              = apitypes.RotateAfter
+	SelfNode                 = apitypes.SelfNode
+	SeverityCritical         = apitypes.SeverityCritical
+	SeverityNote             = apitypes.SeverityNote
+	SeverityWarning          = apitypes.SeverityWarning
+	URLFile                  = apitypes.URLFile
+	UserVariable             = apitypes.UserVariable
+	WaitingAtLeast           = apitypes.WaitingAtLeast
+	WaitingCounted           = apitypes.WaitingCounted
+	WaitingEstimated         = apitypes.WaitingEstimated
 )
 
 // Errors of conditional writes, for errors.Is. After any other error nothing was written.

@@ -28,10 +28,6 @@ func (n *Node) PlanTable(ctx context.Context, table string, change schema.Settin
 	if keyspace == "" || name == "" {
 		return plan, fmt.Errorf("table is %q: give keyspace.table", table)
 	}
-	// A node that has missed a longer period would call the previous period harmless.
-	if err := n.catalog.Refresh(ctx); err != nil {
-		return plan, fmt.Errorf("confirm the table's present settings: %w", err)
-	}
 	doc := n.catalog.Document()
 	next, _, err := doc.Schema.WithSettings(keyspace, name, change)
 	if err != nil {

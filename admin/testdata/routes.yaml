@@ -17,6 +17,7 @@
     - pattern: GET /v1/status
       does: Returns the members, tables and warnings, as this node sees them.
       parameters:
+        confirmed: If `true`, the route needs a majority, and the status has every earlier change of the catalog.
         members: If `all`, each member is asked for its version, disk and hints.
       response: admin.Status
     - pattern: GET /v1/doctor
@@ -25,7 +26,7 @@
         backup_max_age: How old the last backup may be, such as `8d`. The default is `26h`, and `0` turns the check off.
       response: client.Diagnosis
     - pattern: GET /v1/doctor/safe-to-stop
-      does: "Says whether nodes can be stopped now. The status is 200 either way: read `safe`."
+      does: "Says whether nodes can be stopped now. The status is 200 either way: read `safe`. Before a yes, the node confirms its catalog."
       parameters:
         node: A node's address, the start of its id, or `self`. Required, and may be repeated.
         ignore_keyspace: A keyspace that may lose its quorum. May be repeated.
@@ -34,7 +35,7 @@
       does: Gives the cluster's time, each member's clock, and the findings about them.
       response: client.Clocks
     - pattern: POST /v1/clock/confirm
-      does: Makes the machines' time the one by which the cluster deletes, for good, or previews that. It needs no majority.
+      does: Makes the machines' time the one by which the cluster deletes, for good, or previews that.
       request: client.ClockConfirmation
       response: client.ClockPlan
     - pattern: GET /v1/staleness
@@ -121,7 +122,7 @@
       request: admin.tableChange
       response: admin.setTable
     - pattern: POST /v1/tables/{table}/plan
-      does: Says what that change of settings would delete, and changes nothing. It needs a majority of the members, which confirms the present settings.
+      does: Says what that change of settings would delete, and changes nothing.
       request: admin.tableChange
       response: client.TablePlan
     - pattern: GET /v1/stream-retention

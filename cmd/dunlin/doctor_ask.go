@@ -14,7 +14,6 @@ import (
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cmd/dunlin/moves"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 )
@@ -32,7 +31,7 @@ func (f *doctorFlags) ask(ctx context.Context, question func(c *client.Admin, se
 	if err := question(c, client.SelfNode); !isStatus(err, http.StatusNotFound) {
 		return err
 	}
-	_, status, err := moves.Connect(ctx, c)
+	status, err := nodeStatus(ctx, c)
 	if err != nil {
 		return err
 	}

@@ -103,7 +103,7 @@ type recovery struct {
 // result is nil if that could not be found out.
 func recoverCluster(cmd *cobra.Command, port *adminFlag, c *client.Admin, opts recoverOptions) (*recovery, error) {
 	ctx, loud := cmd.Context(), cmd.ErrOrStderr()
-	_, status, err := moves.Connect(ctx, c)
+	status, err := nodeStatus(ctx, c)
 	if err != nil {
 		return nil, fmt.Errorf("recover: %w", err)
 	}

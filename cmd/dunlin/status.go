@@ -102,6 +102,9 @@ func printStatus(out io.Writer, s admin.Status) error {
 	if s.CatalogVersion == 0 {
 		return nil
 	}
+	if s.Unconfirmed {
+		fmt.Fprintln(out, "UNCONFIRMED: this node reaches no majority of the voters, so the members, tables and settings below may be outdated")
+	}
 	if n := s.RangesWithoutQuorum; n > 0 {
 		fmt.Fprintf(out, "WITHOUT QUORUM: %d of %d ranges have too few replicas reachable from this node\n", n, token.Ranges)
 	}

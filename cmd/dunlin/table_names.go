@@ -10,6 +10,7 @@ import (
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/moves"
 	"github.com/dunlindb/dunlin/internal/input/cqlname"
 	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
@@ -57,21 +58,17 @@ func resolveKeptName(ctx context.Context, c *client.Admin, typed string) (string
 
 // onlineNames lists the tables, and the keyspaces, since those may have no table.
 func onlineNames(ctx context.Context, c *client.Admin) (names []string, err error) {
-	status, err := nodeStatus(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-	layout, err := nodehttp.Decode[admin.Layout](c.Layout(ctx))
-	if err != nil {
-		return nil, err
+	status, err := nodehttp.Decode[admin.Status](c.ConfirmedStatus(ctx))
+	if moves.IsUnconfirmed(err) { // the command's own request decides whether it needs a majority
+		status, err = nodeStatus(ctx, c)
 	}
 	for _, t := range status.Tables {
 		names = append(names, t.Name)
 	}
-	for _, k := range layout.Keyspaces {
-		names = append(names, k.Keyspace)
+	for _, k := range status.Keyspaces {
+		names = append(names, k.Name)
 	}
-	return names, nil
+	return names, err
 }
 
 // noteLowerCase tells that --as creates a table under another spelling than was typed.

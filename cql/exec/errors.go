@@ -101,12 +101,16 @@ func (c *call) tellOfVoters(told *wire.Error, e *document.NoMajorityError) {
 // unsure stands in for a refusal by a schema that may be old. It does not quote the refusal:
 // applications act on its words. After Unavailable, drivers try another node.
 func unsure(why error) error {
+	return unconfirmed("the statement does not match this node's schema, and too few nodes responded to tell whether a newer schema exists", why)
+}
+
+// unconfirmed is the Unavailable of a statement for which the catalog could not be confirmed.
+func unconfirmed(message string, why error) error {
 	need, alive := 1, 0
 	if e, ok := errors.AsType[*document.NoMajorityError](why); ok {
 		need, alive = e.Need, min(e.Alive, e.Need-1)
 	}
-	told := &wire.Error{Consistency: wire.Quorum, Message: "the statement does not match this node's schema, and too few nodes responded to " +
-		`tell whether a newer schema exists: try again; "dunlin status" shows whether any are down`}
+	told := &wire.Error{Consistency: wire.Quorum, Message: message + `: try again; "dunlin status" shows whether any are down`}
 	unavailable(told, need, alive)
 	return told
 }

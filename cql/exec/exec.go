@@ -256,7 +256,15 @@ func (c *call) other(s *statement) (wire.Result, error) {
 			}
 			return wire.SetKeyspace(ast.Keyspace), nil
 		})
+	case *parse.ListRoles, *parse.ListPermissions:
+		if err := c.env.Catalog.Refresh(c.ctx); err != nil {
+			return nil, unconfirmed("too few nodes responded to confirm that this node has the newest roles", err)
+		}
 	case *parse.Describe:
+		// It must work without a majority, as system_schema does: it shows how to read this node's rows.
+		if c.env.Catalog.Refresh(c.ctx) != nil {
+			c.warn("This schema is unconfirmed, and may be outdated: too few nodes responded to tell whether a newer one exists")
+		}
 		if err := c.grow(large); err != nil {
 			return nil, err
 		}

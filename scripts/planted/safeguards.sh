@@ -3,7 +3,7 @@
 
 plant 'safeguards: a preview trusts an old catalog' \
   --test ./internal/test/sim TestPreviewOfAStaleNodeIsRefused \
-  --edit node/retention.go 's/n.catalog.Refresh(ctx)/ctx.Err()/'
+  --edit admin/confirm.go 's/s.env.Catalog.AwaitNewest(ctx)/ctx.Err()/'
 
 plant 'safeguards: an undrop brings back a shorter period' \
   --test ./internal/test/sim TestUndropKeepsTheLongerPeriod \

@@ -79,6 +79,9 @@ func (o Options) running(ctx context.Context, avoid int) (n node, cluster *moves
 		if ctx.Err() != nil {
 			return n, nil, s, ctx.Err()
 		}
+		if moves.IsUnconfirmed(err) {
+			return n, nil, s, fmt.Errorf("dev: %w", err)
+		}
 	}
 	return n, nil, s, fmt.Errorf("dev: no node responds at %s or the addresses that follow it: start a cluster with `%s dev%s`", o.Base, os.Args[0], o.where())
 }

@@ -21,7 +21,7 @@ type Cluster struct {
 	patience time.Duration   // with ports of which none answers
 }
 
-// Connect asks a port for the cluster's status, and remembers the other members.
+// Connect asks a port for the cluster's confirmed status, and remembers the other members.
 func Connect(ctx context.Context, c *client.Admin) (*Cluster, admin.Status, error) {
 	cluster := &Cluster{ports: []*client.Admin{c}, every: time.Second, patience: 30 * time.Second}
 	s, err := cluster.Status(ctx)
@@ -41,9 +41,9 @@ func Connect(ctx context.Context, c *client.Admin) (*Cluster, admin.Status, erro
 	return cluster, s, nil
 }
 
-// Status is the cluster as the port sees it that answers first.
+// Status is the cluster as the first port sees it that can confirm its catalog.
 func (c *Cluster) Status(ctx context.Context) (admin.Status, error) {
-	return nodehttp.Decode[admin.Status](c.ask(ctx, (*client.Admin).Status))
+	return nodehttp.Decode[admin.Status](c.ask(ctx, (*client.Admin).ConfirmedStatus))
 }
 
 // Progress is how far the change on its way is; nil if there is none.
@@ -65,33 +65,61 @@ func (c *Cluster) ask(ctx context.Context, question func(*client.Admin, context.
 			c.ports[0], c.ports[i] = c.ports[i], c.ports[0]
 			return raw, err
 		}
-		if first == nil {
+		if first == nil || IsUnconfirmed(err) { // that says more than a port that is down
 			first = err
 		}
 	}
 	return nil, errors.Join(first, c.Lacking)
 }
 
+// IsUnconfirmed reports whether a node has refused because it cannot confirm its catalog.
+func IsUnconfirmed(err error) bool {
+	p, ok := errors.AsType[*client.Problem](err)
+	return ok && p.Reason == client.ReasonCatalogUnconfirmed
+}
+
+// patiently repeats a question while the nodes may be restarting. A change outlasts the loss of a
+// majority, so the wait has no limit while that is the only obstacle.
+func patiently[T any](ctx context.Context, c *Cluster, question func(context.Context) (T, error), show Show) (T, error) {
+	for since := time.Now(); ; { // when a port answered last
+		answer, err := question(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return answer, ctx.Err()
+		case IsUnconfirmed(err):
+			since = time.Now()
+			c.showUnconfirmed(ctx, show)
+		case err == nil || time.Since(since) > c.patience:
+			return answer, err
+		}
+		if err := conc.Sleep(ctx, c.every); err != nil {
+			return answer, err
+		}
+	}
+}
+
+// showUnconfirmed shows the change as a node last knew it, and why nothing newer can be told.
+func (c *Cluster) showUnconfirmed(ctx context.Context, show Show) {
+	s, err := nodehttp.Decode[admin.Status](c.ask(ctx, (*client.Admin).Status))
+	if err != nil || !Busy(s) {
+		return
+	}
+	p := progressOf(s)
+	p.Waiting = append(p.Waiting, "no majority of the voters confirms the catalog, so this progress may be outdated")
+	show(p)
+}
+
 // Follow shows how far a change is until it is not on its way any more. Without an
 // id it is the one that is found first.
 func (c *Cluster) Follow(ctx context.Context, id uint64, show Show) error {
 	defer show(nil)
-	since := time.Now() // when a port answered last
 	for {
-		p, err := c.Progress(ctx)
-		switch {
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case err == nil:
-			since = time.Now()
-			if p == nil || id != 0 && p.ID != id {
-				return nil
-			}
-			id = p.ID
-			show(p)
-		case time.Since(since) > c.patience:
+		p, err := patiently(ctx, c, c.Progress, show)
+		if err != nil || p == nil || (id != 0 && p.ID != id) {
 			return err
 		}
+		id = p.ID
+		show(p)
 		if err := conc.Sleep(ctx, c.every); err != nil {
 			return err
 		}
@@ -114,7 +142,7 @@ func (c *Cluster) Wait(ctx context.Context, r client.ChangeRequest, id uint64, s
 		case err != nil:
 			return err
 		}
-		s, err := c.Status(ctx)
+		s, err := patiently(ctx, c, c.Status, show)
 		if err != nil {
 			return err
 		}

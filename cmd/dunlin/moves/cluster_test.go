@@ -57,6 +57,31 @@ func connect(t *testing.T, h http.Handler) (*Cluster, *httptest.Server) {
 	return cluster, server
 }
 
+// TestWaitOutlastsALostMajority: the change goes on once the voters are back, so the command must not fail.
+func TestWaitOutlastsALostMajority(t *testing.T) {
+	p := &port{status: admin.Status{Change: &client.ChangeProgress{ID: 7}}}
+	refusals := 3
+	cluster, _ := connect(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/layout/change" || refusals == 0 {
+			p.ServeHTTP(w, r)
+			return
+		}
+		refusals--
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusServiceUnavailable)
+		_ = json.NewEncoder(w).Encode(client.Problem{Status: http.StatusServiceUnavailable, Detail: "alone", Reason: client.ReasonCatalogUnconfirmed})
+	}))
+	told := 0
+	err := cluster.Wait(t.Context(), client.ChangeRequest{Kind: client.KindRemove, Node: "a"}, 7, func(p *client.ChangeProgress) {
+		if p != nil {
+			told += len(p.Waiting)
+		}
+	})
+	if err != nil || told != 3 {
+		t.Errorf("the wait has named its obstacle %d times, and ends with %v", told, err)
+	}
+}
+
 // TestWait: a change is done when the cluster is as it was asked for, and aborted
 // otherwise.
 func TestWait(t *testing.T) {

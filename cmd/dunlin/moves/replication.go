@@ -6,7 +6,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
@@ -45,7 +44,7 @@ func Busy(s admin.Status) bool {
 func (c *Cluster) FollowWhile(ctx context.Context, busy func(admin.Status) bool, show Show) (admin.Status, error) {
 	defer show(nil)
 	for {
-		s, err := c.patientStatus(ctx)
+		s, err := patiently(ctx, c, c.Status, show)
 		if err != nil || !busy(s) {
 			return s, err
 		}
@@ -68,19 +67,6 @@ func progressOf(s admin.Status) *client.ChangeProgress {
 		}
 	}
 	return p
-}
-
-// patientStatus is Status, repeated while the nodes may be restarting.
-func (c *Cluster) patientStatus(ctx context.Context) (admin.Status, error) {
-	for began := time.Now(); ; {
-		s, err := c.Status(ctx)
-		if err == nil || time.Since(began) > c.patience {
-			return s, err
-		}
-		if err := conc.Sleep(ctx, c.every); err != nil {
-			return s, err
-		}
-	}
 }
 
 // waitReplication follows a change of replication through the queue and all its steps.

@@ -103,10 +103,6 @@ func (s *Service) survey(ctx context.Context, req *protocol.RestoreRequest) (*su
 	if err := validate(req); err != nil {
 		return nil, &RefusedError{err}
 	}
-	// A change that finds nothing to do has seen all that was decided before it.
-	if err := s.enact(ctx, func(d document.Document) (document.Document, error) { return d, schema.ErrUnchanged }); err != nil {
-		return nil, err
-	}
 	found := &survey{doc: s.Catalog.Document(), undo: s.Undo(ctx)}
 	if found.doc.FeatureLevel() < schema.FeatureOfflineTables {
 		return nil, refusef(`a restore needs all members to run this release of Dunlin: finish the upgrade first ("dunlin status" shows the feature level)`)

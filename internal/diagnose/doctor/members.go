@@ -102,7 +102,7 @@ func (e *exam) checkMajority() {
 	f := apitypes.Finding{
 		Check: "no-majority", Severity: apitypes.SeverityCritical, Nodes: ids(missing),
 		Summary: fmt.Sprintf("The catalog has no majority: %d of %d voters are up", up, voters),
-		Detail: fmt.Sprintf("Schema, users and topology cannot change. This is the view from node %s, which may itself be cut off: ask another node too.",
+		Detail: fmt.Sprintf("Schema, users and topology cannot change. This is the unconfirmed view from node %s, which may itself be cut off, and may have missed changes: ask another node too.",
 			self.name()),
 		Fixes: append(e.reviveAll(missing), recovery),
 	}

@@ -43,6 +43,8 @@ type Problem struct {
 
 // Values of Problem.Reason. Later releases may add more.
 const (
+	// ReasonCatalogUnconfirmed: the node cannot confirm that its catalog is the newest, and has done nothing.
+	ReasonCatalogUnconfirmed = "catalog_unconfirmed"
 	// ReasonLogQuery: the route evaluates a metric query at one instant, and was given a log query.
 	ReasonLogQuery = "log_query"
 	// ReasonMergeUnfinished: a merge of tables has begun and failed. The detail says how to end it.

@@ -69,10 +69,6 @@ func (e *Expirer) Change(ctx context.Context, change schema.Change) error {
 // Preview works out what a change of a prefix's rule would delete; nil if no period gets shorter.
 // It refuses what Change would.
 func (e *Expirer) Preview(ctx context.Context, prefix string, change schema.Change) (*apitypes.StreamLoss, error) {
-	// By an old catalog, a change that deletes events could seem harmless.
-	if err := e.env.Catalog.Refresh(ctx); err != nil {
-		return nil, err
-	}
 	doc := e.env.Catalog.Document()
 	next, err := doc.Clone().Define(change)
 	if errors.Is(err, schema.ErrUnchanged) {

@@ -103,10 +103,10 @@ func (p *Policy) step(ctx context.Context, l schema.Lineage, at cursor) (done ap
 		}
 	}
 	// A table that is being deleted may seem to have ended early.
-	v, err := p.newestView(ctx)
-	if err != nil {
-		return done, err
+	if err := p.env.Catalog.AwaitNewest(ctx); err != nil {
+		return done, fmt.Errorf("%w: confirm that its tables still exist: %w", admin.ErrMergeUnavailable, err)
 	}
+	v := p.env.Catalog.View()
 	if l, err = lineageAt(v, at); err != nil {
 		return done, err
 	}
@@ -135,7 +135,7 @@ func (p *Policy) release(ctx context.Context, l schema.Lineage, at cursor) (*sch
 
 // chooseMerge finds the tables of a merge, or refuses it with the steps to take in its place.
 func (p *Policy) chooseMerge(ctx context.Context, name string, at cursor) (schema.Lineage, error) {
-	v, err := p.newestView(ctx)
+	v, err := p.view()
 	if err != nil {
 		return nil, err
 	}

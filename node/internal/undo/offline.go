@@ -50,21 +50,17 @@ func wentOffline(v *schema.View, t *schema.TableView) (version uint64, successor
 	return version, successors
 }
 
-// newestView is the view after asking other members for a newer one. Without them it is this
-// node's own: a change that is made from it fails for lack of a majority.
-func (p *Policy) newestView(ctx context.Context) (*schema.View, error) {
-	if p.env.Catalog.View() == nil {
-		return nil, coordinator.ErrNoCatalog
+// view fails on a node that is no member yet.
+func (p *Policy) view() (*schema.View, error) {
+	if v := p.env.Catalog.View(); v != nil {
+		return v, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, sizesPatience)
-	defer cancel()
-	_ = p.env.Catalog.Refresh(ctx)
-	return p.env.Catalog.View(), nil
+	return nil, coordinator.ErrNoCatalog
 }
 
 // OfflineTables lists the tables that can be undropped, and those that restores fill.
 func (p *Policy) OfflineTables(ctx context.Context) (apitypes.OfflineTables, error) {
-	v, err := p.newestView(ctx)
+	v, err := p.view()
 	if err != nil {
 		return apitypes.OfflineTables{}, err
 	}
@@ -100,7 +96,7 @@ func (p *Policy) describeOffline(ctx context.Context, tables []*schema.TableView
 
 // Forget drops offline tables of "keyspace.table" or "keyspace" for good.
 func (p *Policy) Forget(ctx context.Context, name string, options apitypes.ForgetOptions) (apitypes.OfflineTables, error) {
-	v, err := p.newestView(ctx)
+	v, err := p.view()
 	if err != nil {
 		return apitypes.OfflineTables{}, err
 	}

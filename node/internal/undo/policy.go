@@ -29,6 +29,7 @@ type Catalog interface {
 	View() *schema.View
 	FeatureLevel() schema.FeatureLevel
 	Refresh(ctx context.Context) error
+	AwaitNewest(ctx context.Context) error
 	Define(ctx context.Context, change schema.Change) (changed bool, err error)
 	Expire(ctx context.Context, ids []uint32, now time.Time) error
 	UntoldWarning(ctx context.Context, before *schema.View, replaced []*schema.TableView) string

@@ -35,7 +35,7 @@ type undropping struct {
 // Undrop undoes the DROP TABLE or TRUNCATE of "keyspace.table", or the DROP KEYSPACE of "keyspace",
 // in one catalog version.
 func (p *Policy) Undrop(ctx context.Context, name string, options apitypes.UndropOptions) (done apitypes.Undropped, err error) {
-	v, err := p.newestView(ctx)
+	v, err := p.view()
 	if err != nil {
 		return done, err
 	}
