@@ -44,7 +44,11 @@ func TestCutOffNodeReportsNothingUnconfirmed(t *testing.T) {
 	nodes[0].stopCleanly()
 	nodes[1].stopCleanly()
 	stale.n.start()
-	stale.n.awaitSaying("UNCONFIRMED", "status")
+	await(t, recoveryPatience, "the node to serve without its peers", func() bool {
+		status, _ := get(stale.n.admin() + "/readyz?quorum=false")
+		return status == http.StatusOK
+	})
+	stale.does(0, "UNCONFIRMED", "status")
 
 	var running sync.WaitGroup // each waits five seconds for a majority
 	for _, line := range []string{
@@ -97,7 +101,8 @@ func (o operator) triesEveryRoute() {
 		if route == nil {
 			continue
 		}
-		method, path, want := route[1], strings.ReplaceAll(route[2], "{table}", "k.t"), http.StatusServiceUnavailable
+		method, path := route[1], strings.ReplaceAll(route[2], "{table}", "k.t")
+		want := http.StatusServiceUnavailable
 		if strings.Contains(section, "Needs no majority") || path == "/v1/session" || path == "/v1/cql" {
 			want = http.StatusOK
 		}
