@@ -139,10 +139,13 @@ func (c *Canon) age(none bool, seconds int64) {
 func (c *Canon) ageRow(r *Row) {
 	c.age(r.Deletion.IsZero(), r.Deletion.Seconds)
 	c.age(r.Liveness.TTL == 0, r.Liveness.Expiry)
+	if r.hasOtherVersions() {
+		c.ageVersions(r)
+	}
 	for i := range r.Cells {
 		cell := &r.Cells[i]
 		c.Columns |= ColumnBit(cell.Column)
-		c.age(cell.rank() == plain, cell.Expiry)
+		c.age(cell.rank() == plain || cell.listsDeadVersions(), cell.Expiry)
 		if cell.shrinkable() && cell.Expiry > c.Expired || cell.lost(c.Now) {
 			c.Expires = min(c.Expires, cell.Expiry)
 		}

@@ -83,7 +83,7 @@ func (d *Digester) AddRow(suffix, fragment []byte) error {
 // AddDecoded is AddRow for who has decoded the fragment already, to r, which is left alone.
 func (d *Digester) AddDecoded(suffix, fragment []byte, r *Row) {
 	shadow := d.head.ShadowAt(suffix)
-	if shadow == NoShadow && !r.expires() {
+	if shadow == NoShadow && !r.expires() && !r.hasOtherVersions() {
 		if !r.IsZero() {
 			d.add(suffix, fragment) // its canonical form, as no other can be decoded
 		}

@@ -16,6 +16,9 @@
 // Partition and range deletions live in the partition's head and shadow when
 // rows are read, since the fragment they hide may arrive after them.
 //
+// A restricted version, which an append without the right to overwrite makes, is an exception:
+// it replaces nothing. The row keeps such versions, and a read chooses one (restricted.go).
+//
 // Encodings are canonical: equal meaning, equal bytes. The first byte is the
 // version; an unknown one is refused, never guessed. A merge that meets an operand
 // it cannot decode yields poison, which keeps all operands for a later version.

@@ -126,6 +126,10 @@ func covers(shadow, timestamp int64) bool {
 // MergeRow merges src into dst. Cells of dst afterwards alias both. It walks all cells of
 // both, so many fragments are merged by a Merger, not by a loop over this.
 func MergeRow(dst *Row, src *Row) {
+	if dst.HasVersions() || src.HasVersions() {
+		mergeVersioned(dst, src)
+		return
+	}
 	dst.mergeMarkers(src)
 	dst.Cells = mergeCells(dst.Cells, src.Cells)
 	dst.shadow()
@@ -143,7 +147,11 @@ func (r *Row) mergeMarkers(src *Row) {
 }
 
 // Beyond returns r without the cells that would change nothing if they were merged into o.
+// A row with versions is returned whole.
 func (r *Row) Beyond(o *Row) Row {
+	if r.HasVersions() || o.HasVersions() {
+		return *r
+	}
 	rest := Row{Liveness: r.Liveness, Deletion: r.Deletion}
 	theirs := o.Cells
 	for i := range r.Cells {
@@ -233,6 +241,12 @@ func (r *Row) hides() bool {
 // hide drops what a deletion at the timestamp shadow hides, the row's own
 // deletion included, and then what shadow drops.
 func (r *Row) hide(shadow int64) {
+	if r.hasOtherVersions() {
+		s := r.split()
+		s.hide(shadow)
+		*r = s.join()
+		return
+	}
 	if r.Deletion.IsZero() || covers(shadow, r.Deletion.Timestamp) {
 		r.Deletion = Deletion{}
 	} else {
@@ -279,6 +293,9 @@ func (r *Row) canonical() bool {
 	var whole *Cell
 	for i := range r.Cells {
 		c := &r.Cells[i]
+		if c.listsDeadVersions() && i == len(r.Cells)-1 {
+			break
+		}
 		if covers(shadow, c.Timestamp) {
 			return false
 		}

@@ -201,7 +201,13 @@ func (m *Merger) merge(operand []byte) bool {
 	m.merged.Ranges = appendDoubling(m.merged.Ranges, m.incoming.Ranges)
 
 	row, in := &m.merged.Static, &m.incoming.Static
-	if len(row.Cells) <= fewCells+2*len(in.Cells) {
+	hasVersions := row.HasVersions() || in.HasVersions() // these merge as wholes, and limit their size
+	if hasVersions && m.unsorted {
+		whole := Row{Liveness: in.Liveness, Deletion: in.Deletion, Cells: slices.Clone(in.Cells)} // settle reuses in
+		m.settle()
+		in = &whole
+	}
+	if hasVersions || len(row.Cells) <= fewCells+2*len(in.Cells) {
 		MergeRow(row, in)
 		return true
 	}

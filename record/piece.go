@@ -11,8 +11,9 @@ import (
 // deletions, or a column and path among the cells. So nothing is skipped if the fragment
 // changes between two pieces, but what has changed.
 const (
-	amongRanges = 0
-	amongCells  = 1
+	amongRanges   = 0
+	amongCells    = 1
+	amongVersions = 2 // a timestamp follows; see versionPiece
 
 	partBytes = 48 // the most that a cell or range takes besides its byte strings
 )
@@ -64,6 +65,9 @@ func decodeWhole(space Space, fragment []byte) (h Head, err error) {
 
 // piece encodes one piece, and leaves the head as it is.
 func (h *Head) piece(space Space, from []byte, most int) (piece, next []byte) {
+	if space != SpaceHeads && h.Static.HasVersions() {
+		return h.Static.versionPiece(from, most)
+	}
 	part := *h
 	part.skipTo(from)
 	next = part.keepFirst(most)

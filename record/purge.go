@@ -86,6 +86,10 @@ func (c *Canon) takeRow(suffix, fragment []byte) error {
 
 // reduceRow drops what does not count of a row behind the head.
 func (c *Canon) reduceRow(suffix []byte, r *Row) {
+	if r.hasOtherVersions() {
+		c.reduceVersions(suffix, r)
+		return
+	}
 	before := r.parts()
 	r.hide(c.digester.head.ShadowAt(suffix))
 	c.purgeRow(r)

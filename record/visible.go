@@ -18,6 +18,9 @@ func (c *Cell) absent(now int64) bool {
 // expired goes. It reports whether a row is left: a liveness or any value.
 func (r *Row) Visible(shadow, now int64) bool {
 	r.hide(shadow)
+	if r.hasOtherVersions() {
+		r.chooseVersion(now)
+	}
 	r.Deletion = Deletion{}
 	if expired(r.Liveness.TTL, r.Liveness.Expiry, now) {
 		r.Liveness = Liveness{}
@@ -34,6 +37,10 @@ func (r *Row) Visible(shadow, now int64) bool {
 
 // LiveAt reports whether Visible would leave a row, and changes nothing.
 func (r *Row) LiveAt(shadow, now int64) bool {
+	if r.hasOtherVersions() {
+		visible := r.Without(shadow)
+		return visible.Visible(NoShadow, now)
+	}
 	shadow = max(shadow, r.Deletion.shadow())
 	if !r.Liveness.IsZero() && !covers(shadow, r.Liveness.Timestamp) && !expired(r.Liveness.TTL, r.Liveness.Expiry, now) {
 		return true
@@ -87,7 +94,7 @@ func (r *Row) Conflicts(other *Row) bool {
 	for i := range r.Cells {
 		c := &r.Cells[i]
 		o := other.Cell(c.Column)
-		if o != nil && !c.Tombstone && !o.Tombstone && !c.Hashed && !o.Hashed && !bytes.Equal(c.Value, o.Value) {
+		if o != nil && c.Column != VersionColumn && !c.Tombstone && !o.Tombstone && !c.Hashed && !o.Hashed && !bytes.Equal(c.Value, o.Value) {
 			return true
 		}
 	}
