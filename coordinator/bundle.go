@@ -127,7 +127,7 @@ func (b *bundler) merge(bundles int) {
 func (d *delivery) newBundle(to ring.NodeID) int {
 	i := len(d.bundles)
 	d.bundles = slices.Grow(d.bundles, 1)[:i+1]
-	d.bundles[i] = bundle{to: to, request: wire.Group{Born: d.born}, parts: d.bundles[i].parts[:0]}
+	d.bundles[i] = bundle{to: to, request: wire.Group{Born: d.born, TTLClock: d.ttlClock}, parts: d.bundles[i].parts[:0]}
 	return i
 }
 
@@ -136,6 +136,7 @@ func (u *bundle) add(g *group, tag uint32) {
 	u.bytes += len(g.wire.Entries)
 	u.request.Count += g.wire.Count
 	u.request.Version = max(u.request.Version, g.wire.Version)
+	u.request.Ordered = u.request.Ordered || g.wire.Ordered
 	if place := g.wire.Place; place != 0 && (u.request.Place == 0 || place < u.request.Place) {
 		u.request.Place = place
 	}

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"bytes"
 	"cmp"
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -29,6 +30,7 @@ type delivery struct {
 	terms           terms
 	start, deadline time.Time     // the earliest and the latest of the writes
 	born            hlc.Timestamp // the earliest
+	ttlClock        hlc.Timestamp // see wire.Group
 	scattered       bool          // it holds a permit of Coordinator.scattered during stage 1
 
 	writes  []*Write // until they are sent
@@ -124,6 +126,7 @@ func (d *delivery) load() {
 			d.order = append(d.order, p)
 		}
 	}
+	d.ttlClock = d.slowestTTLClock()
 	cut := d.cut
 	switch {
 	case d.terms.whole && d.open.bytes > int64(d.c.cfg.GroupBytes): // else all rows with one routing key fit in a group
@@ -152,6 +155,19 @@ func (d *delivery) load() {
 	}
 	d.openWindows()
 	d.link()
+}
+
+// slowestTTLClock returns wire.Group.TTLClock. It does not read the node's clock, which may have been corrected
+// since a write was stamped. The time that a write has waited here is no error of its clock.
+func (d *delivery) slowestTTLClock() hlc.Timestamp {
+	if !d.terms.expires {
+		return 0
+	}
+	slowest := hlc.Timestamp(math.MaxInt64)
+	for _, w := range d.writes {
+		slowest = min(slowest, w.ttlStart+hlc.Timestamp(time.Since(w.start).Microseconds()))
+	}
+	return slowest
 }
 
 // cut returns where the group that begins at an index of the order ends, and its

@@ -37,7 +37,8 @@ type group struct {
 	detail  string
 	full    bool // detail is that of a full disk, and stays
 	stale   staleCatalog
-	decided bool // its writes were told
+	newer   newerRows // what acknowledgements have named
+	decided bool      // its writes were told
 
 	lateHosts []uint16        // the members that store hints for replicas which have refused
 	givenUp   quorum.Replicas // have failed without such a hint, though tracker may not know that yet
@@ -67,13 +68,14 @@ func (g *group) replica(tag uint32) ring.NodeID { return g.d.terms.view.Ring.Mem
 func (g *group) fill(d *delivery, entries []byte) {
 	r, view := d.order[g.first].at(), d.terms.view
 	g.locate(d, r)
-	g.wire = wire.Group{Born: d.born, Count: g.next - g.first, Entries: entries}
+	g.wire = wire.Group{Born: d.born, TTLClock: d.ttlClock, Count: g.next - g.first, Entries: entries}
 	table := view.Table(r.table)
 	for _, p := range d.order[g.first:g.next] {
 		g.wire.Version = max(g.wire.Version, view.ChangedAt(table, p.at().token.Range()))
 		if p.at().appends && (g.wire.Place == 0 || p.w.place < g.wire.Place) {
 			g.wire.Place = p.w.place
 		}
+		g.wire.Ordered = g.wire.Ordered || p.at().ordered
 		if p.w.receipt && g.responded == nil {
 			g.responded = make([]time.Time, len(g.members))
 		}
@@ -129,6 +131,9 @@ func (g *group) count(tag uint32, v wire.Verdict) quorum.Outcome {
 			g.detail = describe(g.replica(tag), v)
 		}
 	}
+	if v.Newer != "" {
+		g.newer = g.newer.with(v.Newer)
+	}
 	return g.tracker.AddVerdict(int(tag), v)
 }
 
@@ -148,7 +153,7 @@ func (g *group) result() GroupResult {
 	}
 	err := g.tracker.Err(true, g.table, g.detail)
 	fenced := err != nil && slices.Contains(g.codes, int16(wire.Fenced))
-	return GroupResult{Err: err, Acks: g.tracker.Acks.Len(), Replicas: len(g.members), fenced: fenced}
+	return GroupResult{Err: err, Acks: g.tracker.Acks.Len(), Replicas: len(g.members), fenced: fenced, newer: g.newer}
 }
 
 // outcomes is how each replica has responded by now, and how long after start.

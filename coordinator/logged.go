@@ -37,7 +37,7 @@ func (c *Coordinator) CommitLogged(ctx context.Context, w *Write) (*Result, erro
 		c.metrics.batches.WithLabelValues("not_logged").Inc()
 		return nil, w.refuse(err)
 	}
-	w.terms.retried = true
+	w.terms.retried, w.logged = true, true
 	w.send(ctx)
 	outcome := "left"
 	if w.result.Err() == nil {

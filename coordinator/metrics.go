@@ -44,6 +44,7 @@ type metrics struct {
 	deliveries  prometheus.Counter
 	bundled     prometheus.Counter
 	lateGroups  prometheus.Counter
+	superseded  prometheus.Counter
 	batches     *prometheus.CounterVec
 	rowsWritten prometheus.Counter
 	rowsRead    prometheus.Counter
@@ -81,6 +82,7 @@ func newMetrics(r prometheus.Registerer, a *admission, p *pace.Pacer) (*metrics,
 	missed := set.Counters("replica_writes_missed_total", "Rows that a replica did not acknowledge, by reason. Hints or anti-entropy deliver them later.", "reason")
 	m.rowsWritten = set.Counter("rows_written_total", "Rows that this node sent to replicas as coordinator, each counted once.")
 	m.lateGroups = set.Counter("late_groups_total", "Batches of appends that were written again because they arrived behind the tail watermark.")
+	m.superseded = set.Counter("superseded_writes_total", "Writes for which a replica held a newer timestamp. The node or the client writes them again, above that timestamp.")
 	m.batches = set.Counters("logged_batches_total", "Logged batches that this node coordinated, by outcome: done, left (for the batchlog replicas to replay) or not_logged.", "outcome")
 	m.deliveries = set.Counter("deliveries_total", "Write batches sent to replica sets. Concurrent writes to the same replicas share one.")
 	m.bundled = set.Counter("bundled_groups_total", "Mutation batches that shared a request to a replica with those of other replica sets, counted for each replica.")

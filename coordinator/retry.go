@@ -80,14 +80,8 @@ func (w *Write) retry(ctx context.Context, stale *staleGroups) {
 	} else {
 		w.c.metrics.lateGroups.Add(float64(len(stale.groups)))
 	}
-	again := w.c.takeWrite()
+	again := w.another(view)
 	defer again.Release()
-	again.terms = w.terms
-	again.terms.view, again.terms.retried = view, true
-	again.receipt = w.receipt
-	again.task = w.task
-	again.timestamp, again.born = w.timestamp, w.born
-	again.start, again.deadline = w.start, w.deadline
 	again.tries = w.tries + 1
 	numbers := w.copyTo(again, view, stale)
 	if again.placeAnew(ctx) != nil {
@@ -101,6 +95,19 @@ func (w *Write) retry(ctx context.Context, stale *staleGroups) {
 	w.place = again.place
 }
 
+// another returns an empty write with the terms and times of w, for rows of w that were sent before.
+func (w *Write) another(view *schema.View) *Write {
+	again := w.c.takeWrite()
+	again.terms = w.terms
+	again.terms.view, again.terms.retried = view, true
+	again.receipt, again.maxBytes = w.receipt, w.maxBytes
+	again.task = w.task
+	again.timestamp, again.born = w.timestamp, w.born
+	again.place, again.ttlStart = w.place, w.ttlStart
+	again.start, again.deadline = w.start, w.deadline
+	return again
+}
+
 // copyTo adds the rows of stale groups to another write, and returns their numbers.
 func (w *Write) copyTo(again *Write, view *schema.View, stale *staleGroups) (numbers []int) {
 	for i := range w.rows {
@@ -112,7 +119,9 @@ func (w *Write) copyTo(again *Write, view *schema.View, stale *staleGroups) (num
 		if stale.groups[r.group] && t != nil {
 			key, fragment, _, _ := record.NextEntry(w.added[r.start:r.end]) // addRow has made it
 			again.addRow(t, r.token, key, fragment)
-			again.rows[len(again.rows)-1].appends = r.appends // see AddIngested
+			copied := &again.rows[len(again.rows)-1]
+			copied.appends = r.appends // see AddIngested
+			copied.ordered = r.ordered
 			numbers = append(numbers, i)
 		}
 	}
@@ -121,18 +130,23 @@ func (w *Write) copyTo(again *Write, view *schema.View, stale *staleGroups) (num
 
 // adopt takes over what became of rows that were sent again.
 func (w *Write) adopt(stale *staleGroups, result *Result, numbers []int) {
-	base := int32(len(w.result.groups))
 	for i := range stale.groups {
 		w.result.groups[i].Err = nil // unless a row is left in it
 	}
-	w.result.groups = append(w.result.groups, result.groups...)
-	for j, i := range numbers {
-		w.rows[i].group = base + result.rows[j].group
-	}
+	w.takeResults(result, numbers)
 	for i := range w.rows {
 		if g := w.rows[i].group; stale.groups[g] {
 			w.result.groups[g].Err = &quorum.UnknownTableError{Table: w.rows[i].table}
 		}
+	}
+}
+
+// takeResults makes the result of another write that of the rows with some numbers, which it has in that order.
+func (w *Write) takeResults(result *Result, numbers []int) {
+	base := int32(len(w.result.groups))
+	w.result.groups = append(w.result.groups, result.groups...)
+	for j, i := range numbers {
+		w.rows[i].group = base + result.rows[j].group
 	}
 }
 

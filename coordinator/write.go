@@ -27,6 +27,10 @@ type WriteOptions struct {
 	Session hlc.Timestamp
 	// Timestamp is the client's own write timestamp; 0 lets the clock decide.
 	Timestamp hlc.Timestamp
+	// Ordered makes the write win against all that its acknowledging replicas hold (restamp.go). It is for
+	// a new write whose caller waits, and never for a copy of an earlier write. A Timestamp is not raised:
+	// Result.Superseded then tells the caller what to exceed.
+	Ordered bool
 	// Sloppy lets hints on other nodes count toward the level, in place of dead replicas. Reads do
 	// not see hints. A table's option can ask for the same.
 	Sloppy bool
@@ -65,6 +69,9 @@ type Write struct {
 	timestamp, born hlc.Timestamp
 	ttlStart        hlc.Timestamp
 	place           hlc.Timestamp // the ingest time of what it appends
+	ordered         bool          // WriteOptions.Ordered, if the feature level allows
+	clientStamped   bool          // it has WriteOptions.Timestamp
+	logged          bool          // it is in the batch log
 	tries           int           // that have failed before, for whatever reason
 	queued          bool          // it waited for admission
 	internal        bool          // it is part of another write, which counts in the metrics
@@ -97,6 +104,7 @@ type terms struct {
 	strict  bool // hints never count toward the level, even if the table is sloppy
 	allLive bool // beyond its level, it needs every live replica, and waits for all of them even if one fails
 	whole   bool
+	expires bool   // it starts a TTL: a replica may refuse it for that, and so it shares no group with others
 	retried bool   // they were sent before: by an older catalog, or to the batch log
 	batch   uint64 // the id of a batch that a batchlog replica replays: it shares no group, or a fence could refuse it with an older one
 
@@ -112,6 +120,7 @@ type row struct {
 	home       home
 	group      int32 // index into Write.groups and Result.groups
 	appends    bool  // tails of its table return it, so it has an ingest time
+	ordered    bool  // see WriteOptions.Ordered
 	start, end int   // its entry
 	key        [2]int
 	table      uint32
@@ -163,6 +172,8 @@ func (c *Coordinator) newWrite(ctx context.Context, opts WriteOptions) (*Write, 
 	w := c.takeWrite()
 	w.terms = terms{view: view, level: opts.Level, timeout: timeout, sloppy: opts.Sloppy, whole: opts.Whole}
 	w.receipt = opts.Receipt
+	w.ordered = opts.Ordered && view.Features >= schema.FeatureWriteOrder
+	w.clientStamped = opts.Timestamp != 0
 	w.task = conc.Task(ctx)
 	w.timestamp, w.place = timestamp, place
 	w.born = min(place, c.env.Clock.Begun())
@@ -184,6 +195,7 @@ func (c *Coordinator) takeWrite() *Write {
 	}
 	w.users.Store(1)
 	w.queued, w.internal = false, false
+	w.ordered, w.clientStamped, w.logged = false, false, false
 	w.task = ""
 	return w
 }
@@ -221,6 +233,10 @@ func (w *Write) TTLStart(t *schema.TableView) hlc.Timestamp {
 	}
 	return w.ttlStart
 }
+
+// StartsTTL says that a row has a TTL that counts from TTLStart. A replica whose clock is far ahead of that
+// time then refuses the write. It is for before Commit.
+func (w *Write) StartsTTL() { w.terms.expires = w.terms.view.Features >= schema.FeatureWriteOrder }
 
 // Add appends one row: its storage key, of a partition with token tok, and its
 // encoded fragment. Both are copied. It returns the row's number.
@@ -268,6 +284,7 @@ func (w *Write) addRow(t *schema.TableView, tok token.Token, key, value []byte) 
 		start: start, end: len(w.added),
 		key:   [2]int{keyStart, keyStart + len(key)},
 		table: t.ID, placement: t.Placement, token: tok,
+		ordered: w.ordered,
 		appends: t.AppendOnly && !frees && space == t.Shape.Space() && !t.Restoring(), // restored rows keep their ingest times
 	})
 }
@@ -349,7 +366,11 @@ func (w *Write) send(ctx context.Context) {
 	w.wait(ctx)
 	stale := w.leaveDelivery()
 	w.retry(ctx, &stale)
-	if w.tries == 0 && !w.internal {
+	if w.tries > 0 {
+		return // the first try takes over the result
+	}
+	w.overtake(ctx)
+	if !w.internal {
 		w.observe()
 	}
 }
@@ -365,8 +386,14 @@ func (w *Write) leaveDelivery() staleGroups {
 
 // answer completes the result, for the client.
 func (w *Write) answer() *Result {
-	w.result.rows = w.rows
+	w.result.rows, w.result.timestamp = w.rows, w.timestamp
 	w.result.Clock = max(w.c.Clock(), w.timestamp)
+	for i := range w.result.groups {
+		// A token that is further ahead would have the client's next request refused.
+		if restamped := w.result.groups[i].restamped; restamped > 0 && w.c.env.Clock.CheckClient(restamped) == nil {
+			w.result.Clock = max(w.result.Clock, restamped)
+		}
+	}
 	return &w.result
 }
 

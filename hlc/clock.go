@@ -77,6 +77,9 @@ func New(physical func() time.Time, ceiling Timestamp, maxSkew time.Duration) *C
 	return c
 }
 
+// MaxSkew is how far the clocks of two nodes, or of a node and a client, may differ.
+func (c *Clock) MaxSkew() time.Duration { return c.maxSkew }
+
 // Now issues a timestamp above every one issued or merged before. The error is
 // ErrCeiling.
 func (c *Clock) Now() (Timestamp, error) {

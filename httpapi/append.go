@@ -6,6 +6,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
@@ -101,10 +102,20 @@ func (a *API) write(ctx context.Context, w *answer, opts coordinator.WriteOption
 	if err != nil {
 		return nil, err
 	}
+	var superseded hlc.Timestamp
 	for row := range wr.Rows() {
 		if err := result.Row(row).Err; err != nil {
 			return nil, err
 		}
+		timestamp = max(timestamp, result.Timestamp(row))
+		superseded = max(superseded, result.Superseded(row))
+	}
+	if timestamp != wr.Timestamp() {
+		w.seen(result.Clock)
+		w.Header().Set(headerTimestamp, clockText(timestamp))
+	}
+	if superseded > 0 {
+		w.Header().Set(ingest.HeaderSuperseded, clockText(superseded))
 	}
 	group := result.Row(0)
 	return &apitypes.Appended{Timestamp: int64(timestamp), Behind: w.behind, Acks: group.Acks, Replicas: group.Replicas, Receipt: problem.NewReceipt(group.Receipt)}, nil

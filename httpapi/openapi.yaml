@@ -46,7 +46,8 @@ info:
     **Ordering.** Responses carry a `Dunlin-Clock` header, unless the node's clock is skewed. Send the last value back with your next request,
     to any node, and that request gets a timestamp later than everything you have seen. This does not affect other clients' writes.
 
-    **Timestamps.** The last write wins. If you set `Dunlin-Timestamp`, do not take it from your own clock: take `Dunlin-Clock` from the response
+    **Timestamps.** The later write wins: if an acknowledging replica holds a newer timestamp, the node writes once more, above it.
+    A node never raises `Dunlin-Timestamp`, but reports the newer timestamp in `Dunlin-Superseded`. If you set `Dunlin-Timestamp`, do not take it from your own clock: take `Dunlin-Clock` from the response
     to a request without a body, such as `HEAD /v1/openapi.yaml`, and add the time elapsed since. A timestamp more than 5 s behind
     the node's clock is accepted, but newer writes shadow it; the response then has a `Dunlin-Behind` header.
 
@@ -146,6 +147,7 @@ paths:
             ETag: {description: "after a conditional write: the new version", schema: {type: string}}
             Dunlin-Timestamp: {$ref: "#/components/headers/timestamp"}
             Dunlin-Behind: {$ref: "#/components/headers/behind"}
+            Dunlin-Superseded: {$ref: "#/components/headers/superseded"}
           content: {application/json: {schema: {$ref: "#/components/schemas/Appended"}}}
         "200":
           description: "`Appended` if an earlier request has stored this conditional append. Otherwise the outcome of a bulk request's lines."
@@ -592,7 +594,7 @@ paths:
       responses:
         "200":
           description: The outcome of the lines.
-          headers: {Dunlin-Behind: {$ref: "#/components/headers/behind"}}
+          headers: {Dunlin-Behind: {$ref: "#/components/headers/behind"}, Dunlin-Superseded: {$ref: "#/components/headers/superseded"}}
           content:
             application/json: {schema: {$ref: "#/components/schemas/Summary"}}
             application/x-ndjson: {schema: {type: string}, x-line-schema: {$ref: "#/components/schemas/LineResult"}}
@@ -716,7 +718,7 @@ paths:
       responses:
         "200":
           description: Every object is stored or refused.
-          headers: {Dunlin-Behind: {$ref: "#/components/headers/behind"}}
+          headers: {Dunlin-Behind: {$ref: "#/components/headers/behind"}, Dunlin-Superseded: {$ref: "#/components/headers/superseded"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/Summary"}}}
         default: {$ref: "#/components/responses/BulkError"}
     head:
@@ -1592,6 +1594,11 @@ components:
         how many milliseconds the request's `Dunlin-Timestamp` is behind the node's clock, if more than 5 s. The write is stored,
         but newer writes shadow it.
       schema: {type: integer}
+    superseded:
+      description: |
+        a newer timestamp that a replica holds, and to which the request's `Dunlin-Timestamp` has lost. The write is stored, but has not
+        taken full effect. To make it win, send it once more with a higher timestamp, or with none.
+      schema: {type: integer}
     timestamp: {description: "the write timestamp, in microseconds since 1970", schema: {type: integer}}
     receipt: {description: "with `receipt=1`: a Receipt, as JSON", schema: {type: string}}
     examined: {description: how many events the query has examined, schema: {type: integer}}
@@ -2175,6 +2182,7 @@ components:
         timestamp: {type: integer, description: "with `ack=each`, as are `acks` and `replicas`"}
         acks: {type: integer}
         replicas: {type: integer}
+        superseded: {type: integer, description: "the same as the Dunlin-Superseded header, for this event"}
         may_double: {type: boolean, description: a retry stores the event again}
         receipt: {$ref: "#/components/schemas/Receipt"}
         warnings: {$ref: "#/components/schemas/Warnings"}
@@ -2192,6 +2200,7 @@ components:
       properties:
         through: {type: integer, description: "with `ack=errors`: each line up to this one is stored, or was reported as an error"}
         may_double: {type: integer, description: how many of those lines a retry stores again}
+        superseded: {type: integer, description: "the same as the Dunlin-Superseded header, for those lines"}
         rate_limited: {type: boolean}
         warnings: {$ref: "#/components/schemas/Warnings"}
     RangeResponse:
@@ -2402,7 +2411,7 @@ components:
         Dunlin-May-Double: {schema: {type: integer}}
     InvalidLines:
       description: Some lines are invalid, and the others are stored.
-      headers: {Dunlin-Behind: {$ref: "#/components/headers/behind"}}
+      headers: {Dunlin-Behind: {$ref: "#/components/headers/behind"}, Dunlin-Superseded: {$ref: "#/components/headers/superseded"}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Summary"}}}
     BulkError:
       description: A problem, or else a summary as `application/json` if the node has begun to read the lines. The summary's `accepted` lines are stored.
@@ -2410,6 +2419,7 @@ components:
         Retry-After: {$ref: "#/components/headers/retryAfter"}
         Dunlin-Timestamp: {$ref: "#/components/headers/timestamp"}
         Dunlin-Behind: {$ref: "#/components/headers/behind"}
+        Dunlin-Superseded: {$ref: "#/components/headers/superseded"}
       content:
         # Generated clients decode every error by the first schema.
         application/json: {schema: {oneOf: [{$ref: "#/components/schemas/Problem"}, {$ref: "#/components/schemas/Summary"}]}}

@@ -222,7 +222,7 @@ func (q *request) writeOptions(h http.Header) (coordinator.WriteOptions, error) 
 	if err != nil {
 		return coordinator.WriteOptions{}, err
 	}
-	opts := coordinator.WriteOptions{Level: level, Timeout: q.timeout, Session: q.session, Receipt: q.receipt}
+	opts := coordinator.WriteOptions{Level: level, Timeout: q.timeout, Session: q.session, Receipt: q.receipt, Ordered: true}
 	switch q.query["sloppy"] {
 	case "", "false":
 	case "true":

@@ -172,7 +172,7 @@ func (n *Node) build() error {
 	n.replica, err = replica.New(n.cfg.replica(), replica.Env{
 		Engine: n.engine, Self: n.catalog.Self(), View: n.catalog.View, CatchUp: n.catalog.CatchUp,
 		Clock: n.clock, Stalled: n.ceiling.Stalled, StalledWrites: n.stalledReplica, CPUQuota: n.env.CPUQuota,
-		Logger: n.log, Registerer: n.env.Registry,
+		Panics: n.panics, Logger: n.log, Registerer: n.env.Registry,
 	})
 	if err != nil {
 		return err

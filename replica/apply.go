@@ -7,6 +7,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/replica/internal/order"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -45,6 +46,7 @@ type part struct {
 	retired   int             // rows below a retention floor, which are dropped
 	repeated  int             // rows that the store has already, which are left out
 	tooLate   bool            // its place was closed when it came
+	suspects  []order.Suspect // rows of an ordered group that may be superseded
 	changed   []token.RangeID // whose leaves' records it has changed
 }
 
@@ -71,6 +73,10 @@ func (r *Replica) applyIf(guard func(*storage.Batch) bool, from ring.NodeID, g w
 func (a *apply) submit() {
 	r, g := a.r, &a.group
 	if v := r.env.stalledWrites(); v.Code != wire.OK {
+		a.end(v)
+		return
+	}
+	if v := checkTTLStart(g, r.env.Clock); v.Code != wire.OK {
 		a.end(v)
 		return
 	}
@@ -200,6 +206,9 @@ func (p *part) Stage(b *storage.Batch) {
 	}
 	for row := range p.each {
 		key, value := row.key, row.value
+		if bound := c.bounds.Note(key, value); bound > 0 && a.group.Ordered {
+			p.suspects = append(p.suspects, order.Suspect{Key: key, Fragment: value, Bound: bound})
+		}
 		// The first copy of the part was stored whole or not at all. So a new row ends the lookups.
 		repeats = repeats && a.r.isRepeat(b, row)
 		if repeats {
@@ -226,6 +235,7 @@ func (p *part) Stage(b *storage.Batch) {
 		p.rows++
 		p.bytes += len(key) + len(value)
 	}
+	c.storeBound(b)
 	p.changed = c.marks.takeChanged()
 }
 
@@ -274,6 +284,7 @@ func (p *part) Done(err error) {
 		a.r.noteBehind()
 		a.refuse(wire.VerdictFor(wire.Overloaded, err))
 	default:
+		a.r.committers[p.committer].bounds.Lose()
 		if p.rows > 0 {
 			a.r.committers[p.committer].marks.broken.Store(true)
 			a.r.committers[p.committer].tallies.restart()
@@ -288,7 +299,7 @@ func (p *part) Done(err error) {
 		a.end(*v)
 		return
 	}
-	a.end(wire.Verdict{})
+	a.acknowledge()
 }
 
 // refuse keeps the first verdict other than OK, and reports whether this is it; the

@@ -15,6 +15,7 @@ type metrics struct {
 	appliedBytes  prometheus.Counter
 	retiredRows   prometheus.Counter
 	repeatedRows  prometheus.Counter
+	checkedRows   prometheus.Counter
 	lateRows      prometheus.Counter
 	droppedTables prometheus.Counter
 	purgedKeys    prometheus.Counter
@@ -49,6 +50,7 @@ func newMetrics(r prometheus.Registerer, oldestPending func() float64, limiters 
 		appliedBytes:  set.Counter("applied_bytes_total", "Bytes of rows written to this replica."),
 		retiredRows:   set.Counter("retired_rows_total", "Incoming rows dropped because they are older than their table's retention cutoff."),
 		repeatedRows:  set.Counter("repeated_rows_total", "Rows of hints and late writes that this replica had stored already, and did not write again."),
+		checkedRows:   set.Counter("checked_rows_total", "Written rows that this replica also read, because it might have held a newer timestamp for them."),
 		lateRows:      set.Counter("late_rows_total", "Rows refused because they took longer than antientropy.purge_lag to reach this replica. Anti-entropy delivers them instead."),
 		droppedTables: set.Counter("dropped_tables_total", "Dropped tables whose rows this replica has deleted."),
 		purgedKeys:    set.Counter("purged_keys_total", "Rows and partition headers from which tombstone GC removed tombstones, deleted data or expired data."),

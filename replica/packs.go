@@ -34,6 +34,7 @@ type Reception struct {
 	leaves    []arrivingLeaf // of the open piece, in order
 	partition []byte         // what the keys of the last row's partition begin with
 	unnamed   [][]byte       // by committer: entries with a key of each partition that may lack its name
+	newest    int64          // the greatest timestamp of the rows so far
 	row       record.Row     // scratch
 }
 
@@ -95,6 +96,7 @@ func (x *Reception) Add(ctx context.Context, pack []byte) (rows int, err error) 
 			return err
 		}
 		from = min(from, garbageInRow(&x.row))
+		x.newest = max(x.newest, x.row.Newest())
 		x.meet(leaf, key, suffix)
 		return nil
 	})
@@ -209,6 +211,8 @@ func (x *Reception) mark(ctx context.Context, pending bool) (err error) {
 			if c.marks.broken.Swap(false) {
 				c.marks.repeat(b)
 			}
+			c.bounds.NoteUnseen(x.newest)
+			c.storeBound(b)
 			var ended token.Set
 			for _, l := range x.leaves {
 				if !c.tallies.owns(l.Range) {
@@ -226,6 +230,7 @@ func (x *Reception) mark(ctx context.Context, pending bool) (err error) {
 		x.r.leaves.settled(changed)
 		if failed != nil {
 			c.marks.broken.Store(true)
+			c.bounds.Lose()
 		}
 		err = cmp.Or(err, failed)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/dunlindb/dunlin/replica/internal/abstain"
 	"github.com/dunlindb/dunlin/replica/internal/directory"
 	"github.com/dunlindb/dunlin/replica/internal/index"
+	"github.com/dunlindb/dunlin/replica/internal/order"
 	"github.com/dunlindb/dunlin/replica/internal/pending"
 	"github.com/dunlindb/dunlin/replica/internal/quarantine"
 	"github.com/dunlindb/dunlin/replica/names"
@@ -52,7 +53,9 @@ type Env struct {
 	// StalledWrites takes the place of Stalled for writes, which a slow disk still stores. It may be nil.
 	StalledWrites func() error
 	// CPUQuota takes the place of GOMAXPROCS for the share of queries; 0: there is none.
-	CPUQuota   float64
+	CPUQuota float64
+	// Panics contains a panic in the read for an acknowledgement. It may be nil.
+	Panics     *panics.Guard
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 }
@@ -130,7 +133,7 @@ type Replica struct {
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
 	behind  waitingRoom
-	waiting sync.WaitGroup // the goroutine that fetches the catalog for it
+	waiting sync.WaitGroup // the goroutine that fetches the catalog for it, and those of apply.acknowledge
 
 	mu     panics.Mutex // guards closed, and waiting's Add against its Wait
 	closed bool
@@ -149,6 +152,7 @@ type committer struct {
 	closed  hlc.Timestamp
 	marks   *marks
 	tallies *tallies
+	bounds  *order.Bounds
 	names   *names.Writer
 	indexes index.Writer
 	hot     *hot.Sampler
@@ -186,6 +190,9 @@ func New(cfg Config, env Env) (*Replica, error) {
 		if cfg.NameSlotsGrow {
 			r.committers[i].names.BorrowFrom(env.Engine)
 		}
+	}
+	if err := loadBounds(&env, r.committers); err != nil {
+		return nil, err
 	}
 	r.connectParts()
 	if err := r.loadLeaves(r.ctx); err != nil {

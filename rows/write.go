@@ -47,6 +47,7 @@ func ExpiryIn(w *coordinator.Write, t *schema.TableView, keep time.Duration) (tt
 	if keep <= 0 {
 		return 0, 0
 	}
+	w.StartsTTL()
 	ttl = uint32((keep + time.Second - 1) / time.Second)
 	return ttl, w.TTLStart(t).Seconds() + int64(ttl)
 }

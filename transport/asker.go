@@ -268,6 +268,11 @@ func (s *asker) answer(id uint32, v wire.Verdict) {
 		v.Detail = v.Detail[:wire.DetailMax]
 	}
 	s.settle(id, func(q *wire.Queue) {
+		if v.Newer != "" {
+			f := q.Room(s.t.now(), len(v.Newer))
+			*f.Buf = append(wire.AppendItem(*f.Buf, wire.KindNewer, id, 0, len(v.Newer)), v.Newer...)
+			return
+		}
 		if v.Code == wire.OK {
 			q.Ack(id)
 			return

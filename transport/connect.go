@@ -294,6 +294,11 @@ func (d *answerDecoder) item(it *wire.Item) (err error) {
 		if v, err = wire.DecodeVerdict(it.Arg, it.Payload); err == nil {
 			d.outcomes, err = d.line.answered(d.ids, 0, v, nil, d.outcomes)
 		}
+	case wire.KindNewer:
+		var v wire.Verdict
+		if v.Newer, err = wire.DecodeNewer(it.Payload); err == nil {
+			d.outcomes, err = d.line.answered(d.ids, wire.KindApply, v, nil, d.outcomes)
+		}
 	case wire.KindSynced:
 		d.line.to.synced.note(d.start, it)
 	case wire.KindEnd:

@@ -51,6 +51,8 @@ const (
 	// KindSynced follows responses from feature level 9 on. Its id and argument are the high and the low
 	// half of the position up to which the sender has synced its rows.
 	KindSynced Kind = 32
+	// KindNewer acknowledges a Group that is Ordered, in place of KindAcks. Its payload is a Newer.
+	KindNewer Kind = 33
 )
 
 // IsRequest reports whether a kind travels from the node that asks.
@@ -58,7 +60,7 @@ func (k Kind) IsRequest() bool { return k >= KindApply && k <= KindScan || k == 
 
 // IsAnswer reports whether a kind travels to the node that asks.
 func (k Kind) IsAnswer() bool {
-	return (k >= KindAcks && k <= KindScanAnswer) || k == KindEnd || k == KindSynced
+	return (k >= KindAcks && k <= KindScanAnswer) || k == KindEnd || k == KindSynced || k == KindNewer
 }
 
 // Header is what every frame says of its sender.

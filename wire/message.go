@@ -24,6 +24,12 @@ type Group struct {
 	// Place is the first place (record.PlaceColumn) of what a client appends: a replica that
 	// has closed it answers Late. 0: the group is of anything else.
 	Place hlc.Timestamp
+	// Ordered asks the replica to name the rows for which it holds something newer (Verdict.Newer). It
+	// needs schema.FeatureWriteOrder.
+	Ordered bool
+	// TTLClock, unless it is 0, is what the clock that has started the rows' TTL shows now. A replica whose
+	// own clock is far ahead of that refuses the group. It needs schema.FeatureWriteOrder.
+	TTLClock hlc.Timestamp
 	// Target is the replica that the receiver shall hold the group for, durably, as
 	// a hint; zero: the receiver is a replica itself.
 	Target ring.NodeID
@@ -137,6 +143,7 @@ type Verdict struct {
 	Detail string // for people; empty for OK
 	// Version is the replica's catalog version, with StaleCatalog.
 	Version uint64
+	Newer   Newer // only with OK, for a Group that is Ordered
 }
 
 // Err returns nil for OK, and an *Error otherwise.

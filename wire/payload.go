@@ -23,6 +23,8 @@ const (
 	flagTarget    = 1 << 0 // group
 	flagPlace     = 1 << 1 // group
 	flagBatch     = 1 << 2 // group
+	flagOrdered   = 1 << 3 // group
+	flagTTLClock  = 1 << 4 // group
 	flagReverse   = 1 << 0 // read
 	flagDigest    = 1 << 1 // read
 	flagStart     = 1 << 2 // read: Start is not nil
@@ -51,17 +53,21 @@ func GroupSize(g *Group) int {
 	if g.Batch.ID != 0 {
 		n += 8 + 1
 	}
+	if g.TTLClock > 0 {
+		n += 8
+	}
 	return n
 }
 
 // AppendGroup appends version u64 | born i64 | count u32 | flags u8 | target? |
-// place i64? | (batch u64, level u8)? | entries.
+// place i64? | (batch u64, level u8)? | TTL clock i64? | entries.
 func AppendGroup(dst []byte, g *Group) []byte {
 	held := g.Target != (ring.NodeID{})
 	dst = binary.BigEndian.AppendUint64(dst, g.Version)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(g.Born))
 	dst = binary.BigEndian.AppendUint32(dst, uint32(g.Count))
-	dst = append(dst, flag(held, flagTarget)|flag(g.Place > 0, flagPlace)|flag(g.Batch.ID != 0, flagBatch))
+	dst = append(dst, flag(held, flagTarget)|flag(g.Place > 0, flagPlace)|flag(g.Batch.ID != 0, flagBatch)|
+		flag(g.Ordered, flagOrdered)|flag(g.TTLClock > 0, flagTTLClock))
 	if held {
 		dst = append(dst, g.Target[:]...)
 	}
@@ -71,6 +77,9 @@ func AppendGroup(dst []byte, g *Group) []byte {
 	if g.Batch.ID != 0 {
 		dst = append(binary.BigEndian.AppendUint64(dst, g.Batch.ID), g.Batch.Level)
 	}
+	if g.TTLClock > 0 {
+		dst = binary.BigEndian.AppendUint64(dst, uint64(g.TTLClock))
+	}
 	return append(dst, g.Entries...)
 }
 
@@ -78,7 +87,8 @@ func AppendGroup(dst []byte, g *Group) []byte {
 func DecodeGroup(b []byte) (Group, error) {
 	d := Decoder{B: b}
 	g := Group{Version: d.Uint64(), Born: hlc.Timestamp(d.Uint64()), Count: int(d.Uint32())}
-	f := d.Flags(flagTarget | flagPlace | flagBatch)
+	f := d.Flags(flagTarget | flagPlace | flagBatch | flagOrdered | flagTTLClock)
+	g.Ordered = f&flagOrdered != 0
 	if f&flagTarget != 0 {
 		copy(g.Target[:], d.Take(len(g.Target)))
 		d.Require(g.Target != (ring.NodeID{}))
@@ -90,6 +100,10 @@ func DecodeGroup(b []byte) (Group, error) {
 	if f&flagBatch != 0 {
 		g.Batch = Batch{ID: d.Uint64(), Level: d.Uint8()}
 		d.Require(g.Batch.ID != 0 && f == flagBatch)
+	}
+	if f&flagTTLClock != 0 {
+		g.TTLClock = hlc.Timestamp(d.Uint64())
+		d.Require(g.TTLClock > 0)
 	}
 	g.Entries = d.B
 	forgets := g.Batch.ID != 0 && len(g.Entries) == 0

@@ -14,6 +14,7 @@ import (
 // stamps is what the statements of one request share.
 type stamps struct {
 	ours   int64 // 0: none was needed yet
+	given  bool  // a statement has USING TIMESTAMP
 	warned bool
 }
 
@@ -39,6 +40,7 @@ func (w *writer) stamp(write *plan.Write, s *stamps) (int64, error) {
 	case given && timestamp > now+skew:
 		return 0, wire.Invalidf("The timestamp %d is more than %s ahead of now, %d, and would hide all later writes: the unit is microseconds since 1970", timestamp, w.env.MaxSkew, now)
 	case given:
+		s.given = true
 		return inBounds(timestamp)
 	case write.Table.AppendOnly:
 		return now, nil // which is its place

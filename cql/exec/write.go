@@ -147,7 +147,7 @@ func (e *Executor) newWriter(ctx context.Context, consistency wire.Consistency, 
 	if err != nil {
 		return nil, err
 	}
-	write, err := e.env.Coordinator.NewWrite(ctx, coordinator.WriteOptions{Level: level, Timeout: timeout, Whole: true, MaxBytes: e.env.MutationBytes})
+	write, err := e.env.Coordinator.NewWrite(ctx, coordinator.WriteOptions{Level: level, Timeout: timeout, Whole: true, MaxBytes: e.env.MutationBytes, Ordered: true})
 	if err != nil {
 		return nil, err
 	}
@@ -199,6 +199,7 @@ func (w *writer) recycle() {
 func (w *writer) add(c *call, all []bound) error {
 	w.call, w.partitions = c, w.partitions[:0]
 	var clock stamps
+	first := w.write.Rows()
 	for i := range all {
 		c.unrepeatable = c.unrepeatable || all[i].Unrepeatable
 		w.run.Values = all[i].values
@@ -209,10 +210,17 @@ func (w *writer) add(c *call, all []bound) error {
 				return err
 			}
 			w.setLead(write.Table)
+			from := w.write.Rows()
 			if err := write.Mutate(&w.run, timestamp, w); err != nil {
 				return err
 			}
+			if !write.StampedHere && c.request.HasTimestamp {
+				w.write.KeepTimestamps(from)
+			}
 		}
+	}
+	if clock.given { // a batch may order its own statements with USING TIMESTAMP
+		w.write.KeepTimestamps(first)
 	}
 	if len(w.partitions) == 1 {
 		c.routed(&all[0], w.write.View(), w.partitions[0].table, w.partitions[0].token)
@@ -247,6 +255,9 @@ func (w *writer) Put(of *plan.Write, f *plan.Fragment) (err error) {
 	} else {
 		w.fragment = f.Row.Append(w.fragment[:0])
 	}
+	if startsTTL(f) {
+		w.write.StartsTTL()
+	}
 	w.bytes += len(w.key) + len(w.fragment)
 	if w.shared && w.bytes > largeBytes {
 		return errAlone
@@ -265,6 +276,15 @@ func (w *writer) Put(of *plan.Write, f *plan.Fragment) (err error) {
 		w.fragment = nil // the write has a copy
 	}
 	return w.checkRequest()
+}
+
+// startsTTL reports whether any part of a fragment expires.
+func startsTTL(f *plan.Fragment) bool {
+	row := &f.Row
+	if f.Head != nil {
+		row = &f.Head.Static
+	}
+	return row.Liveness.TTL > 0 || slices.ContainsFunc(row.Cells, func(c record.Cell) bool { return c.TTL > 0 })
 }
 
 // lasting returns a header whose tombstones a merge of older rows will find. dunlin.events does not

@@ -81,9 +81,6 @@ func (b *bulk) send() {
 		return
 	}
 	b.open = nil
-	if !b.request.Refuse {
-		b.ids.reset() // see claimID
-	}
 	b.g.metrics.batches.Observe(float64(len(x.lines)))
 	if x.write != nil && b.request.Usage != nil {
 		b.request.Usage.Charge(x.write.Rows(), x.write.Bytes())
@@ -92,7 +89,7 @@ func (b *bulk) send() {
 		x.done <- struct{}{}
 	} else {
 		_ = b.request.Holder.Work() // it is at work already
-		go b.commit(x)              // answerAll waits for it
+		b.commits.Go(func() { b.commit(x) })
 	}
 	b.queue <- x
 }

@@ -53,8 +53,9 @@ type bulk struct {
 	now      time.Time // of the last line; never goes back
 	open     *batch    // nil: none
 	timer    *time.Timer
-	queue    chan *batch   // that were sent, in the order of their lines
-	pipeline chan struct{} // a place for each batch
+	queue    chan *batch    // that were sent, in the order of their lines
+	pipeline chan struct{}  // a place for each batch
+	commits  sync.WaitGroup // answerAll waits for each of them too
 	trouble  trouble
 
 	pacing     pacing

@@ -8,7 +8,8 @@ import (
 )
 
 // collisionWindow is how many of a request's last ids are remembered at least. Only events of one
-// instant can share an id, and those are close together. It limits a table to about 300 KiB.
+// instant can share an id, and those are close together. It exceeds the lines that a request has in
+// flight, and limits a table to about 300 KiB.
 const collisionWindow = 4096
 
 var collisionSeed = maphash.MakeSeed()
@@ -60,7 +61,8 @@ func hashPair(a, b []byte) uint64 {
 //
 // A shipper's key is only a guess at what is unique, so its later event is refused. In Dunlin's own
 // format an id names the event, and the later line replaces the earlier one: it goes into the next
-// batch, which has a later timestamp.
+// batch, which begins once the earlier ones are written. If it overtook them, they would be stamped
+// again above it.
 func (b *bulk) claimID(stream []byte, l *line) error {
 	earlier, collides := b.ids.claim(stream, l, &b.event)
 	if !collides {
@@ -71,6 +73,8 @@ func (b *bulk) claimID(stream []byte, l *line) error {
 			"name fields in key= that tell them apart, or give each CloudEvent its own id", earlier)}
 	}
 	b.send()
+	b.commits.Wait()
+	b.ids.reset()
 	b.ids.claim(stream, l, &b.event)
 	return nil
 }

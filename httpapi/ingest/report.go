@@ -13,9 +13,13 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
+
+// HeaderSuperseded has the newer timestamp that a write with the client's own timestamp has lost to.
+const HeaderSuperseded = "Dunlin-Superseded"
 
 // lineError is a line that was not stored, in a summary.
 type lineError struct {
@@ -69,6 +73,8 @@ type report struct {
 	buf     []byte
 	unsent  []string // warnings that wait for a line of the response
 
+	superseded hlc.Timestamp // the greatest coordinator.Result.Superseded so far
+
 	paced atomic.Int64 // nanoseconds that the request has waited for the rate limit, and not yet reported
 
 	writing atomic.Bool // a client that does not read may hold it up
@@ -115,6 +121,7 @@ func (r *report) take(x *batch) (stored, refused, failed int) {
 		}
 		if err == nil {
 			stored++
+			r.superseded = max(r.superseded, x.outcome.Superseded(l.row))
 			r.warnIfFirstToDouble(l)
 			r.summary.countStored(l)
 			if r.form == Lines {
@@ -186,10 +193,11 @@ func (r *report) lineStored(x *batch, l *line, result *coordinator.GroupResult) 
 	r.buf = strconv.AppendInt(append(r.buf, `{"line":`...), int64(l.number), 10)
 	r.buf = append(l.id.AppendText(append(r.buf, `,"id":"`...)), `","status":"ok"`...)
 	if r.request.Acks {
-		r.buf = strconv.AppendInt(append(r.buf, `,"timestamp":`...), int64(x.write.Timestamp()), 10)
+		r.buf = strconv.AppendInt(append(r.buf, `,"timestamp":`...), int64(x.outcome.Timestamp(l.row)), 10)
 		r.buf = strconv.AppendInt(append(r.buf, `,"acks":`...), int64(result.Acks), 10)
 		r.buf = strconv.AppendInt(append(r.buf, `,"replicas":`...), int64(result.Replicas), 10)
 	}
+	r.saySuperseded(x.outcome.Superseded(l.row))
 	if l.notes.MayDouble {
 		r.buf = append(r.buf, `,"may_double":true`...)
 	}
@@ -200,6 +208,13 @@ func (r *report) lineStored(x *batch, l *line, result *coordinator.GroupResult) 
 	}
 	r.endLine()
 	r.spill()
+}
+
+// saySuperseded adds a newer timestamp, if there is one, to a line of a response whose header is already sent.
+func (r *report) saySuperseded(newer hlc.Timestamp) {
+	if newer > 0 {
+		r.buf = strconv.AppendInt(append(r.buf, `,"superseded":`...), int64(newer), 10)
+	}
 }
 
 // lineFailed notes or answers a line with an error.
@@ -250,6 +265,7 @@ func (r *report) sayThrough(now time.Time) {
 	if n := r.summary.MayDouble; n > 0 {
 		r.buf = strconv.AppendInt(append(r.buf, `,"may_double":`...), int64(n), 10)
 	}
+	r.saySuperseded(r.superseded)
 	if time.Duration(r.paced.Load()) >= noticeableWait {
 		r.paced.Store(0)
 		r.buf = append(r.buf, `,"rate_limited":true`...)
@@ -391,6 +407,9 @@ func (r *report) finishSummary(err error) error {
 // answer writes the whole answer.
 func (r *report) answer(status int, media string, body []byte) error {
 	h := r.w.Header()
+	if r.superseded > 0 {
+		h.Set(HeaderSuperseded, strconv.FormatInt(int64(r.superseded), 10))
+	}
 	if status != http.StatusNoContent {
 		h.Set("Content-Type", media)
 		h.Set("Content-Length", strconv.Itoa(len(body)))

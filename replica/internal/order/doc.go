@@ -1,0 +1,9 @@
+// Package order finds out whether a replica holds something newer than a client's write, so that its
+// acknowledgement can say so (ADR 99).
+//
+// Nearly all writes are the newest of their rows, and must not pay for a read. So Bounds keeps an upper bound
+// of the stored timestamps of each row, in memory. Only a write that is not above its bound is a Suspect, and
+// Check reads what is stored of it.
+//
+// Invariant: no bound is below a timestamp that the replica has acknowledged for that row, in any start.
+package order
