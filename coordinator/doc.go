@@ -10,7 +10,8 @@
 // (bundle.go). Under load, writes to many nodes wait to share a delivery (scattered.go). Commit returns when each group of the write
 // has reached its level or cannot; the remaining acknowledgements are counted later. What a replica
 // misses becomes a hint, and for a sloppy write or at level ANY a hint counts toward the level
-// (handoff.go). The comments on Write and delivery show their life cycles.
+// (handoff.go). Rows for which a replica holds something newer are written once more (restamp.go).
+// The comments on Write and delivery show their life cycles.
 //
 // # Reads
 //
@@ -39,6 +40,7 @@
 //
 //   - A successful write was acknowledged by as many replicas as its level needs of the configured
 //     replication factor, in each of its groups.
+//   - An ordered write wins against all that one of its counted replicas had acknowledged before.
 //   - A mutation is in one group (whole.go). No row of a logged batch is sent before its batchlog
 //     replicas have synced all of it (logged.go).
 //   - A coalesced write has the result that it would have had alone, and as soon, unless it is

@@ -27,12 +27,14 @@
 //   - A shard of a counter is changed by one replica alone, and only while that has its last
 //     total: see shardIDs.
 //   - The entries of secondary indexes are in the batches of their rows (package internal/index).
+//   - The acknowledgement of an ordered group names each row that something stored supersedes (order.go).
 //   - Every Apply ends in exactly one call of its sink, also after Close.
 //
 // Parts with state of their own have packages below internal: quarantine (what is damaged or missing),
-// directory (the index of names), index (secondary indexes), abstain and pending (both for Paxos).
+// order (bounds of timestamps), directory (the index of names),
+// index (secondary indexes), abstain and pending (both for Paxos).
 //
 // Goroutines: Apply runs on its caller's goroutine and the committers', Read
 // and List on the caller's. While groups wait for the catalog, one goroutine fetches it
-// for all of them; Close ends it and waits.
+// for all of them. A group that may be superseded gets one for its reads. Close ends both kinds and waits.
 package replica

@@ -49,7 +49,7 @@ func checkTTLStart(g *wire.Group, clock *hlc.Clock) wire.Verdict {
 		return wire.Verdict{}
 	}
 	behind := clock.Wall().Sub(g.TTLClock.Time())
-	if behind <= clock.MaxSkew() {
+	if behind <= max(clock.MaxSkew(), time.Second) { // the way between two datacenters counts too
 		return wire.Verdict{}
 	}
 	return wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf(

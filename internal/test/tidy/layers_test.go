@@ -36,7 +36,7 @@ var libraryOf = map[string][]string{
 	"google.golang.org/protobuf":              {"httpapi"},
 	"golang.org/x/text":                       {},
 	"golang.org/x/sync":                       {},
-	"github.com/cespare/xxhash/v2":            {"replica", "internal/query/round", "storage/internal/runs"},
+	"github.com/cespare/xxhash/v2":            {"replica", "wire", "internal/query/round", "storage/internal/runs"},
 	"github.com/google/uuid":                  {},
 	"github.com/prometheus/client_golang":     {},
 	"github.com/prometheus/client_model":      {"admin", "internal/measure/traffic", "internal/diagnose/diskwatch"},
