@@ -147,7 +147,7 @@ func (w *world) readSocket(socket *websocket.Conn, s *search, query stage, owed 
 		}
 		for _, stream := range message.Streams {
 			for _, l := range w.judgeEntries(s, query, got, stream) {
-				if r := w.tables[eventsTable].event(eventName{l.stream, l.key}); r == nil || came[l] && !w.mayComeAgain(r, time.Time{}) {
+				if r := w.tables[eventsTable].event(eventName{l.stream, l.key}); r == nil || (came[l] && !w.mayComeAgain(r, time.Time{})) {
 					w.violate(WrongData, "a live tail has line %s of %s, which was not written, or not as often: %v", l.key, l.stream, r)
 				}
 				came[l] = true
