@@ -39,6 +39,7 @@ const confirmTimeout = 8 * time.Second
 type catalogReader interface {
 	Document() *document.Document
 	AwaitNewest(context.Context) error
+	Moved() *document.Moved
 }
 
 // confirming returns a route's handler, preceded by the confirmation that the route needs.
@@ -74,7 +75,7 @@ func (s *Server) confirm(ctx context.Context) (changed bool, err error) {
 		if before == nil { // it has no copy to confirm, which the error says
 			return false, err
 		}
-		return false, &unconfirmedError{err}
+		return false, &unconfirmedError{cause: err, moved: s.env.Catalog.Moved()}
 	}
 	return s.env.Catalog.Document() != before, nil
 }
@@ -97,7 +98,10 @@ func (s *Server) confirmRefusal(ctx context.Context, mayBeOutdated func(error) b
 }
 
 // unconfirmedError says why a node cannot tell whether its catalog is the newest.
-type unconfirmedError struct{ cause error }
+type unconfirmedError struct {
+	cause error
+	moved *document.Moved // nil: the catalog has this node's address
+}
 
 func (e *unconfirmedError) Error() string {
 	const lead = "nothing was done, because this node cannot confirm that its catalog is the newest"
@@ -105,8 +109,11 @@ func (e *unconfirmedError) Error() string {
 	if !ok || few.Alive >= few.Need {
 		return fmt.Sprintf("%s: %v", lead, e.cause)
 	}
-	return fmt.Sprintf(`%s: that needs %d of %d voters, and it reached %d. Ask another node, or start those that are down: see "dunlin doctor"`,
-		lead, few.Need, few.Voters, few.Alive)
+	text := fmt.Sprintf("%s: that needs %d of %d voters, and it reached %d", lead, few.Need, few.Voters, few.Alive)
+	if e.moved != nil {
+		text += "; " + e.moved.Advice()
+	}
+	return text + ". Ask another node, or start those that are down; if a majority is permanently lost, see dunlin recover"
 }
 
 func isUnconfirmed(err error) bool { return errors.As(err, new(*unconfirmedError)) }

@@ -43,6 +43,7 @@ type fakeCatalog struct {
 }
 
 func (c *fakeCatalog) Document() *document.Document      { return c.doc }
+func (c *fakeCatalog) Moved() *document.Moved            { return nil }
 func (c *fakeCatalog) AwaitNewest(context.Context) error { return c.confirm() }
 
 func withoutMajority() *fakeCatalog {

@@ -59,7 +59,7 @@ func (t *Manager) planMoves(ctx context.Context, r apitypes.ChangeRequest) (apit
 		plan.Done = true
 		return plan, nil
 	case err != nil:
-		return plan, t.explainRefusal(doc, r.Kind, err)
+		return plan, err
 	case c != nil:
 		plan.GivesUp = true
 		plan.Warnings = []string{fmt.Sprintf("topology change %d (%s) is in progress, and will no longer wait for node %s; repeat the command when it has finished", c.ID, c.Kind, r.Node)}

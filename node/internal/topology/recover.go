@@ -2,13 +2,11 @@ package topology
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/catalog"
-	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/ring"
@@ -84,27 +82,4 @@ func (t *Manager) CountRecoveryLoss(ctx context.Context, count func(ranges int))
 			return nil
 		}
 	}
-}
-
-// explainRefusal replaces the refusal of a removal or replacement if no majority is alive. The
-// refusal's own advice, such as a lower replication, would need a majority too.
-func (t *Manager) explainRefusal(doc *document.Document, kind string, refusal error) error {
-	givesUp := kind == apitypes.KindRemove || kind == apitypes.KindReplace
-	if !givesUp || !errors.As(refusal, new(*document.ConflictError)) {
-		return refusal
-	}
-	voters, alive := doc.Layout.Voters(), 0
-	for _, m := range voters {
-		if t.env.Alive(m.ID) {
-			alive++
-		}
-	}
-	if 2*alive > len(voters) {
-		return refusal
-	}
-	problem := fmt.Sprintf("this node reaches %d of %d voters, and no node can be removed or replaced without a majority", alive, len(voters))
-	if moved := t.env.Catalog.Moved(); moved != nil {
-		problem += "; " + moved.Advice()
-	}
-	return document.Conflictf("%s. Start the other nodes; if a majority is permanently lost, see dunlin recover", problem)
 }
