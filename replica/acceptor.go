@@ -54,10 +54,43 @@ func (r *Replica) serveVote(ctx context.Context, from ring.NodeID, q *cas.Reques
 		if err != nil {
 			return cas.Response{}, r.failure("vote", q.Read.Table, v.id, err).Err()
 		}
-		v.response.Changed = !bytes.Equal(after, v.response.State)
+		v.response.Changed = !bytes.Equal(after, v.response.State) || readsInThePast(r.env.Clock, q)
 	}
 	// Rows may have been dropped, and partly restored, since the vote.
 	return v.response, r.mayVote(v.id).Err()
+}
+
+// checkProposerTime refuses a request whose time is far from this replica's. clock may be nil.
+//
+// The refusal is a failure of this replica, and names no ballot. A ballot would preempt the proposer, so one
+// replica whose clock is ahead could stop all conditional writes.
+func checkProposerTime(clock *hlc.Clock, q *cas.Request) error {
+	if clock == nil {
+		return nil
+	}
+	// A ballot from the future would lock the partition until then, and a read from
+	// there would show a lease as expired that others still see held.
+	if err := clock.CheckClient(max(q.Ballot, hlc.FromTime(time.Unix(q.Read.Now, 0)))); err != nil {
+		return wire.Verdict{Code: wire.Failed, Detail: "the coordinator's clock is ahead: " + err.Error()}.Err()
+	}
+	// A lease counts from its ballot. An accept may be late: its client has asked before the prepare.
+	if q.Phase == cas.Prepare {
+		if err := clock.CheckRecent(q.Ballot); err != nil {
+			return wire.Verdict{Code: wire.Failed, Detail: "the coordinator's clock is behind, as after a pause of its machine: " + err.Error()}.Err()
+		}
+	}
+	return nil
+}
+
+// readsInThePast reports whether an inspection may show a lease as held that has long expired. It is not
+// refused, because a slow attempt inspects at the time of its ballot. clock may be nil.
+func readsInThePast(clock *hlc.Clock, q *cas.Request) bool {
+	if clock == nil {
+		return false
+	}
+	last := clock.Last()
+	lead := last - clock.WithoutLead(last)
+	return clock.CheckRecent(hlc.FromTime(time.Unix(q.Read.Now+1, 0))+lead) != nil // Now is rounded down
 }
 
 // vote is one request on its way through a committer. It may outlive the request's memory.
@@ -78,12 +111,8 @@ type vote struct {
 // cast returns once the vote is on disk.
 func (v *vote) cast(ctx context.Context, from ring.NodeID, q *cas.Request) error {
 	r := v.r
-	if r.env.Clock != nil {
-		// A ballot from the future would lock the partition until then, and a read from
-		// there would show a lease as expired that others still see held.
-		if err := r.env.Clock.CheckClient(max(q.Ballot, hlc.FromTime(time.Unix(q.Read.Now, 0)))); err != nil {
-			return wire.Verdict{Code: wire.Failed, Detail: "the coordinator's clock is ahead: " + err.Error()}.Err()
-		}
+	if err := checkProposerTime(r.env.Clock, q); err != nil {
+		return err
 	}
 	// Born at its ballot, it is refused by the fence before any higher promise can be collected.
 	group := wire.Group{Version: q.Read.Version, Born: q.Ballot, Count: 1}

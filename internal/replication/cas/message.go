@@ -34,7 +34,8 @@ type Response struct {
 	Refused hlc.Timestamp
 	// State is the acceptor's row as the request found it. The slice was read after it.
 	State []byte
-	// Changed says, with Inspect, that the state was another after the slice had been read.
+	// Changed says, with Inspect, that the slice may be out of date: the state was another after the slice
+	// had been read, or the request's time is far in the past. A serial read then needs a ballot.
 	Changed bool
 	Read    wire.ReadAnswer
 }
