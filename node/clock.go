@@ -22,7 +22,7 @@ func (n *Node) openClock() (found hlc.Timestamp, err error) {
 	// The transport and the replica do not exist yet, so their methods are looked up at each call.
 	n.fitness, err = fitness.New(fitness.Env{
 		Machine: n.env.Physical, Wall: n.wall, Clock: n.clock, MaxSkew: n.cfg.Clock.MaxSkew, Trust: n.cfg.Clock.Trust,
-		Slept: n.env.Slept, Started: n.started, Meta: n.engine.Meta(),
+		Slept: n.env.Slept, Slewed: n.env.Slewed, Started: n.started, Meta: n.engine.Meta(),
 		Members: func() int { return n.View().Ring.Members() },
 		Peers:   func() []transport.PeerStatus { return n.transport.Status() },
 		Call: func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error) {

@@ -23,7 +23,7 @@ import (
 )
 
 // Env is the world around a node: the operating system's in production, the
-// simulator's in tests. Every field but Hostname, Handshake, Slept, Yield, Audit, Publish,
+// simulator's in tests. Every field but Hostname, Handshake, Slept, Slewed, Yield, Audit, Publish,
 // Founded, SkipDelay, SetCrashOutput and DataConnections is needed.
 type Env struct {
 	Network Network
@@ -33,7 +33,9 @@ type Env struct {
 	FS        storage.FS
 	Physical  func() time.Time // the wall clock
 	// Slept is how long this machine has been suspended since it started; nil: not known.
-	Slept    func() time.Duration
+	Slept func() time.Duration
+	// Slewed is how far NTP has moved this machine's monotonic clock ahead; nil: not at all.
+	Slewed   func() time.Duration
 	Yield    func()    // lets others run that wait for a core
 	Entropy  io.Reader // for UUIDs and keys
 	Seed     uint64    // for everything that spreads load or retries
@@ -79,7 +81,7 @@ func SystemEnv(logger *slog.Logger) (Env, error) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return Env{
-		Network: SystemNetwork{}, Hostname: hostname, FS: storage.DefaultFS(), Physical: machineClock(), Slept: slept, Yield: yield,
+		Network: SystemNetwork{}, Hostname: hostname, FS: storage.DefaultFS(), Physical: machineClock(), Slept: slept, Slewed: slewed, Yield: yield,
 		Entropy: crand.Reader, Seed: binary.LittleEndian.Uint64(seed[:]),
 		Logger: logger, Registry: registry, Publish: credentials.WriteFile,
 		Fatal: func(err error) { exit(logger, err) },

@@ -12,6 +12,7 @@ type Clock struct {
 	drift  float64 // seconds gained per second
 	offset atomic.Int64
 	slept  atomic.Int64
+	slewed atomic.Int64
 }
 
 // NewClock makes a clock that is off by an offset now.
@@ -40,3 +41,10 @@ func (c *Clock) Sleep(by time.Duration) {
 
 // Slept is how long it has slept.
 func (c *Clock) Slept() time.Duration { return time.Duration(c.slept.Load()) }
+
+// Slew makes some of the virtual time that has passed a gain of NTP. That time is the monotonic clock
+// of all machines, so it is this machine's oscillator that falls behind.
+func (c *Clock) Slew(by time.Duration) { c.slewed.Add(int64(by)) }
+
+// Slewed is how far NTP has moved its monotonic clock.
+func (c *Clock) Slewed() time.Duration { return time.Duration(c.slewed.Load()) }

@@ -38,6 +38,7 @@ type Env struct {
 	FS        vfs.FS
 	Clock     func() time.Time
 	Slept     func() time.Duration
+	Slewed    func() time.Duration
 	Rand      *rand.Rand
 	Logger    *slog.Logger
 	Registry  *prometheus.Registry
@@ -232,7 +233,7 @@ func (c *Cluster) Start(i int) {
 	m.boots++
 	number := m.boots
 	env := Env{
-		Index: i, Host: host, FS: m.disk.FS(), Clock: m.clock.Now, Slept: m.clock.Slept, MaxSkew: c.maxSkew, Zone: m.zone, Datacenter: m.datacenter,
+		Index: i, Host: host, FS: m.disk.FS(), Clock: m.clock.Now, Slept: m.clock.Slept, Slewed: m.clock.Slewed, MaxSkew: c.maxSkew, Zone: m.zone, Datacenter: m.datacenter,
 		Rand:     rand.New(rand.NewPCG(c.seed, uint64(i)<<32|uint64(number))),
 		Logger:   slog.New(c.log).With("node", i, "boot", number),
 		Registry: prometheus.NewRegistry(),

@@ -42,7 +42,7 @@ func nodeEnv(e Env) node.Env {
 		binary.LittleEndian.PutUint64(key[i:], e.Rand.Uint64())
 	}
 	return node.Env{
-		Network: e.Host, Handshake: network.Vouch, FS: e.FS, Physical: e.Clock, Slept: e.Slept,
+		Network: e.Host, Handshake: network.Vouch, FS: e.FS, Physical: e.Clock, Slept: e.Slept, Slewed: e.Slewed,
 		Entropy: rand.NewChaCha8(key), Seed: e.Rand.Uint64(),
 		Logger: e.Logger, Registry: e.Registry, Fatal: e.Fatal, Simulated: true,
 	}

@@ -41,7 +41,7 @@ func (m *Monitor) Boot(ctx context.Context) {
 	m.jumps.judge()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.serving = true
+	m.serving, m.sharedAt = true, m.uptime.now()
 }
 
 func (m *Monitor) awaitPeers(ctx context.Context) *poll {

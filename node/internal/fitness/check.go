@@ -19,7 +19,7 @@ var (
 	errHeld = errors.New(`this node's clock is over a day past its last run, or the node is new; writes through it are refused until a peer has the same time: ` +
 		`start another member, correct the clock, or run "dunlin clock confirm" if the clock is right`)
 	errOutvoted = errors.New("this node's clock differs from those of its peers by over a day; writes through it are refused until most members' clocks agree")
-	errDisputed = errors.New("a peer has another time than this node; writes through it are refused until it has checked the time with its peers")
+	errDisputed = errors.New("a peer has an earlier time than this node; writes through it are refused until it has checked the time with its peers")
 )
 
 // Check compares this node's clock with its peers' clocks, and updates Fault; it is a job.
@@ -29,6 +29,9 @@ func (m *Monitor) Check(ctx context.Context) (idle bool, err error) {
 	}
 	defer m.endTurn()
 	m.noteJump()
+	if !m.reachesHalf(m.env.Members()) {
+		m.witnessed.Store(false)
+	}
 	if time.Since(m.polled) >= pollEvery || !m.checkFrames() {
 		m.settle(m.poll(ctx))
 	}
@@ -48,12 +51,18 @@ func (m *Monitor) takeTurn(ctx context.Context) error {
 
 func (m *Monitor) endTurn() { <-m.turn }
 
+// reachesHalf reports whether this node is connected to half of the members, itself included. A node that is
+// not may have been paused while the others were off, and must not overrule them when they start.
+func (m *Monitor) reachesHalf(members int) bool { return 2*(len(m.connected())+1) >= members }
+
+// aheadOf is how far this node's timestamps are ahead of those in a peer's frames.
+func (m *Monitor) aheadOf(p transport.PeerStatus) time.Duration {
+	return m.env.Clock.Last().Time().Sub(m.env.Wall.Now()) - p.Offset - p.Ahead
+}
+
 // disputes reports whether a peer's frames have other timestamps than this node's. A frame may be old,
 // so that is only a reason to ask.
-func (m *Monitor) disputes(p transport.PeerStatus) bool {
-	own := m.env.Clock.Last().Time().Sub(m.env.Wall.Now())
-	return (p.Offset + p.Ahead - own).Abs() > m.env.MaxSkew
-}
+func (m *Monitor) disputes(p transport.PeerStatus) bool { return m.aheadOf(p).Abs() > m.env.MaxSkew }
 
 // checkFrames does the work of a vote without a message, and returns false if any clock is in doubt.
 func (m *Monitor) checkFrames() bool {
@@ -78,10 +87,10 @@ func (m *Monitor) checkFrames() bool {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.share(max(m.kept.Shared, shared, floor), members)
+	m.share(max(m.sharedNow(), shared, floor), members)
 	m.setFloor(floor, members)
 	if 2*agreeing > members {
-		m.witness(members)
+		m.witness(true, members)
 	}
 	m.asked.Store(new([]ring.NodeID))
 	return true
@@ -134,17 +143,17 @@ func (m *Monitor) apply(p *poll, v verdict) {
 
 // adopt sets the floor before the time, so that no accept time steps back in between.
 func (m *Monitor) adopt(p *poll, v verdict, lead leadVerdict) {
-	step := between(v.time, p.own.Time)
+	step, witnessed := between(v.time, p.own.Time), v.witnessed && m.reachesHalf(p.members)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if lead.private && !lead.goBack { // it may yet turn out to be shared by most members
 		lead.shared = max(lead.shared, p.own.Shared)
 	}
 	m.share(lead.shared, p.members)
-	if p.members > 1 && m.kept.Limit.At != 0 {
-		m.raiseLimit(m.env.Fence()) // release 0.6 may have raised the fence by a wrong time
-	}
 	m.takePeersLimit(p, v.time, lead.floor)
+	if p.members > 1 && m.kept.Limit.At != 0 {
+		m.raiseLimit(m.env.Fence()) // a new TTL must end after the fence, whichever time has raised that
+	}
 	m.setFloor(lead.floor, p.members)
 	if step.Abs() > m.env.MaxSkew {
 		m.env.Wall.Follow(step)
@@ -157,26 +166,32 @@ func (m *Monitor) adopt(p *poll, v verdict, lead leadVerdict) {
 		m.kept.Void = m.env.Clock.Ceiling()
 	}
 	m.held = v.held
-	if v.witnessed {
-		m.witness(p.members)
-	}
+	m.witness(witnessed, p.members)
 }
 
 // share notes the shared timestamp. A sole member has none: if its clock is wrong, those that join it
 // must not take that for the cluster's lead. m.mu is held.
 func (m *Monitor) share(ts hlc.Timestamp, members int) {
-	m.kept.Shared = 0
+	m.kept.Shared, m.sharedAt = 0, m.uptime.now()
 	if members > 1 {
 		m.kept.Shared = ts
 	}
 }
 
-// witness notes that most machines have this node's time. A new sole member's is only one clock, which
-// must not overrule the members that join it. m.mu is held.
-func (m *Monitor) witness(members int) {
-	if members > 1 || m.kept.Watched >= hlc.Day {
-		m.witnessed.Store(true)
+// sharedNow is the shared timestamp with the uptime since it was noted, as far as this node's timestamps have
+// come. Those are no fault of its clock, and replicas have stored them. So they must not go back if the other
+// machines have stood still meanwhile. m.mu is held.
+func (m *Monitor) sharedNow() hlc.Timestamp {
+	if m.kept.Shared == 0 || !m.serving {
+		return m.kept.Shared
 	}
+	return max(m.kept.Shared, min(m.kept.Shared+micros(m.uptime.now()-m.sharedAt), m.env.Clock.Last()))
+}
+
+// witness notes whether most machines have this node's time. A new sole member's is only one clock, which
+// must not overrule the members that join it. m.mu is held.
+func (m *Monitor) witness(witnessed bool, members int) {
+	m.witnessed.Store(witnessed && (members > 1 || m.kept.Watched >= hlc.Day))
 }
 
 // setFloor ends the floor if at is 0. m.mu is held.
@@ -237,22 +252,25 @@ func (m *Monitor) logVerdict(p *poll, step time.Duration, lead leadVerdict) {
 	}
 }
 
-// checkNewPeers keeps a node that has started alone from using a peer before it has asked that peer.
-// With the peer it would have a quorum for timestamps that are about to go back.
+// checkNewPeers keeps a node that has run alone from using a peer whose timestamps are far behind its own,
+// before it has asked that peer. With the peer it would have a quorum for timestamps that are about to go back,
+// and replicas store those. A node that is behind needs no such check: its replicas correct or refuse it.
 func (m *Monitor) checkNewPeers() error {
 	asked := m.asked.Load()
 	if asked == nil {
 		return nil // it has not voted yet, and serves nothing
 	}
 	peers := m.timedPeers()
-	disputing := slices.DeleteFunc(slices.Clone(peers), func(p transport.PeerStatus) bool { return !m.disputes(p) })
-	if slices.ContainsFunc(disputing, func(p transport.PeerStatus) bool { return !slices.Contains(*asked, p.ID) }) {
+	isNewAndBehind := func(p transport.PeerStatus) bool {
+		return m.aheadOf(p) > m.env.MaxSkew && !slices.Contains(*asked, p.ID)
+	}
+	if slices.ContainsFunc(peers, isNewAndBehind) {
 		conc.Signal(m.jumps.doubted)
 		return errDisputed
 	}
 	// The next vote would find the same, and writes need not look at the peers until then.
 	members := m.env.Members()
-	if members > 1 && len(disputing) == 0 && m.env.Wall.Jump() == 0 && 2*m.agreeingMachines(peers) > members {
+	if members > 1 && !slices.ContainsFunc(peers, m.disputes) && m.env.Wall.Jump() == 0 && 2*m.agreeingMachines(peers) > members {
 		m.witnessed.Store(true)
 	}
 	return nil

@@ -51,7 +51,6 @@ func (m *Monitor) load() error {
 	if m.kept.Limit.At == 0 && m.kept.Watched >= hlc.Day {
 		m.kept.Limit.At = hlc.FromTime(m.kept.At)
 	}
-	m.advanced, m.slept = time.Now(), m.jumps.slept()
 	m.env.Clock.Confirm(m.kept.Confirmed)
 	return nil
 }
@@ -61,12 +60,12 @@ func (m *Monitor) limitNow() hlc.Timestamp {
 	if m.kept.Limit.At == 0 {
 		return 0
 	}
-	return m.kept.Limit.At + micros(time.Since(m.advanced))
+	return m.kept.Limit.At + micros(m.uptime.now()-m.advanced)
 }
 
 // raiseLimit makes limitNow at least a time. m.mu is held.
 func (m *Monitor) raiseLimit(to hlc.Timestamp) {
-	m.kept.Limit.At = max(m.kept.Limit.At, to-micros(time.Since(m.advanced)))
+	m.kept.Limit = m.kept.Limit.raisedTo(to - micros(m.uptime.now()-m.advanced))
 }
 
 // takePeersLimit lets the uptime of peers count for this node. m.mu is held.
@@ -85,8 +84,12 @@ func (m *Monitor) takePeersLimit(p *poll, now, floor hlc.Timestamp) {
 	if best == 0 && (p.own.Limit == 0 || besideOld) {
 		best = min(machine, p.own.Machine)
 	}
+	vouched := max(now, p.vouchedLimit())
+	if floor != 0 && between(p.own.Limit, vouched) > p.skew {
+		m.kept.Limit = limit{At: m.kept.Limit.At - (p.own.Limit - vouched)}
+	}
 	if best != 0 {
-		m.raiseLimit(min(best, max(now, floor)))
+		m.raiseLimit(min(best, vouched, max(now, floor)))
 	}
 	m.metPeers = true
 }
@@ -135,29 +138,44 @@ func (m *Monitor) advance() record {
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now, slept := m.env.Wall.Now(), m.jumps.slept()
-	elapsed := time.Since(m.advanced)
-	suspended := max(0, slept-m.slept) // the kernel has measured it by another clock
-	m.advanced, m.slept = m.advanced.Add(elapsed), slept
+	now, elapsed := m.env.Wall.Now(), m.uptime.now()-m.advanced
+	m.advanced += elapsed
+	m.kept.Shared, m.sharedAt = m.sharedNow(), m.uptime.now()
 	m.sole, m.fence = sole, fence
 	r := &m.kept
 	if m.env.Trust {
 		m.trust(hlc.FromTime(now.Add(-elapsed)))
 	}
-	r.Confirmed = r.Next(now, elapsed, offsets)
-	switch {
-	case sole: // Confirmed.Next keeps it a day behind, and lets it gain as slowly
-		r.Limit = limit{At: min(hlc.FromTime(r.At.Add(hlc.Day)), hlc.FromTime(now))}
-	case r.Limit.At != 0:
-		r.Limit.At += micros(suspended)
-		r.Limit = r.Limit.next(hlc.FromTime(now), elapsed, m.env.MaxSkew, m.env.Clock.Lead() > m.env.MaxSkew)
+	t := tick{now: hlc.FromTime(now), elapsed: elapsed, witnessed: sole || m.witnessed.Load(), floored: m.env.Clock.Lead() > m.env.MaxSkew}
+	r.advance(t, offsets, sole, m.env.MaxSkew)
+	m.env.Clock.Confirm(r.Confirmed)
+	r.Stamps, r.Lead = m.env.Clock.Last(), m.env.Clock.Lead()
+	return *r
+}
+
+// advance moves the limit and the confirmed time on. offsets are those of the peers' clocks.
+func (r *record) advance(t tick, offsets []time.Duration, sole bool, skew time.Duration) {
+	r.Confirmed = r.Next(t.now.Time(), t.elapsed, offsets)
+	if r.Limit.At != 0 {
+		r.Limit = r.Limit.next(t, skew)
+	}
+	if sole {
+		r.keepADayBehind(t.now)
 	}
 	if bound := r.Limit.At.Time(); !sole && r.At.After(bound) {
 		r.At = bound
 	}
-	m.env.Clock.Confirm(r.Confirmed)
-	r.Stamps, r.Lead = m.env.Clock.Last(), m.env.Clock.Lead()
-	return *r
+}
+
+// keepADayBehind keeps a sole member's confirmed time a day behind its limit. Either may have gained: the
+// confirmed time gains gradually, and the limit when a part of the lag closes.
+func (r *record) keepADayBehind(now hlc.Timestamp) {
+	if closed := min(r.Limit.At, now).Time().Add(-hlc.Day); r.Watched >= hlc.Day && closed.After(r.At) {
+		r.At = closed
+	}
+	at := min(hlc.FromTime(r.At.Add(hlc.Day)), now)
+	r.Limit = r.Limit.raisedTo(at)
+	r.Limit.At = at
 }
 
 // Confirmed is the confirmed time. It is zero while no such time is known.

@@ -10,8 +10,8 @@ import (
 )
 
 // jumps keeps writes from being stamped by a time that may have passed long ago: a
-// clock that is set is not believed at first, but where the machine was suspended it is
-// right. What is stamped in the past would be acknowledged and hidden by older values.
+// clock that is set is not believed at first, but after a pause of the machine it is
+// right. Replicas refuse a TTL that starts in the past only if they were not paused too.
 type jumps struct {
 	wall    *hlc.Wall
 	slept   func() time.Duration
@@ -33,10 +33,10 @@ func newJumps(wall *hlc.Wall, slept func() time.Duration, max time.Duration) *ju
 	return j
 }
 
-// doubt says that the clock was set and no peer has been asked yet; nil if not.
+// doubt says that the clock was set forward and no peer has been asked yet; nil if not.
 func (j *jumps) doubt() error {
 	jump := j.wall.Jump()
-	if jump == 0 || (jump-time.Duration(j.judged.Load())).Abs() <= j.max || j.settled() {
+	if jump == 0 || jump-time.Duration(j.judged.Load()) <= j.max || j.settled() {
 		return nil
 	}
 	conc.Signal(j.doubted)

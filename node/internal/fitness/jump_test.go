@@ -29,6 +29,8 @@ func TestNoWriteIsStampedByATimeThatHasPassed(t *testing.T) {
 		{"found so", func() { j.settled() }, false},
 		{"set wrongly again, as before", func() { off += time.Hour }, true},
 		{"set right", func() { off -= time.Hour }, false},
+		{"set back, so that the node's time has not passed", func() { off -= time.Hour }, false},
+		{"set right", func() { off += time.Hour }, false},
 		{"suspended, as it knows itself", func() { off += time.Hour; slept += time.Hour }, false},
 	} {
 		step.do()

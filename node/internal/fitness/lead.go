@@ -76,6 +76,25 @@ func (p *poll) sharedStamps(now hlc.Timestamp) (shared hlc.Timestamp, stamps []h
 	return shared, stamps
 }
 
+// vouchedLimit is how far TTLs may follow a floor. If most members have missed one node's uptime, they were
+// paused, or that node's clocks have leapt together. Its uptime then keeps timestamps from going back, but
+// must end no TTL. A node with a floor has been through this check.
+func (p *poll) vouchedLimit() hlc.Timestamp {
+	if !p.isMajority(len(p.peers)) {
+		return p.highestLimit()
+	}
+	var limits []hlc.Timestamp
+	var floored hlc.Timestamp
+	for _, r := range p.all() {
+		limits = append(limits, r.Limit)
+		if r.Floor != 0 {
+			floored = max(floored, r.Limit)
+		}
+	}
+	slices.Sort(limits)
+	return max(floored, limits[len(limits)-2])
+}
+
 // aheadError says that this node stamps far ahead of the time.
 type aheadError struct{ by time.Duration }
 

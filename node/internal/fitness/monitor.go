@@ -19,7 +19,7 @@ import (
 // Every is how often Check and Confirm are to be called.
 const Every = time.Second
 
-// Env is what a Monitor uses of the node around it. Every field but Slept and Trust is needed.
+// Env is what a Monitor uses of the node around it. Every field but Slept, Slewed and Trust is needed.
 type Env struct {
 	Machine func() time.Time
 	Wall    *hlc.Wall
@@ -27,6 +27,7 @@ type Env struct {
 	MaxSkew time.Duration
 	Trust   bool                 // the setting clock.trust
 	Slept   func() time.Duration // how long the machine has been suspended
+	Slewed  func() time.Duration // how far NTP has moved the monotonic clock ahead
 	Started time.Time
 	Meta    *storage.Meta
 
@@ -57,8 +58,9 @@ type Monitor struct {
 
 	mu       sync.Mutex // guards the fields below
 	kept     record
-	advanced time.Time     // up to when kept has the uptime
-	slept    time.Duration // how long the machine had been suspended by then
+	uptime   uptime
+	sharedAt time.Duration // the uptime up to which kept.Shared has advanced
+	advanced time.Duration // the uptime up to which the rest of kept has
 	sole     bool          // the node was the only member then
 	fence    hlc.Timestamp // at that time
 	serving  bool
@@ -70,10 +72,10 @@ type Monitor struct {
 	storedAt time.Time
 }
 
-// New makes a Monitor. It calls none of the functions in env but Slept.
+// New makes a Monitor. It calls none of the functions in env but Slept and Slewed.
 func New(env Env) (*Monitor, error) {
 	m := &Monitor{env: env, jumps: newJumps(env.Wall, env.Slept, env.MaxSkew), turn: make(chan struct{}, 1)}
-	m.storing = make(chan struct{}, 1)
+	m.storing, m.uptime = make(chan struct{}, 1), newUptime(env.Slewed)
 	if err := m.load(); err != nil {
 		return nil, err
 	}

@@ -21,7 +21,7 @@ type reading struct {
 	Machine hlc.Timestamp `json:"machine"`
 	Time    hlc.Timestamp `json:"time"`
 	Stamps  hlc.Timestamp `json:"stamps"`
-	// Shared is the latest time that the timestamps of two nodes are known to have reached.
+	// Shared is the latest time that the timestamps of two nodes are known to have reached, plus the uptime since.
 	Shared hlc.Timestamp `json:"shared"`
 	// Limit is the time that uptime accounts for; 0: the node knows none yet.
 	Limit hlc.Timestamp `json:"limit"`
@@ -29,7 +29,7 @@ type reading struct {
 	Floor hlc.Timestamp `json:"floor"`
 
 	Serving   bool `json:"serving"`   // its first vote is over
-	Witnessed bool `json:"witnessed"` // most machines have had its time since its start
+	Witnessed bool `json:"witnessed"` // most machines have had its time, and it has reached half of the members since
 	Held      bool `json:"held"`      // it has no time of its own
 	Behind    bool `json:"behind"`    // its time is behind its own timestamps, and no floor explains that
 
@@ -66,7 +66,7 @@ func (m *Monitor) ownReading() reading {
 	defer m.mu.Unlock()
 	r := reading{
 		Machine: hlc.FromTime(m.env.Machine()), Time: hlc.FromTime(m.env.Wall.Now()), Stamps: m.env.Clock.Last(),
-		Shared: m.kept.Shared, Limit: m.limitNow(),
+		Shared: m.sharedNow(), Limit: m.limitNow(),
 		Serving: m.serving, Witnessed: m.witnessed.Load(), Held: m.held,
 	}
 	lead := m.env.Clock.Lead() // after the time was read, so that the sum is not above the floor

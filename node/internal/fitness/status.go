@@ -34,7 +34,7 @@ func (m *Monitor) lag() (lag, endsIn time.Duration) {
 	}
 	lag = m.env.Wall.Now().Sub(limit.Time())
 	if m.sole {
-		return lag, max(0, lag)
+		return lag, min(max(0, lag), m.kept.Limit.endsIn(max(0, lag)))
 	}
 	return lag, m.kept.Limit.endsIn(max(0, lag))
 }
@@ -43,6 +43,14 @@ func (m *Monitor) lag() (lag, endsIn time.Duration) {
 func (m *Monitor) Lag() time.Duration {
 	lag, _ := m.lag()
 	return max(0, lag)
+}
+
+// LastedLag is how much of the lag has lasted for a period of uptime. What is older than that period by
+// Passed plus this part is truly that old, even if the clocks have leapt.
+func (m *Monitor) LastedLag(period time.Duration) time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.kept.Limit.lasted(period)
 }
 
 // Delay is how much later than usual the write fence passes a write that is accepted now.

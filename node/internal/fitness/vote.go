@@ -38,7 +38,20 @@ func where(all []reading, holds func(reading) bool) []reading {
 	return slices.DeleteFunc(slices.Clone(all), func(r reading) bool { return !holds(r) })
 }
 
-func isWitnessed(r reading) bool { return r.Witnessed }
+// highestLimit is the latest time that the uptime of any node accounts for.
+func (p *poll) highestLimit() (limit hlc.Timestamp) {
+	for _, r := range p.all() {
+		limit = max(limit, r.Limit)
+	}
+	return limit
+}
+
+// witnesses lists the witnessed nodes, without those that have missed another node's uptime. Their machines
+// were paused, and reached no member meanwhile, although they cannot have noticed that.
+func (p *poll) witnesses() []reading {
+	limit := p.highestLimit()
+	return where(p.all(), func(r reading) bool { return r.Witnessed && between(limit, max(r.Time, r.Limit)) <= p.skew })
+}
 
 // vote applies the first rule of ADR 95 that holds.
 func (p *poll) vote() verdict {
@@ -46,7 +59,7 @@ func (p *poll) vote() verdict {
 		return verdict{time: at, witnessed: true}
 	}
 	// A follower of witnessed nodes is witnessed too, or a rolling restart would end their protection.
-	if witnessed := where(p.all(), isWitnessed); len(witnessed) > 0 {
+	if witnessed := p.witnesses(); len(witnessed) > 0 {
 		return verdict{time: p.prevailing(witnessed), witnessed: true}
 	}
 	if p.own.Held && slices.ContainsFunc(p.peers, func(r reading) bool { return p.agree(r.Machine, p.own.Machine) }) {
@@ -75,7 +88,7 @@ func (p *poll) machinesTime() (at hlc.Timestamp, ok bool) {
 // since nobody can tell for how long they were off.
 func (p *poll) isPlausible(at hlc.Timestamp) bool {
 	all := p.all()
-	witnessed := where(all, isWitnessed)
+	witnessed := p.witnesses()
 	admits := func(r reading) bool {
 		isNear := between(at, r.Stamps) < leapMax && between(r.Limit, at) < leapMax
 		return isNear || p.agree(r.Time, at)
@@ -107,10 +120,7 @@ func (p *poll) voteWithoutWitness() verdict {
 // keepingUp leaves out the nodes whose time is behind any node's uptime, as after a pause of their
 // machine, or a start with the date of the shutdown.
 func (p *poll) keepingUp(voters []reading) []reading {
-	var limit hlc.Timestamp
-	for _, r := range p.all() {
-		limit = max(limit, r.Limit)
-	}
+	limit := p.highestLimit()
 	return where(voters, func(r reading) bool { return between(limit, r.Time) <= p.skew/2 })
 }
 

@@ -126,3 +126,27 @@ func TestMedianTime(t *testing.T) {
 		}
 	}
 }
+
+// TestOneNodesUptimeEndsNoTTL: the last node's limit is ten minutes past the time of the others.
+func TestOneNodesUptimeEndsNoTTL(t *testing.T) {
+	const paused = "node machine=-10m limit=-10m"
+	for _, c := range []struct {
+		what    string
+		members int
+		nodes   []string
+		want    string
+	}{
+		{"most members have missed it", 3, []string{paused, paused, "node"}, "-10m"},
+		{"a second node has it", 5, []string{paused, paused, paused, "node", "node"}, "0s"},
+		{"it has a floor, and the others have restarted", 3, []string{paused, paused, "node machine=-10m stamps=0s floor"}, "0s"},
+		{"too few members say otherwise", 3, []string{paused, "node"}, "0s"},
+	} {
+		p := poll{own: parseReading(t, c.nodes[0]), members: c.members, skew: skew}
+		for _, line := range c.nodes[1:] {
+			p.peers = append(p.peers, parseReading(t, line))
+		}
+		if got := formatOffset(p.vouchedLimit()); got != c.want {
+			t.Errorf("%s: TTLs follow up to %s, want %s", c.what, got, c.want)
+		}
+	}
+}
