@@ -12,7 +12,7 @@ func (n *Node) newSizeLimiter() *sizelimit.Limiter {
 		Self: n.Self(), Catalog: n.catalog, Store: n.engine, Groups: n.consumers.Store,
 		FS: n.env.FS, DataDir: n.cfg.DataDir, Space: n.space.Check,
 		CleanedUp: func(v *schema.View) bool { return n.rebalance == nil || n.rebalance.CleanedUp(v) },
-		Now:       n.wall.Now, Passed: n.fitness.Passed, Call: n.transport.ControlTo,
+		Now:       n.wall.Now, Passed: n.fitness.Passed, Lag: n.fitness.Lag, LastedLag: n.fitness.LastedLag, Call: n.transport.ControlTo,
 		Panics: n.panics, Logger: n.log, Registerer: n.env.Registry,
 	})
 }

@@ -42,12 +42,18 @@ type situation struct {
 	disks   []disk          // of the members that have responded
 	members int             // of the cluster, also the silent ones
 	passed  time.Time
+	// lag is how far the clocks are past the time that has passed. lasted has, by table, the part of the
+	// lag that has lasted for the table's minimum period.
+	lag    time.Duration
+	lasted map[uint32]time.Duration
 }
 
 // window is a time window of a table.
 type window struct {
 	table  *schema.Table
 	number uint32
+	// unconfirmed is the time by which the window is older than the minimum period; zero: by the confirmed time.
+	unconfirmed time.Time
 }
 
 func (w window) end() time.Time {
@@ -61,6 +67,7 @@ type plan struct {
 	loads     []*load  // in the order of the situation's disks
 	witnesses int      // how many members must need a drop
 	stopped   bool     // drops have freed no space on that many members
+	lag       time.Duration
 }
 
 // load is a disk without the windows that a plan has dropped so far.
@@ -68,6 +75,7 @@ type load struct {
 	disk
 	stored    map[uint32]uint64 // bytes by table
 	droppable map[uint32]uint64 // those of them that are older than the minimum period
+	delayed   map[uint32]uint64 // those that are that old by the clocks, but not by the confirmed time
 }
 
 // decide chooses the windows to drop. It is a pure function.
@@ -75,8 +83,10 @@ type load struct {
 // The limits are applied from the lowest to the highest. Each takes windows from all tables whose
 // limits are no higher, the oldest window first. For example, debug has a limit of 70% and audit has
 // 80%. Then audit loses nothing as long as the windows of debug can keep the disks at 70%.
+//
+// Windows that only a lag protects go last, and only to keep writes going.
 func decide(s situation) *plan {
-	p := &plan{witnesses: min(2, s.members)}
+	p := &plan{witnesses: min(2, s.members), lag: s.lag}
 	for _, d := range s.disks {
 		p.loads = append(p.loads, s.loadOf(d))
 	}
@@ -87,15 +97,18 @@ func decide(s situation) *plan {
 			limits[t.SizeLimit.Percent] = true
 		}
 	}
-	left := s.candidates()
-	for _, percent := range slices.Sorted(maps.Keys(limits)) {
+	percents, left := slices.Sorted(maps.Keys(limits)), s.candidates()
+	for _, percent := range percents {
 		left = p.relieve(percent, p.liable(s.tables, percent), left)
+	}
+	for _, percent := range percents {
+		left = p.makeRoom(percent, p.liable(s.tables, percent), left)
 	}
 	return p
 }
 
 func (s *situation) loadOf(d disk) *load {
-	l := &load{disk: d, stored: map[uint32]uint64{}, droppable: map[uint32]uint64{}}
+	l := &load{disk: d, stored: map[uint32]uint64{}, droppable: map[uint32]uint64{}, delayed: map[uint32]uint64{}}
 	for _, t := range s.tables {
 		retained, protected := t.RetiredAt(s.passed), t.ProtectedFrom(s.passed)
 		for number, bytes := range d.Windows[t.ID] {
@@ -104,8 +117,11 @@ func (s *situation) loadOf(d disk) *load {
 				continue
 			}
 			l.stored[t.ID] += bytes
-			if number < protected {
+			switch {
+			case number < protected:
 				l.droppable[t.ID] += bytes
+			case number < t.ProtectedFrom(s.passed.Add(s.lag)):
+				l.delayed[t.ID] += bytes
 			}
 		}
 	}
@@ -113,14 +129,20 @@ func (s *situation) loadOf(d disk) *load {
 }
 
 // candidates lists the stored windows between the retention period and the minimum period, the oldest first.
+// It includes those that have outlived the minimum period in uptime, although the time is not confirmed.
 func (s *situation) candidates() []window {
 	found := map[window]bool{}
 	for _, t := range s.tables {
 		retained, protected := t.RetiredAt(s.passed), t.ProtectedFrom(s.passed)
+		lasted := s.passed.Add(min(s.lasted[t.ID], s.lag))
 		for _, d := range s.disks {
 			for number := range d.Windows[t.ID] {
-				if retained <= number && number < protected {
-					found[window{t, number}] = true
+				switch {
+				case number < retained:
+				case number < protected:
+					found[window{table: t, number: number}] = true
+				case number < t.ProtectedFrom(lasted):
+					found[window{table: t, number: number, unconfirmed: lasted}] = true
 				}
 			}
 		}
@@ -149,13 +171,46 @@ func (p *plan) liable(tables []*schema.Table, percent int) (ids []uint32) {
 func (p *plan) relieve(percent int, tables []uint32, candidates []window) (left []window) {
 	for _, w := range candidates {
 		gains := func(l *load) bool { return p.trusts(l) && l.droppable[w.table.ID] > 0 && l.needsDrop(percent, tables) }
-		if slices.Contains(tables, w.table.ID) && p.witnessed(gains) {
+		if w.unconfirmed.IsZero() && slices.Contains(tables, w.table.ID) && p.witnessed(gains) {
 			p.drop(w)
 		} else {
 			left = append(left, w)
 		}
 	}
 	return left
+}
+
+// makeRoom is relieve for disks that are about to refuse writes, and takes unconfirmed windows too. It takes
+// no more than it must: if the clocks have leapt, the cutoff may move into the future.
+func (p *plan) makeRoom(percent int, tables []uint32, candidates []window) (left []window) {
+	ahead := map[*load]map[uint32]uint64{} // the bytes of the candidates from the present one on
+	for _, l := range p.loads {
+		ahead[l] = map[uint32]uint64{}
+		for _, w := range candidates {
+			ahead[l][w.table.ID] += l.Windows[w.table.ID][w.number]
+		}
+	}
+	for _, w := range candidates {
+		gains := func(l *load) bool {
+			return p.trusts(l) && ahead[l][w.table.ID] > 0 && l.over(percent) && l.needsRoom(sumOf(ahead[l], tables))
+		}
+		if slices.Contains(tables, w.table.ID) && p.witnessed(gains) {
+			p.drop(w)
+		} else {
+			left = append(left, w)
+		}
+		for _, l := range p.loads {
+			ahead[l][w.table.ID] -= l.Windows[w.table.ID][w.number]
+		}
+	}
+	return left
+}
+
+func sumOf(bytes map[uint32]uint64, tables []uint32) (sum uint64) {
+	for _, id := range tables {
+		sum += bytes[id]
+	}
+	return sum
 }
 
 // trusts reports whether a drop can be expected to free space on a disk. Once drops have failed on
@@ -179,11 +234,7 @@ func (p *plan) witnessed(holds func(*load) bool) bool {
 // exceed the limit by themselves: a table whose minimum period takes 82% must not grow to 100%.
 // Otherwise something else has taken the space, and they pay only to keep writes going.
 func (l *load) needsDrop(percent int, tables []uint32) bool {
-	var stored, droppable uint64
-	for _, id := range tables {
-		stored += l.stored[id]
-		droppable += l.droppable[id]
-	}
+	stored, droppable := sumOf(l.stored, tables), sumOf(l.droppable, tables)
 	curable := l.Used <= l.allowed(percent)+droppable
 	return l.over(percent) && (curable || stored > l.allowed(percent) || l.needsRoom(droppable))
 }
@@ -202,7 +253,11 @@ func (p *plan) drop(w window) {
 		bytes := l.Windows[w.table.ID][w.number]
 		l.Used -= min(l.Used, bytes)
 		l.stored[w.table.ID] -= bytes
-		l.droppable[w.table.ID] -= bytes
+		if w.unconfirmed.IsZero() {
+			l.droppable[w.table.ID] -= bytes
+		} else {
+			l.delayed[w.table.ID] -= bytes
+		}
 	}
 }
 

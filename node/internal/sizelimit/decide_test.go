@@ -98,6 +98,12 @@ func readSituation(t *testing.T, input string) situation {
 			s.members++
 		case "confirmed":
 			s.passed = now.Add(-l.period("behind", "").Duration())
+		case "lag":
+			s.lag, s.lasted = l.period("of", "").Duration(), map[uint32]time.Duration{}
+			s.passed = now.Add(-s.lag)
+			for _, table := range s.tables {
+				s.lasted[table.ID] = l.period("lasted", "0s").Duration()
+			}
 		default:
 			t.Fatalf("unknown line %q", text)
 		}

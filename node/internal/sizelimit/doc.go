@@ -9,6 +9,7 @@
 //   - A window goes only for two members that are over the limit and store old rows of its table.
 //     Only a cluster of one node needs no second member. A silent member counts for nothing.
 //   - The minimum period is counted from a time that the clocks of most voters have passed.
+//   - That time is confirmed, unless writes would be refused and the nodes have run with it for the minimum period.
 //   - All measurements of a decision are of one catalog version, and its proposal can follow only that
 //     version. So no measurement justifies two drops, however many nodes propose.
 //   - A measurement leaves out the space that earlier drops have yet to free, and other programs'

@@ -48,6 +48,9 @@ type Env struct {
 	Now       func() time.Time
 	// Passed is the latest time by which data may be deleted; zero: none is known.
 	Passed func() time.Time
+	// Lag is how far the clocks are past that time, and LastedLag the part that has lasted for a period of uptime.
+	Lag       func() time.Duration
+	LastedLag func(period time.Duration) time.Duration
 	// Call calls a member's Respond.
 	Call       func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error)
 	Panics     *panics.Guard
@@ -99,7 +102,8 @@ func (l *Limiter) Step(ctx context.Context) (idle bool, err error) {
 		return true, err
 	}
 
-	passed := l.env.Passed()
+	s := l.situation(tables, v)
+	passed := s.passed
 	paused := cmp.Or(confirmed.withheldBecause(), pause(doc, passed))
 	var exceeded []*schema.Table
 	for _, t := range tables {
@@ -114,7 +118,8 @@ func (l *Limiter) Step(ctx context.Context) (idle bool, err error) {
 	if len(exceeded) == 0 || paused != "" {
 		return true, nil
 	}
-	p := decide(situation{tables: tables, disks: l.reports(ctx, v), members: v.Ring.Members(), passed: passed})
+	s.disks = l.reports(ctx, v)
+	p := decide(s)
 	err = l.drop(ctx, doc, p.nextStep(), passed)
 	for _, t := range exceeded {
 		if err != nil {
@@ -124,6 +129,16 @@ func (l *Limiter) Step(ctx context.Context) (idle bool, err error) {
 		}
 	}
 	return true, err
+}
+
+// situation has no disks yet. It reads the lag last: a lag that closes meanwhile must not count twice.
+func (l *Limiter) situation(tables []*schema.Table, v *schema.View) situation {
+	s := situation{tables: tables, members: v.Ring.Members(), passed: l.env.Passed(), lasted: map[uint32]time.Duration{}}
+	s.lag = l.env.Lag()
+	for _, t := range tables {
+		s.lasted[t.ID] = l.env.LastedLag(t.SizeLimit.MinRetention.Duration())
+	}
+	return s
 }
 
 // assess measures this node's disk, checks the effect of the last drop, and publishes the report that
@@ -181,6 +196,11 @@ func (l *Limiter) reports(ctx context.Context, v *schema.View) (disks []disk) {
 func (l *Limiter) drop(ctx context.Context, seen *document.Document, drops []window, passed time.Time) error {
 	if len(drops) == 0 {
 		return nil
+	}
+	for _, w := range drops {
+		if w.unconfirmed.After(passed) {
+			passed = w.unconfirmed
+		}
 	}
 	change := raiseCutoffs(drops, passed)
 	next, err := change(seen.Schema)

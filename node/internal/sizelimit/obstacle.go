@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -53,7 +54,8 @@ func pause(d *document.Document, passed time.Time) string {
 // empty if the plan leaves no such disk.
 func (p *plan) obstacle(t *schema.Table) string {
 	pressed := func(l *load) bool { return l.over(t.SizeLimit.Percent) && len(l.Windows[t.ID]) > 0 }
-	hasOldRows := func(l *load) bool { return pressed(l) && l.droppable[t.ID] > 0 }
+	hasOldRows := func(l *load) bool { return pressed(l) && l.droppable[t.ID]+l.delayed[t.ID] > 0 }
+	isDelayed := func(l *load) bool { return pressed(l) && l.delayed[t.ID] > 0 }
 	switch {
 	case !slices.ContainsFunc(p.loads, pressed):
 		return ""
@@ -67,6 +69,9 @@ func (p *plan) obstacle(t *schema.Table) string {
 		return obstacleWaiting
 	case !p.witnessed(hasOldRows):
 		return "only one node with old rows of the table is known to be over the limit, and two must be"
+	case slices.ContainsFunc(p.loads, isDelayed):
+		return fmt.Sprintf(`deletion lags %s behind the clocks, so newer windows go only when the disks are nearly full: if the time is right, run "dunlin clock confirm"`,
+			units.FormatDuration(max(p.lag.Round(time.Minute), time.Minute)))
 	}
 	return "other data has taken so much space that dropping windows would not bring the disks under the limit"
 }
