@@ -36,3 +36,15 @@ plant 'clocks: a node that distrusts its clock calls events invalid' \
 plant 'clocks: a node that distrusts its clock blames the session token' \
   --test ./coordinator TestANodeThatDistrustsItsClockBlamesNoSessionToken \
   --edit coordinator/stamp.go '/^func (c \*Coordinator) checkSession/,/^}/s/SkewedError{Err: err}/SkewedError{Client: true, Err: err}/'
+
+plant "clocks: a lease starts in a paused node's past" \
+  --test ./coordinator TestNoLeaseStartsInAPausedNodesPast \
+  --edit replica/acceptor.go 's/clock.CheckRecent(q.Ballot); err != nil/clock.CheckRecent(q.Ballot); false/'
+
+plant 'clocks: a paused majority turns timestamps back' \
+  --test ./internal/test/sim TestAPausedMajorityTurnsNoTimestampBack \
+  --edit node/internal/fitness/check.go 's/m.kept.Shared == 0 || !m.serving/true/'
+
+plant 'clocks: a node that was alone overrules the others' \
+  --test ./internal/test/sim TestANodeThatWasAloneOverrulesNoMajority \
+  --edit node/internal/fitness/check.go 's/return 2\*(len(m.connected())+1) >= members/return true/'
