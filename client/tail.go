@@ -24,6 +24,7 @@ type TailOptions struct {
 	// "now" is when the iteration begins, by the cluster's clock, even if the first node fails.
 	// "settled" begins with a mark, after which a read or a query finds every event that the tail leaves out.
 	After string
+	// Level is each_quorum by default. A level below quorum can miss events.
 	Level string
 	// Batch is the most events between two marks; 0: no limit. Nodes before release 0.5 refuse it.
 	Batch int

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
@@ -33,7 +34,7 @@ func (a *API) follow(w *answer, r *http.Request, known ...string) error {
 	}
 	f := &tail.Request{Stream: q.stream, Prefix: q.query["prefix"], Type: q.query["type"], SSE: accepts(r.Header, tail.TypeEvents), Holder: w.holder}
 	f.Tenant = w.tenant.Name()
-	if f.Level, err = quorum.ParseLevel(q.query["r"]); err != nil {
+	if f.Level, err = quorum.ParseLevel(cmp.Or(q.query["r"], tail.DefaultLevel.String())); err != nil {
 		return err
 	}
 	if err := a.checkTailLevel(f.Level); err != nil {

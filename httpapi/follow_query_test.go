@@ -130,7 +130,7 @@ func TestSettledTailBeginsAfterEarlierEvents(t *testing.T) {
 		f.want(f.post("s", `{"data":1}`), 201)
 		time.Sleep(time.Millisecond)
 		data, mark := readTail(t, f.do("GET /v1/events?after=settled&wait=9s", "").body)
-		if len(data) > 0 || mark.Complete != mark.After {
+		if len(data) > 0 || !strings.HasPrefix(mark.After, mark.Complete+"~") {
 			t.Fatalf("%q, %+v", data, mark)
 		}
 		f.want(f.post("s", `{"data":2}`), 201)

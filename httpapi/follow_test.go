@@ -55,7 +55,7 @@ func TestFollowByRequests(t *testing.T) {
 			r := f.do("GET "+path+"wait=30s&after="+after, "")
 			f.want(r, 200)
 			data, mark := readTail(t, r.body)
-			if len(data) != 1 || data[0] != "s/1 "+string(rune('1'+i)) || mark.After == "" || mark.Complete != mark.After {
+			if len(data) != 1 || data[0] != "s/1 "+string(rune('1'+i)) || !strings.HasPrefix(mark.After, mark.Complete+"~") {
 				t.Errorf("%s: %q, %+v", path, data, mark)
 			}
 			if took := time.Since(start); took > 3*time.Second {

@@ -23,6 +23,9 @@ func (a *API) lokiTail(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if w.level == "" && history.Get("r") == "" { // for the history too, so that no event falls between the two
+		history.Set("r", tail.DefaultLevel.String())
+	}
 	followed, err := a.followedQuery(w, r, history)
 	if err != nil {
 		return err

@@ -85,6 +85,7 @@ type Node struct {
 	antientropy *antientropy.AntiEntropy // nil: switched off
 	scrub       *scrub.Scrub
 	survey      *survey.Surveyor
+	late        *replica.LateResolver
 	reopener    *reopen.Reopener
 	sizeLimiter *sizelimit.Limiter
 	expirer     *expiry.Expirer
@@ -172,7 +173,7 @@ func (n *Node) build() error {
 	n.replica, err = replica.New(n.cfg.replica(), replica.Env{
 		Engine: n.engine, Self: n.catalog.Self(), View: n.catalog.View, CatchUp: n.catalog.CatchUp,
 		Clock: n.clock, Stalled: n.ceiling.Stalled, StalledWrites: n.stalledReplica, CPUQuota: n.env.CPUQuota,
-		Panics: n.panics, Logger: n.log, Registerer: n.env.Registry,
+		Horizon: n.Horizon, Panics: n.panics, Logger: n.log, Registerer: n.env.Registry,
 	})
 	if err != nil {
 		return err
@@ -191,6 +192,7 @@ func (n *Node) build() error {
 	n.topology = topology.New(topology.Env{Catalog: n.catalog, Driver: n.rebalance, Alive: n.peers.AliveOrSelf, Now: n.wall.Now})
 	n.credentials = n.newIssuer()
 	n.backups = n.newBackupSource()
+	n.late = replica.NewLateResolver(n.replica, replica.LatePeers{Alive: n.peers.Alive, Ask: n.transport.ControlTo, AppendAgain: n.coordinator.AppendAgain})
 	n.reopener = n.newReopener()
 	n.consumers = n.newConsumerGroups()
 	n.expirer = n.newExpirer()
@@ -314,6 +316,8 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 		return s.node.move(from)
 	case kind == survey.Call:
 		return s.forMember(from, func() ([]byte, error) { return s.node.survey.Answer(ctx, body) })
+	case kind == replica.LateCall:
+		return s.forMember(from, func() ([]byte, error) { return s.node.late.Respond(ctx, body) })
 	case kind == reopen.Call:
 		return s.forMember(from, func() ([]byte, error) { return s.node.reopener.Respond(ctx, body) })
 	case kind == sizelimit.Call:

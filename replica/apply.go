@@ -198,7 +198,7 @@ func (p *part) Stage(b *storage.Batch) {
 	if a.group.Pulled && c.hasPaxosState() {
 		b.Sync()
 	}
-	p.tooLate = a.r.arrived(a.group.Place, c.closed)
+	p.tooLate = a.r.arrived(a.group.Place, c.past.Closed())
 	accepted := a.group.Born.Seconds()
 	late, repeats := a.lateness()
 	if late {
@@ -228,6 +228,9 @@ func (p *part) Stage(b *storage.Batch) {
 		if space, _ := record.KeySpace(key); space == record.SpacePaxos {
 			a.r.pending.Note(key, value)
 			b.Sync()
+		}
+		if a.group.Place == 0 || p.tooLate {
+			a.r.notes.Stage(b, c.view, &c.past, key, value)
 		}
 		p.entries += c.indexes.Add(b, key, value)
 		c.hot.Row(key, len(key)+len(value))

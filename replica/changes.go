@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/replica/internal/late"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
@@ -34,11 +35,11 @@ const closeBehind = hlc.Timestamp(100 * time.Millisecond / time.Microsecond)
 const changesAtOnce = 32
 
 // Closed is up to when appends come too late here.
-func (r *Replica) Closed() hlc.Timestamp { return hlc.Timestamp(r.past.Load()) }
+func (r *Replica) Closed() hlc.Timestamp { return r.past.Load().Closed() }
 
 // closePast closes the past up to a time, or to an earlier one, which it returns. All that
-// counts at such places can be read then.
-func (r *Replica) closePast(ctx context.Context, to hlc.Timestamp) (hlc.Timestamp, error) {
+// counts at such places can be read then, by a reader of the times after another.
+func (r *Replica) closePast(ctx context.Context, after, to hlc.Timestamp) (hlc.Timestamp, error) {
 	if r.env.Clock == nil {
 		return 0, errors.New("replica: no clock to advance the watermark with")
 	}
@@ -47,12 +48,12 @@ func (r *Replica) closePast(ctx context.Context, to hlc.Timestamp) (hlc.Timestam
 	if err := r.env.Clock.Observe(to); err != nil {
 		return 0, fmt.Errorf("replica: advance the watermark: %w", err)
 	}
-	return to, r.closeTo(ctx, to)
+	return to, r.closeTo(ctx, after, to)
 }
 
 // Inherit closes what another replica has closed, with which this one has become equal.
 func (r *Replica) Inherit(ctx context.Context, closed hlc.Timestamp) error {
-	if closed <= r.Closed() || r.env.Clock == nil {
+	if r.past.Load().Covers(0, closed) || r.env.Clock == nil {
 		return nil
 	}
 	if r.env.Clock.Ceiling() < closed {
@@ -63,12 +64,13 @@ func (r *Replica) Inherit(ctx context.Context, closed hlc.Timestamp) error {
 			return fmt.Errorf("replica: inherit the watermark: %w", err)
 		}
 	}
-	return r.closeTo(ctx, closed)
+	return r.closeTo(ctx, 0, closed)
 }
 
-// closeTo has the committers answer with Late what is appended at places up to a time.
-func (r *Replica) closeTo(ctx context.Context, to hlc.Timestamp) error {
-	if to <= r.Closed() {
+// closeTo has the committers answer with Late what is appended at places up to a time. Of those
+// after another time, which a tail is about to read, they note what arrives from now on (package late).
+func (r *Replica) closeTo(ctx context.Context, after, to hlc.Timestamp) error {
+	if r.past.Load().Covers(after, to) {
 		return nil
 	}
 	select {
@@ -77,11 +79,12 @@ func (r *Replica) closeTo(ctx context.Context, to hlc.Timestamp) error {
 	case <-ctx.Done():
 		return fmt.Errorf("replica: advance the watermark: %w", ctx.Err())
 	}
-	if to <= r.Closed() { // another reader's doing
+	if r.past.Load().Covers(after, to) { // another reader's doing
 		return nil
 	}
+	next := r.past.Load().Read(after, to)
 	for i := range r.committers {
-		raise := func() { r.committers[i].closed = to }
+		raise := func() { r.committers[i].past = next }
 		err := r.stage(ctx, i, func(*storage.Batch, *marks) { raise() })
 		// The watermark is only in memory, so neither tails nor a start need room in the queue or on the disk.
 		if errors.Is(err, storage.ErrOverloaded) || errors.As(err, new(*storage.DiskFullError)) {
@@ -91,7 +94,7 @@ func (r *Replica) closeTo(ctx context.Context, to hlc.Timestamp) error {
 			return fmt.Errorf("replica: advance the watermark: %w", err)
 		}
 	}
-	r.past.Store(int64(to))
+	r.past.Store(&next)
 	return nil
 }
 
@@ -107,10 +110,10 @@ func (r *Replica) Reopen(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("replica: lower the watermark: %w", ctx.Err())
 	}
-	to := r.env.Clock.Last()
-	r.past.Store(int64(to)) // first, so that readers close again what is open soon
+	next := late.UpTo(r.env.Clock.Last())
+	r.past.Store(&next) // first, so that readers close again what is open soon
 	for i := range r.committers {
-		err := r.engine.Between(ctx, i, func() error { r.committers[i].closed = to; return nil })
+		err := r.engine.Between(ctx, i, func() error { r.committers[i].past = next; return nil })
 		if err != nil {
 			return fmt.Errorf("replica: lower the watermark: %w", err)
 		}
@@ -119,7 +122,7 @@ func (r *Replica) Reopen(ctx context.Context) error {
 }
 
 // arrived looks at a group that clients append to: how long it took to come, and whether it is late.
-func (r *Replica) arrived(place, closed hlc.Timestamp) (late bool) {
+func (r *Replica) arrived(place, closed hlc.Timestamp) (isLate bool) {
 	if place == 0 || r.env.Clock == nil {
 		return false
 	}
@@ -161,7 +164,7 @@ func (r *Replica) changes(ctx context.Context, from ring.NodeID, q *wire.Changes
 		return wire.Verdict{Code: wire.Quarantined, Detail: fmt.Sprintf("range %d is in quarantine on this replica%s", id, lossAdvice)}
 	}
 	var err error
-	if a.Mark, err = r.closePast(ctx, q.To); err != nil {
+	if a.Mark, err = r.closePast(ctx, q.After, q.To); err != nil {
 		return wire.VerdictFor(wire.Failed, err)
 	}
 	a.Delay = uint64(r.delays.Longest(r.env.Clock.Last()))

@@ -21,6 +21,7 @@ import (
 	"github.com/dunlindb/dunlin/replica/internal/abstain"
 	"github.com/dunlindb/dunlin/replica/internal/directory"
 	"github.com/dunlindb/dunlin/replica/internal/index"
+	"github.com/dunlindb/dunlin/replica/internal/late"
 	"github.com/dunlindb/dunlin/replica/internal/order"
 	"github.com/dunlindb/dunlin/replica/internal/pending"
 	"github.com/dunlindb/dunlin/replica/internal/quarantine"
@@ -48,6 +49,8 @@ type Env struct {
 	// Clock is this node's, above the ceiling that was found on disk and not raised yet. Nil:
 	// nobody can follow what is written here.
 	Clock *hlc.Clock
+	// Horizon is a range's GC horizon, in Unix seconds. Nil: events that arrive late get no notes.
+	Horizon func(token.RangeID) int64
 	// Stalled says that the disk hangs. Writes and tails are then refused at once. Nil: nothing tells.
 	Stalled func() error
 	// StalledWrites takes the place of Stalled for writes, which a slow disk still stores. It may be nil.
@@ -108,9 +111,10 @@ type Replica struct {
 	fence   atomic.Int64  // hlc.Timestamp; groups born at or below it are refused
 	raising chan struct{} // one slot: one RaiseFence at a time
 
-	past    atomic.Int64  // hlc.Timestamp, closed: appends at or below it are late
-	closing chan struct{} // one slot: one closeTo at a time
-	delays  hlc.Longest   // of appends, from their stamp to here
+	past    atomic.Pointer[late.Past] // that every committer has
+	closing chan struct{}             // one slot: one closeTo at a time
+	delays  hlc.Longest               // of appends, from their stamp to here
+	notes   *late.Notes               // nil: none are kept
 
 	queries *queryShare
 
@@ -149,7 +153,7 @@ type committer struct {
 	view    *schema.View
 	floors  bool // some table of the view has a retention floor
 	fence   hlc.Timestamp
-	closed  hlc.Timestamp
+	past    late.Past
 	marks   *marks
 	tallies *tallies
 	bounds  *order.Bounds
@@ -209,7 +213,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 		return nil, fmt.Errorf("replica: load the ids of counter shards: %w", err)
 	}
 	if env.Clock != nil {
-		if err := r.closeTo(r.ctx, env.Clock.Ceiling()); err != nil {
+		if err := r.closeTo(r.ctx, 0, env.Clock.Ceiling()); err != nil {
 			return nil, err
 		}
 	}
@@ -222,8 +226,12 @@ func New(cfg Config, env Env) (*Replica, error) {
 	return r, nil
 }
 
-// connectParts makes the quarantine and the directory, which use each other. It reads nothing.
+// connectParts makes the notes, and the quarantine and the directory, which use each other. It reads nothing.
 func (r *Replica) connectParts() {
+	r.past.Store(&late.Past{})
+	if r.env.Horizon != nil {
+		r.notes = &late.Notes{Engine: r.engine, Self: r.env.Self, Clock: r.env.Clock, Horizon: r.env.Horizon}
+	}
 	r.quarantine = quarantine.New(quarantine.Env{
 		Engine: r.engine, Logger: r.env.Logger, Ranges: r.metrics.quarantined,
 		Parts: r.Parts, Leaves: r.Leaves, HasLeafOf: r.hasLeafOf,

@@ -28,7 +28,8 @@ type Schema struct {
 	Tables    []*Table      `json:"tables"` // sorted by id; schemas share them, so they do not change
 	NextTable uint32        `json:"next_table"`
 	Dropped   Dropped       `json:"dropped,omitempty"`
-	Types     []*types.Type `json:"types,omitempty"` // the user-defined ones, by keyspace and name
+	Types     []*types.Type `json:"types,omitempty"`   // the user-defined ones, by keyspace and name
+	Returns   []Return      `json:"returns,omitempty"` // the latest ones; schemas share them
 }
 
 // Clone copies a schema, so that a change cannot reach the original. Tables are shared: who

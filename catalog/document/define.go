@@ -49,6 +49,10 @@ func (d Document) Define(change schema.Change) (_ Document, err error) {
 	if err := d.CheckSizeLimits(&d.Schema); err != nil {
 		return d, err
 	}
+	d.Schema = d.Schema.WithUndoneReturns(&before, d.Cluster)
+	if d.FeatureLevel() < schema.FeatureLateEvents {
+		d.Schema.Returns = nil // no cursor has a history yet
+	}
 	d.followGrants(&before)
 	if !d.queues() {
 		return d.beginDefined(&before)

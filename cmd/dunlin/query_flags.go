@@ -61,6 +61,9 @@ func (f *queryFlags) options(query *logql.Query, given func(flag string) bool, n
 		return o, err
 	}
 	o = client.QueryOptions{Level: f.level, Timeout: f.timeout, Tenant: f.tenant}
+	if f.follow && !given("r") {
+		o.Level = tailLevel
+	}
 	if o.To, err = f.times.at(until, f.until, now); err != nil {
 		return o, err
 	}

@@ -26,11 +26,15 @@ ingest order. Ctrl-C stops it and prints a watermark. Pass that to --after to re
 without missing an event. To share the work, use a consumer group: dunlin group.
 
 With --cursor-file, the same command line resumes after a crash: the file, once it
-exists, overrides --after. Some events come again. Behind a pipe, a watermark is saved
+exists, overrides --after. Some events come again. The file records the streams, --type
+and --part, and a tail of other events refuses it. Behind a pipe, a watermark is saved
 when the consumer has read the events after it, or has been idle for --cursor-idle. A
 consumer that has not finished earlier events by then loses them if it crashes.
 
 A trailing star always means a prefix, which also covers a stream of that very name.`
+
+// tailLevel is the default level of a tail, which covers the writes of every datacenter.
+const tailLevel = "each_quorum"
 
 func newEventTail() *cobra.Command {
 	var nodes httpFlag
@@ -71,6 +75,8 @@ func newEventTail() *cobra.Command {
 	nodes.add(cmd)
 	output.add(cmd, "text", "ndjson")
 	levelFlag(cmd, "r", &o.Level)
+	o.Level = tailLevel
+	cmd.Flags().Lookup("r").DefValue = o.Level
 	times.add(cmd)
 	cursor.add(cmd)
 	f := cmd.Flags()
@@ -114,7 +120,7 @@ func (c *cursorFlags) open(cmd *cobra.Command, f *follower, o *client.TailOption
 	if err := literal.CheckPath(c.path); err != nil {
 		return &usageError{fmt.Errorf("--cursor-file %w", err)}
 	}
-	if f.cursor, err = cursorfile.Open(c.path, cmd.OutOrStdout(), c.idle); err != nil {
+	if f.cursor, err = cursorfile.Open(c.path, selectionOf(o), cmd.OutOrStdout(), c.idle); err != nil {
 		return fmt.Errorf("--cursor-file: %w", err)
 	}
 	f.start = o.After
@@ -128,6 +134,21 @@ func (c *cursorFlags) open(cmd *cobra.Command, f *follower, o *client.TailOption
 		fmt.Fprintf(f.loud, "Resuming after %.200s, from %s.\n", saved, text.Plain(c.path))
 	}
 	return nil
+}
+
+// selectionOf describes which events a tail selects, for its cursor file.
+func selectionOf(o *client.TailOptions) string {
+	selection := fmt.Sprintf("prefix %q", o.Prefix)
+	if o.Stream != "" {
+		selection = fmt.Sprintf("stream %q", o.Stream)
+	}
+	if o.Type != "" {
+		selection += fmt.Sprintf(", type %q", o.Type)
+	}
+	if o.Part != "" {
+		selection += fmt.Sprintf(", part %q", o.Part)
+	}
+	return selection
 }
 
 // follower prints events as they come.

@@ -5,9 +5,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -103,5 +105,36 @@ func TestTailWarnsOnceOfWritesThatItCanMiss(t *testing.T) {
 	const want = "WARNING: this tail can miss events that are written at quorum, or at local_quorum in dc1, dc3. --r each_quorum covers them.\n"
 	if said.String() != want {
 		t.Errorf("%q, want %q", said.String(), want)
+	}
+}
+
+func TestCursorFileBelongsToItsSelection(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "cursor")
+	if err := os.WriteFile(path, []byte("unlabelled\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	startsAfter := func(want string, selection ...string) {
+		t.Helper()
+		if _, after := tailOnce(t, `{"after":"saved"}`, append(selection, "--after", "start", "--cursor-file", path)...); after != want {
+			t.Errorf("the tail of %q starts after %q, want %q", selection, after, want)
+		}
+	}
+	startsAfter("unlabelled", "orders/*")
+	for _, other := range [][]string{{"refunds/*"}, {"orders/"}, {}, {"orders/*", "--type", "paid"}, {"orders/*", "--part", "1/2"}} {
+		startsAfter("", other...) // it sends no request
+	}
+	startsAfter("saved", "orders/*")
+}
+
+func TestTailCoversEveryDatacenterByDefault(t *testing.T) {
+	var level string
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		level = r.FormValue("r")
+		refuseAsNode(w)
+	}))
+	run(t.Context(), []string{"event", "tail", "--http", server.URL}, io.Discard, io.Discard)
+	server.Close()
+	if level != "each_quorum" {
+		t.Errorf("the tail asks for level %q", level)
 	}
 }

@@ -20,6 +20,7 @@ import (
 type batch struct {
 	// mark is where the slice ends. A later page can have a lower one.
 	mark  hlc.Timestamp
+	epoch epoch  // when the read began
 	text  []byte // the events as lines
 	keys  []byte // their keys, one after another
 	lines []line

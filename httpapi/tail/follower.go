@@ -259,7 +259,8 @@ func (f *follower) slice(ctx context.Context, ranges token.Set, after, to hlc.Ti
 // read asks for a page, and makes lines of it.
 func (t *Tailer) read(ctx context.Context, q *coordinator.ChangesRequest) (*coordinator.ChangesPage, *batch, error) {
 	var err error
-	if q.Table, err = rows.Table(t.env.View(), schema.EventsTable); err != nil {
+	view := t.env.View()
+	if q.Table, err = rows.Table(view, schema.EventsTable); err != nil {
 		return nil, nil, err
 	}
 	page, err := t.env.Source.Changes(ctx, q)
@@ -269,7 +270,7 @@ func (t *Tailer) read(ctx context.Context, q *coordinator.ChangesRequest) (*coor
 	if q.From != nil {
 		page.Mark = min(page.Mark, q.To) // of a slice the smallest one counts
 	}
-	b := &batch{mark: page.Mark}
+	b := &batch{mark: page.Mark, epoch: epochOf(view.EventSource())}
 	if err := b.add(q.Table, page.Rows); err != nil {
 		return nil, nil, fmt.Errorf("tail: %w", err)
 	}

@@ -19,6 +19,9 @@ import (
 	"github.com/dunlindb/dunlin/token"
 )
 
+// DefaultLevel is the lowest level whose watermarks cover the quorum writes of every datacenter.
+const DefaultLevel = quorum.EachQuorum
+
 // Request is what a client wants to follow.
 type Request struct {
 	Stream []byte // nil: many
@@ -75,14 +78,21 @@ func (t *Tailer) Serve(w Answer, r *http.Request, q *Request) error {
 		}
 		after = []cursor.Cursor{cursor.At(at, q.Part)}
 	}
-	c, err := cursor.Continue(q.Part, ranges, after)
+	source := t.env.View().EventSource()
+	var from []cursor.Cursor
+	for i := range after {
+		from = append(from, after[i].Follow(source))
+	}
+	c, err := cursor.Continue(q.Part, ranges, from)
 	if err != nil {
 		return problem.BadInput("after", err.Error())
 	}
 	if err := t.readers.Take(ctx, q.Holder, 1); err != nil {
 		return err
 	}
-	return t.newReader(w, q, ranges, c, m).run(ctx)
+	d := t.newReader(w, q, ranges, c, m)
+	d.epoch = epochOf(source)
+	return d.run(ctx)
 }
 
 // reader follows events for one client. It gets them in pages from two sources: from its follower's
@@ -122,6 +132,7 @@ type reader struct {
 	q       *Request
 	ranges  token.Set
 	cursor  cursor.Cursor
+	epoch   epoch // of the cursor
 	out     output
 	started time.Time
 	marks   time.Duration // between periodic watermarks

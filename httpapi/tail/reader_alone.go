@@ -73,6 +73,10 @@ func (d *reader) readPage(ctx context.Context, i int, to hlc.Timestamp) error {
 	if err != nil {
 		return err
 	}
+	if b.epoch != d.epoch {
+		d.followSource()
+		return nil
+	}
 	d.alone.pageBytes = d.t.nextPageBytes(q.MaxBytes, page, time.Since(began))
 	d.t.metrics.alone.Inc()
 	d.standing = page.Standing
@@ -89,7 +93,8 @@ func (d *reader) readPage(ctx context.Context, i int, to hlc.Timestamp) error {
 	d.alone.pageRows = min(2*d.alone.pageRows, pageRowsMax)
 
 	// The page can end beyond its last event, so its cursor is not the one that deliver leaves.
-	atPageEnd := cursor.Cursor{Part: d.cursor.Part, Spans: slices.Clone(d.cursor.Spans)}
+	atPageEnd := d.cursor
+	atPageEnd.Spans = slices.Clone(d.cursor.Spans)
 	var next []byte
 	if page.Next != nil {
 		next = page.Next.Key

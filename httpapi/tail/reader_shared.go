@@ -19,7 +19,10 @@ type sharedState struct {
 
 // take sends what the client wants of a batch of the log.
 func (d *reader) take(ctx context.Context, b *batch) error {
-	if b.first {
+	if b.epoch != d.epoch {
+		d.followSource()
+	}
+	if b.first && b.epoch == d.epoch {
 		// This also finishes the slice before, if the reader dropped out or the follower failed in it.
 		if err := d.catchUp(ctx, d.ranges.And(b.ranges), b.after, b.after); err != nil || d.done {
 			return err
@@ -32,7 +35,7 @@ func (d *reader) take(ctx context.Context, b *batch) error {
 			return err
 		}
 	}
-	if last {
+	if last && b.epoch == d.epoch {
 		d.cursor.Move(ranges, d.shared.mark)
 		d.closed = max(d.closed, d.shared.mark)
 	}
@@ -44,6 +47,9 @@ func (d *reader) take(ctx context.Context, b *batch) error {
 func (d *reader) usable(b *batch) token.Set {
 	ranges := d.shared.ranges
 	switch {
+	case b.epoch != d.epoch:
+		// The batch is of another table, or lacks events that have returned since.
+		return token.Set{}
 	case b.first:
 		// Ranges that have stalled while catching up would leave a gap. Those beyond the slice have
 		// nothing to gain, and so a reader that has just joined passes over the old log quickly.

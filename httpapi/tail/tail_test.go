@@ -64,6 +64,7 @@ func TestMiddleOfASlice(t *testing.T) {
 			{number: 5, last: true, ranges: all, after: begin, mark: middle},
 			{number: 6, first: true, last: true, ranges: all, after: middle, mark: middle + micros(time.Second)},
 		} {
+			b.epoch = epochOf(n.env.View().EventSource())
 			if err := d.take(t.Context(), b); err != nil {
 				t.Fatal(err)
 			}

@@ -24,3 +24,15 @@ plant 'followers: the past is closed beyond the ceiling' \
 plant 'followers: late appends count' \
   --test ./replica TestWhatWasClosedStaysClosed \
   --edit replica/changes.go 's/return place <= closed/return false/'
+
+plant 'late events get no notes' \
+  --test ./internal/test/sim TestConsumersGetWritesAtOne \
+  --edit replica/apply.go 's/if a.group.Place == 0 || p.tooLate {/if false {/'
+
+plant 'every late event is written again' \
+  --test ./internal/test/sim TestConsumersGetNoNeedlessRepeats \
+  --edit replica/internal/late/judge.go 's/if !e.moved && covers(at, e.received) {/if false {/'
+
+plant 'cursors do not go back' \
+  --test ./internal/test/sim TestConsumersGetEventsThatReturn \
+  --edit httpapi/tail/cursor/history.go 's/return slices.Min(times), true/return slices.Min(times), false/'

@@ -29,7 +29,7 @@ func (c *Cursor) Bounded(level schema.FeatureLevel, stalled token.Set) string {
 	if level >= schema.FeatureGroupReports {
 		most = spansMax
 	}
-	short := Cursor{Part: c.Part, Spans: slices.Clone(c.Spans)}
+	short := Cursor{Part: c.Part, Spans: slices.Clone(c.Spans), History: c.History}
 	for len(short.Spans) > most {
 		short.coarsen(stalled)
 	}

@@ -13,8 +13,9 @@ import (
 
 // Cursor is how far a reader has come. Each of its ranges is in one span.
 type Cursor struct {
-	Part  Part
-	Spans []Span // rising by At
+	Part    Part
+	Spans   []Span // rising by At
+	History History
 }
 
 // Span is ranges that have come equally far.
@@ -90,7 +91,7 @@ func (c *Cursor) Within(ranges token.Set, to hlc.Timestamp, key []byte) Cursor {
 // advanced returns a copy of the cursor, in which advance has changed those of some ranges that are
 // before a time.
 func (c *Cursor) advanced(ranges token.Set, to hlc.Timestamp, advance func(*Span)) Cursor {
-	next := Cursor{Part: c.Part, Spans: make([]Span, 0, len(c.Spans)+1)}
+	next := Cursor{Part: c.Part, Spans: make([]Span, 0, len(c.Spans)+1), History: c.History}
 	for _, s := range c.Spans {
 		if goes := s.Ranges.And(ranges); s.At < to && !goes.Empty() {
 			moved := Span{At: s.At, Ranges: goes, Half: s.Half}
@@ -157,10 +158,16 @@ var errOtherParts = errors.New("belongs to a different part: pass the cursors of
 
 // Continue is the cursor of a reader of some ranges of a part that goes on from where one or
 // several others were. If several cursors have a range, it begins at the earliest of their times.
+// All must follow the same source.
 func Continue(p Part, ranges token.Set, from []Cursor) (Cursor, error) {
 	var all []Span
 	var covered, contested token.Set
+	var history History
 	for i := range from {
+		if i == 0 {
+			history = from[i].History
+		}
+		history = history.join(&from[i].History)
 		for _, s := range from[i].Spans {
 			contested = contested.Or(covered.And(s.Ranges))
 			covered = covered.Or(s.Ranges)
@@ -168,7 +175,7 @@ func Continue(p Part, ranges token.Set, from []Cursor) (Cursor, error) {
 		}
 	}
 	slices.SortFunc(all, byPosition)
-	c, missing := Cursor{Part: p}, ranges
+	c, missing := Cursor{Part: p, History: history}, ranges
 	for _, s := range all {
 		taken := s.Ranges.And(missing)
 		missing = missing.Without(taken)

@@ -17,14 +17,16 @@ import (
 )
 
 // What follows the ~ is, in URL-safe base64, version u8 | flags u8 | the part, if flagged:
-// number, of | number of spans | spans | CRC-32C of the time before the ~ and of all this. A
+// number, of | the History, if flagged | number of spans | spans | CRC-32C of the time before the ~ and of all this. A
 // span is the time since the one before | 1 if it is half, else 0 | its ranges, unless it is
 // the last: it has all others | if half: time to its end | key. Numbers are uvarints,
 // times microseconds. Version 2 differs only in that it has more than spansOfVersion1 spans.
 const (
 	version  = 1
 	version2 = 2
-	flagPart = 1
+
+	flagPart    = 1
+	flagHistory = 2
 )
 
 // textMax bounds the text: a half slice has a key.
@@ -39,7 +41,7 @@ var (
 // cursor of a reader can gain any number of spans, so clients get it from Bounded.
 func (c *Cursor) String() string {
 	mark := event.AppendTime(nil, c.Low().Time())
-	if len(c.Spans) == 1 && c.Spans[0].Half == nil && c.Part.Of == 0 {
+	if len(c.Spans) == 1 && c.Spans[0].Half == nil && c.Part.Of == 0 && c.History.Table.ID == 0 {
 		return string(mark)
 	}
 	more := []byte{version, 0}
@@ -49,6 +51,10 @@ func (c *Cursor) String() string {
 	if c.Part.Of > 0 {
 		more[1] = flagPart
 		more = binary.AppendUvarint(binary.AppendUvarint(more, uint64(c.Part.Number)), uint64(c.Part.Of))
+	}
+	if c.History.Table.ID != 0 {
+		more[1] |= flagHistory
+		more = c.History.append(more)
 	}
 	more = binary.AppendUvarint(more, uint64(len(c.Spans)))
 	at := c.Low()
@@ -121,11 +127,15 @@ func parseMore(at hlc.Timestamp, body []byte) (Cursor, error) {
 		return Cursor{}, errors.New("is a cursor from another version of Dunlin: pass only the time before the ~, which repeats some events")
 	}
 	var c Cursor
-	if d.Flags(flagPart) == flagPart {
+	flags := d.Flags(flagPart | flagHistory)
+	if flags&flagPart != 0 {
 		c.Part = Part{Number: int(d.UpTo(token.Ranges)), Of: int(d.UpTo(token.Ranges))}
 		if !c.Part.valid() {
 			return Cursor{}, errDamaged
 		}
+	}
+	if flags&flagHistory != 0 {
+		c.History = decodeHistory(&d)
 	}
 	others := c.Part.Ranges()
 	latest := hlc.FromTime(event.MaxTime)

@@ -5,6 +5,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
@@ -35,6 +37,8 @@ const (
 // RestoreRequest describes a restore. It is the same for Plan, Begin and Finish.
 type RestoreRequest struct {
 	Backup string `json:"backup"` // its id
+	// Cluster is the one of which the backup was made. With it, tails find their positions in its events.
+	Cluster uuid.UUID `json:"cluster,omitzero"`
 	// Keyspaces are created if they are missing.
 	Keyspaces []schema.Keyspace `json:"keyspaces"`
 	// Replication replaces the factors of the keyspaces that are created, by datacenter. The

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/google/uuid"
+
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
@@ -76,8 +78,21 @@ func (s *Service) name(ctx context.Context, req *protocol.RestoreRequest, found 
 		if errors.As(err, new(*schema.ExistsError)) {
 			err = errChanged
 		}
-		return next, err
+		if err != nil {
+			return next, err
+		}
+		return withReturns(next, found.steps, req.Cluster, s.Catalog.View().Cluster), nil
 	})
+}
+
+// withReturns lets tails go back for the events among the tables that have just got their names.
+func withReturns(s schema.Schema, steps []step, backedUp, here uuid.UUID) schema.Schema {
+	for _, st := range steps {
+		if st.unnamed() {
+			s = s.WithRestoredReturn(st.ID, schema.RefOf(backedUp, st.table.Definition.ID), schema.RefOf(here, st.holder))
+		}
+	}
+	return s
 }
 
 // untoldWarning warns of members that may go on serving the tables that the restore has replaced. Those

@@ -176,9 +176,12 @@ func (s *Store) count(ctx context.Context, row *Row, parts []int, limit time.Dur
 }
 
 func (s *Store) backlogOf(state *group.State, parts []int, limit time.Duration) (*backlog.Backlog, error) {
-	events, err := rows.Table(s.Catalog.View(), schema.EventsTable)
+	view := s.Catalog.View()
+	events, err := rows.Table(view, schema.EventsTable)
 	if err != nil {
 		return nil, err
 	}
-	return &backlog.Backlog{Source: s.Coordinator, Events: events, Group: state, Parts: parts, Now: s.Now(), Deadline: time.Now().Add(limit)}, nil
+	return &backlog.Backlog{
+		Source: s.Coordinator, Events: events, Returned: view.EventSource(), Group: state, Parts: parts, Now: s.Now(), Deadline: time.Now().Add(limit),
+	}, nil
 }

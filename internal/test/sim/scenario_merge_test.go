@@ -276,8 +276,8 @@ func TestMergeNeedsEveryCopy(t *testing.T) {
 	})
 }
 
-// TestMergeOfEvents: a running consumer gets the last events, which it had not read, and not the
-// history. Deleted streams stay deleted, and an erasure does not wait for the undo window.
+// TestMergeOfEvents: events keep their ingest times, and TestConsumersGetEventsThatReturn has cursors
+// go back for them. Deleted streams stay deleted, and an erasure does not wait for the undo window.
 func TestMergeOfEvents(t *testing.T) {
 	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -322,7 +322,7 @@ func TestMergeOfEvents(t *testing.T) {
 		s.collect(0, 1, 2)
 		receives(0)
 		s.merge("dunlin.events", 0)
-		receives(1)
+		receives(0)
 		s.shows(wire.One, "SELECT stream FROM dunlin.events", "history", "history", "unread", "since")
 		s.awaitErased(deleted.Timestamp, secrets)
 		tail.After = 0

@@ -221,10 +221,11 @@ func (c *copier) addRow(tok token.Token, partition []byte, r *coordinator.Row) (
 	}
 	c.rows++
 	c.value = r.Row.Append(c.value[:0])
-	// New ingest times would send running consumers the whole history again. But the last events
-	// went offline before consumers had read them, and their cursors have moved on.
+	// New ingest times would send running consumers the whole history again: their cursors go back
+	// instead (schema.Return). Until they can, the last events get new ones, since no consumer had read them.
 	unread := c.lineage.Source().Offline.Since.Add(-tailLag).UnixMicro()
-	if !target.AppendOnly || r.Row.LastPlace(record.Never) < unread {
+	cursorsGoBack := c.write.View().Features >= schema.FeatureLateEvents
+	if !target.AppendOnly || cursorsGoBack || r.Row.LastPlace(record.Never) < unread {
 		_, err = c.write.AddIngested(target, tok, c.key, c.value)
 		return err
 	}

@@ -13,9 +13,13 @@ import (
 // sizeMax is far above the cursors of all workers together.
 const sizeMax = 1 << 20
 
+// selectionLabel begins a file's second line. A file without that line suits any tail, until that saves.
+const selectionLabel = "\nselection: "
+
 // load returns the cursor in a file; empty: the file does not exist. A file that holds anything
-// else is refused: starting over would skip events, and saving would destroy that file.
-func load(path string) (string, error) {
+// else is refused: starting over would skip events, and saving would destroy that file. So is the
+// file of another selection, whose tail has passed this one's events.
+func load(path, selection string) (string, error) {
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -31,22 +35,26 @@ func load(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	cursor := strings.TrimSpace(string(content))
-	if cursor == "" || strings.ContainsFunc(cursor, unicode.IsControl) {
+	cursor, recorded, hasSelection := strings.Cut(strings.TrimSpace(string(content)), selectionLabel)
+	cursor = strings.TrimSpace(cursor)
+	if cursor == "" || strings.ContainsFunc(cursor+recorded, unicode.IsControl) {
 		return "", fmt.Errorf("%s does not hold one cursor: write a time or a watermark into the file, or remove the file to start at --after", path)
+	}
+	if hasSelection && recorded != selection {
+		return "", fmt.Errorf("%s belongs to a tail of %s, and would make this tail of %s skip events: give each tail its own file", path, recorded, selection)
 	}
 	return cursor, nil
 }
 
 // store replaces the file, and keeps its permissions. After a crash or a power cut the file has the
 // old cursor or the new one.
-func store(path, cursor string, sync func(*os.File) error) error {
+func store(path, cursor, selection string, sync func(*os.File) error) error {
 	dir := filepath.Dir(path)
 	next, err := os.CreateTemp(dir, "."+filepath.Base(path)+".")
 	if err != nil {
 		return err
 	}
-	_, err = next.WriteString(cursor + "\n")
+	_, err = next.WriteString(cursor + selectionLabel + selection + "\n")
 	err = errors.Join(err, copyMode(path, next), sync(next), next.Close())
 	if err == nil {
 		err = os.Rename(next.Name(), path)

@@ -26,16 +26,16 @@ func startTail(t *testing.T, failing string) *watchedTail {
 	out, err := os.Create(filepath.Join(t.TempDir(), "events"))
 	must(t, err)
 	t.Cleanup(func() { must(t, out.Close()) })
-	k, err := Open(path, out, 0)
+	k, err := Open(path, "all", out, 0)
 	must(t, err)
 
 	w := &watchedTail{Keeper: k}
 	k.sync = func(f *os.File) error {
 		kind := "directory"
 		if content, err := os.ReadFile(f.Name()); err == nil {
-			kind = "file with " + strings.TrimSpace(string(content))
+			kind = "file with " + strings.TrimSuffix(strings.TrimSpace(string(content)), selectionLabel+"all")
 		}
-		saved, err := load(path)
+		saved, err := load(path, "all")
 		must(t, err)
 		w.syncs = append(w.syncs, fmt.Sprintf("%s, at cursor %s", kind, saved))
 		if kind == failing {
@@ -66,7 +66,7 @@ func TestAFailedSyncKeepsTheOldCursor(t *testing.T) {
 		if err := w.Mark(t.Context(), "2"); err == nil {
 			t.Errorf("the failed sync of the %s is not reported", failing)
 		}
-		if saved, err := load(w.path); saved != "1" {
+		if saved, err := load(w.path, "all"); saved != "1" {
 			t.Errorf("after the failed sync of the %s, the cursor is %q: %v", failing, saved, err)
 		}
 	}
@@ -74,7 +74,7 @@ func TestAFailedSyncKeepsTheOldCursor(t *testing.T) {
 
 // The other tests replace the sync. Linux refuses to sync a pipe, which shows that this one is real.
 func TestSyncReachesTheSystem(t *testing.T) {
-	k, err := Open(filepath.Join(t.TempDir(), "cursor"), io.Discard, 0)
+	k, err := Open(filepath.Join(t.TempDir(), "cursor"), "all", io.Discard, 0)
 	must(t, err)
 	r, w, err := os.Pipe()
 	must(t, err)

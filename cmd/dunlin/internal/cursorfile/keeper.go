@@ -20,10 +20,11 @@ var errConsumerGone = errors.New("the consumer has closed the pipe")
 
 // Keeper decides when a watermark is saved.
 type Keeper struct {
-	path  string
-	saved string // what the file holds
-	idle  time.Duration
-	sync  func(*os.File) error // tests watch the syncs
+	path      string
+	selection string
+	saved     string // what the file holds
+	idle      time.Duration
+	sync      func(*os.File) error // tests watch the syncs
 
 	// The output is one of these, or else a terminal, where printed events are safe.
 	file, pipe *os.File
@@ -33,17 +34,18 @@ type Keeper struct {
 	readAt  time.Time // when the consumer read the last of those
 }
 
-// Open reads a cursor file, which need not exist, for a tail that writes to out. The last events
-// that a consumer has read count as processed after idle; with 0, only when it reads later ones.
-func Open(path string, out io.Writer, idle time.Duration) (*Keeper, error) {
+// Open reads a cursor file, which need not exist, for a tail that writes to out. selection is one
+// line that says which events the tail selects. The last events that a consumer has read count as
+// processed after idle; with 0, only when it reads later ones.
+func Open(path, selection string, out io.Writer, idle time.Duration) (*Keeper, error) {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target // a rename would replace the link
 	}
-	saved, err := load(path)
+	saved, err := load(path, selection)
 	if err != nil {
 		return nil, err
 	}
-	k := &Keeper{path: path, saved: saved, idle: idle, sync: (*os.File).Sync}
+	k := &Keeper{path: path, selection: selection, saved: saved, idle: idle, sync: (*os.File).Sync}
 	f, ok := out.(*os.File)
 	if !ok {
 		return k, nil
@@ -127,7 +129,7 @@ func (k *Keeper) save(cursor string) error {
 	if cursor == "" || cursor == k.saved {
 		return nil
 	}
-	if err := store(k.path, cursor, k.sync); err != nil {
+	if err := store(k.path, cursor, k.selection, k.sync); err != nil {
 		return fmt.Errorf("save the cursor in %s: %w", k.path, err)
 	}
 	k.saved = cursor

@@ -33,11 +33,11 @@ func TestNothingIsSavedThatTheConsumerMayLose(t *testing.T) {
 			must(t, err)
 			defer out.Close()
 			path := filepath.Join(t.TempDir(), "cursor")
-			k, err := Open(path, out, time.Hour)
+			k, err := Open(path, "all", out, time.Hour)
 			must(t, err)
 			expect := func(when, want string) {
 				t.Helper()
-				if got, err := load(path); got != want || err != nil {
+				if got, err := load(path, "all"); got != want || err != nil {
 					t.Fatalf("%s: the file has %q, want %q: %v", when, got, want, err)
 				}
 			}
@@ -89,7 +89,7 @@ func TestOtherFilesAreRefused(t *testing.T) {
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
 	}
 	for _, path := range paths {
-		if _, err := Open(path, io.Discard, 0); err == nil {
+		if _, err := Open(path, "all", io.Discard, 0); err == nil {
 			t.Errorf("%s is taken for a cursor file", path)
 		}
 	}

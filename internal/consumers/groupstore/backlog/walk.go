@@ -57,9 +57,11 @@ type Source interface {
 type Backlog struct {
 	Source Source
 	Events *schema.TableView
-	Group  *group.State
-	Parts  []int // indexes into Group.Parts
-	Now    time.Time
+	// Returned sets back the cursors that have passed events in their absence.
+	Returned schema.EventSource
+	Group    *group.State
+	Parts    []int // indexes into Group.Parts
+	Now      time.Time
 	// Deadline is checked between pages. A context's deadline would count as a read that timed out.
 	Deadline time.Time
 
@@ -120,7 +122,7 @@ func (b *Backlog) spans(index int) ([]cursor.Span, error) {
 		return nil, err
 	}
 	part := cursor.Part{Number: index + 1, Of: len(b.Group.Parts)}
-	c, err = cursor.Continue(part, part.Ranges(), []cursor.Cursor{c})
+	c, err = cursor.Continue(part, part.Ranges(), []cursor.Cursor{c.Follow(b.Returned)})
 	return c.Spans, err
 }
 

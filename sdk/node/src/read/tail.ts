@@ -28,6 +28,7 @@ export interface TailOptions extends CallOptions {
    * begins. If the first connection fails, the tail may also have events of the second before.
    */
   after?: Time | undefined;
+  /** `each_quorum` by default. A level below `quorum` can miss events. */
   r?: Level | undefined;
   /** Gets the failures after which the tail reconnects. */
   onError?: ((error: DunlinError) => unknown) | undefined;

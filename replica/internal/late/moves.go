@@ -1,0 +1,64 @@
+package late
+
+import (
+	"encoding/binary"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/wire"
+)
+
+// movesKey holds moves in the meta store: for each range, fingerprint u64 | time u64.
+const movesKey = "late/moves"
+
+// moves says since when each range of events has had its present replicas. For earlier ingest times
+// their testimony proves nothing, because tails have read other replicas.
+type moves struct {
+	seen   *schema.View // nil: nothing is loaded
+	ranges [token.Ranges]move
+}
+
+type move struct {
+	replicas uint64        // a fingerprint
+	since    hlc.Timestamp // when this node first saw them, which is late enough
+}
+
+// follow takes account of a view.
+func (m *moves) follow(meta *storage.Meta, v *schema.View, now hlc.Timestamp) error {
+	placement, ok := v.PlacementOf(schema.BuiltinKeyspace)
+	if m.seen == v || !ok {
+		return nil
+	}
+	if m.seen == nil {
+		stored, _, err := meta.Get(movesKey)
+		if err != nil {
+			return err
+		}
+		for id, d := 0, (wire.Decoder{B: stored}); id < token.Ranges && len(d.B) > 0; id++ {
+			m.ranges[id] = move{d.Uint64(), hlc.Timestamp(d.Uint64())}
+		}
+	}
+	next := m.ranges
+	var encoded []byte
+	for id := range token.RangeID(token.Ranges) {
+		var replicas uint64
+		for _, member := range v.Ring.Current(placement, id) {
+			replicas += xxhash.Sum64(v.Ring.Member(member).ID[:])
+		}
+		if replicas != next[id].replicas {
+			next[id] = move{replicas, now}
+		}
+		encoded = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(encoded, replicas), uint64(next[id].since))
+	}
+	if next != m.ranges {
+		if err := meta.Set(movesKey, encoded); err != nil {
+			return err
+		}
+	}
+	m.seen, m.ranges = v, next
+	return nil
+}
