@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -10,11 +11,48 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// EraseStream deletes a stream as DeleteStream does, and returns when that was, for Erased.
-func (c *Client) EraseStream(ctx context.Context, stream, level string) (at int64, err error) {
+// erasureBeginning is the timestamp of an erasure.
+type erasureBeginning struct {
+	At       int64 `json:"at"`
+	Complete bool  `json:"complete"` // At covers what any member has acknowledged
+}
+
+// beginErasure asks all members for an erasure's timestamp. Its scope has a stream, a prefix or neither. Until
+// all members run a release after 0.7, only one node's clock is known.
+func (c *Client) beginErasure(ctx context.Context, scope map[string]string) (erasureBeginning, error) {
+	began, err := parsed[erasureBeginning](c.postErasure(ctx, "begin", "", scope))
+	p, refused := errors.AsType[*Problem](err)
+	switch {
+	case refused && (p.Status == http.StatusNotFound || p.Status == http.StatusNotImplemented):
+		began.At, _, err = c.timestamp(ctx, nil)
+	case err == nil && began.At == 0:
+		err = errForeignSuccess
+	}
+	return began, err
+}
+
+// erasureDelete is the request that deletes a stream with an erasure's timestamp.
+func erasureDelete(stream, level string, at int64) *request {
 	path, query := streamPath("", stream)
 	setLevel(query, "w", level)
-	a, err := parsed[Appended](c.do(ctx, &request{method: http.MethodDelete, path: path, query: query, stamped: true}))
+	header := map[string]string{"Dunlin-Timestamp": strconv.FormatInt(at, 10)}
+	return &request{method: http.MethodDelete, path: path, query: query, header: header, pinned: true}
+}
+
+// EraseStream deletes all that was written to a stream before the call, and returns the timestamp of that
+// deletion, for Erased. Unlike DeleteStream, it also covers what only one replica has.
+func (c *Client) EraseStream(ctx context.Context, stream, level string) (at int64, err error) {
+	began, err := c.beginErasure(ctx, map[string]string{"stream": stream})
+	if err != nil {
+		return 0, err
+	}
+	r := erasureDelete(stream, level, began.At)
+	response, err := c.do(ctx, r)
+	if err == nil && !began.Complete && r.superseded > 0 { // perhaps by a member that did not respond at first
+		r.rewriteAbove(r.superseded)
+		response, err = c.do(ctx, r)
+	}
+	a, err := parsed[Appended](response, err)
 	return a.Timestamp, err
 }
 
@@ -38,7 +76,7 @@ func (c *Client) erased(ctx context.Context, path string, query url.Values, at i
 type PrefixErasure struct {
 	Prefix  string   `json:"prefix"`
 	Streams []string `json:"streams"`
-	At      int64    `json:"at"` // a timestamp from before the streams were listed
+	At      int64    `json:"at"` // covers all that was written before the streams were listed
 }
 
 // PlanErasure lists the streams with a prefix of which any member stores anything, also those that
@@ -46,10 +84,11 @@ type PrefixErasure struct {
 // members respond.
 func (c *Client) PlanErasure(ctx context.Context, prefix string) (PrefixErasure, error) {
 	e := PrefixErasure{Prefix: prefix, Streams: []string{}}
-	var err error
-	if e.At, _, err = c.timestamp(ctx, nil); err != nil {
+	began, err := c.beginErasure(ctx, map[string]string{"prefix": prefix})
+	if err != nil {
 		return e, err
 	}
+	e.At = began.At
 	type list struct {
 		Streams []string `json:"streams"`
 		Next    *string  `json:"next"`
@@ -82,10 +121,7 @@ func (c *Client) ErasePrefix(ctx context.Context, e PrefixErasure, level string)
 			break
 		}
 		workers.Go(func() error {
-			path, query := streamPath("", stream)
-			setLevel(query, "w", level)
-			header := map[string]string{"Dunlin-Timestamp": strconv.FormatInt(e.At, 10)}
-			if _, err := c.do(running, &request{method: http.MethodDelete, path: path, query: query, header: header}); err != nil {
+			if _, err := c.do(running, erasureDelete(stream, level, e.At)); err != nil {
 				return fmt.Errorf("stream %q: %w", stream, err)
 			}
 			return nil

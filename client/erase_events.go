@@ -43,11 +43,11 @@ type erasureRequest struct {
 // kept for undo. It changes nothing, and fails unless all members respond. The node refuses a query
 // with a mistake that widens it: see ReasonWideErasure.
 func (c *Client) PlanEventErasure(ctx context.Context, s EventSelection, limit int) (EventErasure, error) {
-	began, _, err := c.timestamp(ctx, nil)
+	began, err := c.beginErasure(ctx, map[string]string{})
 	if err != nil {
 		return EventErasure{}, err
 	}
-	e := EventErasure{EventSelection: s, Began: began}
+	e := EventErasure{EventSelection: s, Began: began.At}
 	type matchPage struct {
 		Matches    []StoredMatch    `json:"matches"`
 		Unsearched []Waiting        `json:"unsearched"`

@@ -28,6 +28,7 @@ type request struct {
 	header       map[string]string
 	body         []byte
 	stamped      bool // a write with one timestamp for all its attempts
+	pinned       bool // a write whose header has a timestamp that must not change
 	appends      bool // events, whether stamped or not
 	inDoubt      bool // an attempt has failed that may have written
 	clock        bool // a question for the time: nothing else of the answer counts
@@ -160,7 +161,7 @@ func (c *Client) failOver(ctx context.Context, r *request) (*answer, error) {
 // refusal covers only its own attempt: the one before may have been applied, and its response lost.
 // A 500 or a proxy's error leaves its own attempt in doubt, although its body does not say so.
 func (r *request) keepDoubt(err error) error {
-	if !r.stamped && !r.appends && r.rewrite == nil {
+	if !r.stamped && !r.pinned && !r.appends && r.rewrite == nil {
 		return err
 	}
 	r.inDoubt = r.inDoubt || mayHaveApplied(err)

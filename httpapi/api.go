@@ -69,8 +69,9 @@ type Env struct {
 	Panics *panics.Guard
 }
 
-// Erasure tells who may still have on disk what was deleted: *survey.Surveyor.
+// Erasure gives an erasure its timestamp, and tells who may still have on disk what was deleted: *survey.Surveyor.
 type Erasure interface {
+	Begin(ctx context.Context, s survey.Scope) (survey.Beginning, error)
 	Erased(ctx context.Context, d survey.Deleted) ([]survey.Waiting, error)
 }
 

@@ -147,7 +147,7 @@ func (a *API) checkErasure(w *answer, r *http.Request) error {
 	return w.erasure(waiting)
 }
 
-// readErasure checks what all three routes need, and decodes the body. It refuses unknown fields: a
+// readErasure checks what all routes of /v1/erasure need, and decodes the body. It refuses unknown fields: a
 // misspelled "from" would widen the erasure to all times.
 func (a *API) readErasure(w *answer, r *http.Request, into any) error {
 	if v := a.env.View(); a.env.Matches == nil || (v != nil && v.Features < schema.FeatureEventErasure) {
@@ -193,7 +193,7 @@ func (a *API) selectErasure(w *answer, q erasureQuery) (survey.Selection, *logql
 	case !s.From.Before(s.To):
 		return s, nil, problem.BadInput("from", "is not before to")
 	case s.Began < earliestBegin:
-		return s, nil, problem.BadInput("began", "must be the Dunlin-Clock of a response from before the search")
+		return s, nil, problem.BadInput("began", "must be the value of at from /v1/erasure/begin, in microseconds")
 	}
 	return s, program, w.allowedToErase(scopesOf(streamsOfErasure(program)), access.Read, access.Write)
 }

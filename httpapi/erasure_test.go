@@ -15,6 +15,7 @@ import (
 const (
 	erasureSearch = "POST /v1/erasure/search"
 	erasureDelete = "POST /v1/erasure/delete"
+	erasureBegin  = "POST /v1/erasure/begin"
 	erasureCheck  = "POST /v1/erasure/check"
 
 	erasedID = "5bb8c44c-e712-11f1-8080-80809253c8f0"
@@ -48,6 +49,7 @@ func deleteBody(table uint32, stream, id string, timestamp int64) string {
 }
 
 func (f *front) tourErasure() {
+	f.want(f.do(erasureBegin, `{"stream":"s"}`, jsonType), 200)
 	f.want(f.do(erasureSearch, searchBody(`{stream="s"}`, ""), jsonType), 200)
 	f.want(f.do(erasureDelete, deleteBody(schema.EventsTable, "s", erasedID, 1), jsonType), 200)
 	f.want(f.do(erasureCheck, checkBody(`{stream="s"}`), jsonType), 200)
@@ -56,6 +58,7 @@ func (f *front) tourErasure() {
 // checkErasureRoute is TestEveryRouteHasItsRight for routes whose bodies name the streams.
 func checkErasureRoute(f *front, pattern string, logins map[string]string) {
 	body := map[string]string{
+		erasureBegin:  `{"prefix":"s"}`,
 		erasureSearch: searchBody(`{stream="s"}`, ""),
 		erasureDelete: deleteBody(schema.EventsTable, "s", erasedID, 1),
 		erasureCheck:  checkBody(`{stream="s"}`),

@@ -363,7 +363,7 @@ paths:
       description: |
         Lists every stream of which any member stores anything, in `dunlin.events` or in its copies that are kept for undo, including deleted streams.
         The status is 503 unless all members respond. It needs `write` and `read` on the prefix.
-        To erase a prefix, take the `Dunlin-Clock` of a response, then list the streams, delete each with that value as `Dunlin-Timestamp`, and poll `/v1/prefix/erased`.
+        To erase a prefix, take `at` from `/v1/erasure/begin`, then list the streams, delete each with that value as `Dunlin-Timestamp`, and poll `/v1/prefix/erased`.
       parameters:
         - {$ref: "#/components/parameters/erasePrefix"}
         - {name: after, in: query, description: "`next` from the previous page", schema: {type: string}}
@@ -393,6 +393,43 @@ paths:
         - {$ref: "#/components/parameters/erasePrefix"}
         - {name: at, in: query, required: true, description: "the `Dunlin-Timestamp` of the deletes", schema: {type: integer}}
       responses: *waiting
+  /v1/erasure/begin:
+    post:
+      operationId: beginErasure
+      tags: [streams]
+      summary: Get the timestamp of an erasure from all members.
+      description: |
+        The timestamp covers each member's clock, and each event that a member stores of the stream or the prefix. The route changes nothing.
+        Send `at` as the `Dunlin-Timestamp` of the erasure's deletes, and ignore their `Dunlin-Superseded` if `complete` is true.
+        For an erasure by a query, send `{}`, and use `at` as `began`.
+
+        The `Dunlin-Clock` of any response can serve instead, and must while the status is 501, during an upgrade from 0.7.
+        The erasure then spares what was written after that node's time, which is behind if the node was paused.
+
+        A stream needs `write`, and a prefix `write` and `read`. Except for a stream, the status is 503 unless all members respond.
+        It is 409 if an event's timestamp is more than `clock.max_skew` ahead of all clocks.
+      parameters: [{$ref: "#/components/parameters/tenant"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                stream: {type: string}
+                prefix: {type: string, description: not together with `stream`}
+      responses:
+        "200":
+          description: The erasure's timestamp.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [at, complete]
+                properties:
+                  at: {type: integer, description: microseconds since 1970}
+                  complete: {type: boolean, description: all members have responded}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/erasure/search:
     post:
       operationId: searchErasure
@@ -419,7 +456,7 @@ paths:
                 query: {type: string, description: a LogQL log query}
                 from: {type: string, description: "RFC 3339, inclusive; all times count without it"}
                 to: {type: string, description: "RFC 3339, exclusive"}
-                began: {type: integer, description: "the `Dunlin-Clock` of a response from before the first page"}
+                began: {type: integer, description: "`at` from `/v1/erasure/begin`, taken before the first page"}
                 cursor: {type: string, description: "`next` from the previous page"}
       responses:
         "200":

@@ -21,6 +21,7 @@ var bodyRoutes = []string{
 	"POST " + pushPath,
 	"POST /v1/erasure/search",
 	"POST /v1/erasure/delete",
+	"POST /v1/erasure/begin",
 	"POST /v1/erasure/check",
 	readManyRoute,
 	"PUT /v1/kv/{bucket}/{key}",

@@ -40,6 +40,7 @@ func (a *API) routes() []route {
 		{"GET /v1/streams", need{access.Read, prefix}, a.getStreams},
 		{"GET /v1/prefix/streams", need{access.Write, prefix}, a.getStoredStreams},
 		{"GET /v1/prefix/erased", need{access.Write, prefix}, a.getPrefixErased},
+		{"POST /v1/erasure/begin", need{access.Write, selected}, a.beginErasure},
 		{"POST /v1/erasure/search", need{access.Read, selected}, a.searchErasure},
 		{"POST /v1/erasure/delete", need{access.Write, selected}, a.deleteErasure},
 		{"POST /v1/erasure/check", need{access.Read, selected}, a.checkErasure},

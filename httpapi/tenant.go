@@ -15,6 +15,7 @@ import (
 var filteringRoutes = append([]string{
 	"GET /v1/streams",
 	"GET /v1/events",
+	"POST /v1/erasure/begin", // it refuses a stream or a prefix that the tenant hides
 	"POST /v1/erasure/search",
 	"POST /v1/erasure/delete",
 	"POST /v1/erasure/check",

@@ -9,6 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/antientropy"
 	"github.com/dunlindb/dunlin/hinted"
+	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 	"github.com/dunlindb/dunlin/node/internal/custody"
 	"github.com/dunlindb/dunlin/ring"
@@ -68,7 +69,14 @@ func (n *Node) openSurvey() (err error) {
 		Self:   n.catalog.Self(), View: n.catalog.View, Store: n.replica, Names: n.replica, Wipe: n.engine.Wipe, Horizon: n.Horizon, Blocked: n.purgeBlocked, Ask: n.transport.ControlTo,
 		WindowSizes: n.engine.WindowSizes, Disk: n.disk, Synopses: n.engine.BackfillSynopses, Undelivered: n.custody.UndeliveredUntil,
 		Events: n.replica,
-		Alone:  &survey.Alone{DropHidden: n.replica.DropHidden, Lag: n.cfg.AntiEntropy.PurgeLag, Now: n.clock.Physical},
+		Timestamps: &survey.Timestamps{
+			Clock:   func() hlc.Timestamp { return n.coordinator.Clock() }, // which is built later
+			MaxSkew: n.cfg.Clock.MaxSkew,
+			Newest: func(ctx context.Context, q storage.NewestRequest) (storage.NewestWrite, error) {
+				return q.Run(ctx, n.engine)
+			},
+		},
+		Alone: &survey.Alone{DropHidden: n.replica.DropHidden, Lag: n.cfg.AntiEntropy.PurgeLag, Now: n.clock.Physical},
 	})
 	return err
 }

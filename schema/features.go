@@ -97,6 +97,8 @@ const (
 	// FeatureWriteOrder is the first level after release 0.7. It lets a replica's acknowledgement name a
 	// newer timestamp that the replica holds.
 	FeatureWriteOrder FeatureLevel = 10
+	// FeatureErasureTimestamps lets a node ask all members for the timestamp of an erasure. It is the same level.
+	FeatureErasureTimestamps = FeatureWriteOrder
 )
 
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,

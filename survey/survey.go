@@ -44,6 +44,8 @@ type Env struct {
 	Names NameStore
 	// Events serves erasures by a query. Nil: this node takes no part, and so none succeeds.
 	Events EventStore
+	// Timestamps serves Begin. Nil: this node takes no part, and must not be asked to begin an erasure.
+	Timestamps *Timestamps
 	// Wipe returns when no file has what was deleted from some spans: storage.Engine's.
 	Wipe func(ctx context.Context, spans []storage.Span) error
 	// WindowSizes estimates the windows of a table below one: storage.Engine's. Nil: this node
@@ -109,6 +111,8 @@ type question struct {
 	// These need schema.FeatureEventErasure.
 	Matches        *matchQuestion  `json:"matches,omitempty"`
 	DeletedMatches *DeletedMatches `json:"deleted_matches,omitempty"`
+
+	Begin *beginQuestion `json:"begin,omitempty"` // needs schema.FeatureErasureTimestamps
 }
 
 // ask puts a question to all members, this one too.
@@ -139,46 +143,31 @@ func (k *Surveyor) Answer(ctx context.Context, body []byte) ([]byte, error) {
 		return nil, fmt.Errorf("survey: the request cannot be read: %w", err)
 	case q.Deleted != nil:
 		return json.Marshal(k.look(ctx, *q.Deleted))
+	case q.Begin != nil && k.env.Timestamps != nil:
+		return encoded(k.localBegin(ctx, q.Begin))
 	case q.DeletedPrefix != nil && k.env.Names != nil:
 		return json.Marshal(k.lookAtPrefix(*q.DeletedPrefix))
 	case q.DeletedMatches != nil && k.env.Events != nil:
 		return json.Marshal(k.lookAtMatches(*q.DeletedMatches))
 	case q.Matches != nil && k.env.Events != nil:
-		page, err := k.localMatches(ctx, q.Matches)
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(page)
+		return encoded(k.localMatches(ctx, q.Matches))
 	case q.Names != nil && k.env.Names != nil:
-		page, err := k.localNames(ctx, *q.Names)
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(page)
+		return encoded(k.localNames(ctx, *q.Names))
 	case q.Heavy != nil:
-		all, err := k.env.Store.Heaviest(ctx, q.Heavy.Table, q.Heavy.Written, q.Heavy.Most)
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(all)
+		return encoded(k.env.Store.Heaviest(ctx, q.Heavy.Table, q.Heavy.Written, q.Heavy.Most))
 	case q.Windows != nil && k.env.WindowSizes != nil:
-		sizes, err := k.env.WindowSizes(ctx, q.Windows.Table, q.Windows.Below)
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(sizes)
+		return encoded(k.env.WindowSizes(ctx, q.Windows.Table, q.Windows.Below))
 	case q.Disk != nil && k.env.Disk != nil:
-		disk, err := k.env.Disk(q.Disk.Tables)
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(disk)
+		return encoded(k.env.Disk(q.Disk.Tables))
 	case q.Synopses != nil && k.env.Synopses != nil:
-		member, err := k.env.Synopses(q.Synopses.Rate)
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(member)
+		return encoded(k.env.Synopses(q.Synopses.Rate))
 	}
 	return nil, errors.New("survey: the request has an unsupported version")
+}
+
+func encoded[A any](answer A, err error) ([]byte, error) {
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(answer)
 }

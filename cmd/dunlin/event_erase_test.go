@@ -18,6 +18,13 @@ func TestEventEraseKeepsNanoseconds(t *testing.T) {
 	id := event.LineID(time.Date(2026, 3, 14, 0, 0, 0, 0, time.UTC), 42<<25, 0)
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
+		if r.URL.Path == "/v1/erasure/begin" {
+			fmt.Fprint(w, `{"at":1773468046000000,"complete":true}`)
+			return
+		}
+		if !bytes.Contains(body, []byte(`"began":1773468046000000`)) && r.Method == http.MethodPost {
+			t.Errorf("the search lacks the erasure's timestamp: %s", body)
+		}
 		if r.Method == http.MethodPost && !bytes.Contains(body, fmt.Appendf(nil, `"from":%q,"to":%q`, since, until)) {
 			t.Errorf("the search is %s", body)
 		}

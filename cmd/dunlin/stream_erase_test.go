@@ -38,7 +38,11 @@ func (n *erasingNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch path := r.URL.Path; {
 	case n.refuses[path] != 0:
 		w.WriteHeader(n.refuses[path])
+	case path == "/v1/erasure/begin":
+		n.timestamps = append(n.timestamps, "1773468046000000")
+		fmt.Fprint(w, `{"at":1773468046000000,"complete":true}`)
 	case r.Method == http.MethodDelete:
+		w.Header().Set("Dunlin-Superseded", "1773468047000000") // by a later append, which must stay
 		n.deleted = append(n.deleted, r.FormValue("stream"))
 		n.timestamps = append(n.timestamps, r.Header.Get("Dunlin-Timestamp"))
 		fmt.Fprintf(w, `{"timestamp":%s}`, r.Header.Get("Dunlin-Timestamp"))
@@ -60,6 +64,7 @@ func (n *erasingNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func TestStreamErase(t *testing.T) {
 	const unreadable, unlisted, unplanned = "/v1/stream/events", "/v1/streams", "/v1/prefix/streams"
+	const unbegun = "/v1/erasure/begin"
 	for _, c := range []struct {
 		line    string
 		refuses map[string]int
@@ -70,7 +75,10 @@ func TestStreamErase(t *testing.T) {
 		loud    string // is part of standard error
 	}{
 		{line: "web/a", deleted: "web/a", out: "web/a is deleted; use --wait"},
-		{line: "web/a --wait", deleted: "web/a", out: "web/a is gone from all disks, after 0s\n", loud: "--wait --at 17"},
+		{line: "web/a --wait", deleted: "web/a", out: "web/a is gone from all disks, after 0s\n", loud: "--wait --at 1773468046000000"},
+		{line: "web/a", refuses: map[string]int{unbegun: 409}, code: 1},
+		{line: "--prefix old/ --yes", refuses: map[string]int{unbegun: 404}, deleted: "old/a", out: "Deleted 1 stream"},
+		{line: "--prefix old/ --yes", refuses: map[string]int{unbegun: 501}, deleted: "old/a", out: "Deleted 1 stream"},
 		{line: "web/a --wait --at 1773468031000007", out: `Any events under exactly the name "web/a" up to the deletion are gone from all disks`},
 		{line: "s --wait --at 1773468031000007 -ojson", out: "{\n  \"stream\": \"s\",\n  \"at\": 1773468031000007,\n  \"erased\": true\n}\n"},
 		{line: "typo", deleted: "typo", out: `No events were visible under exactly the name "typo"`},

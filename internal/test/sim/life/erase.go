@@ -47,7 +47,30 @@ func (w *world) erasePrefix() {
 
 func (w *world) eraseTenant() {
 	w.lastBatch = nil // a retry would bring erased lines back
-	w.eraseAll(w.drawTenantPrefix())
+	prefix := w.drawTenantPrefix()
+	w.eraseAll(prefix)
+	w.beginErasure(prefix)
+}
+
+// beginErasure asks for an erasure's timestamp. The erasures of a life take the true time instead, which the
+// model can compare with its writes.
+func (w *world) beginErasure(prefix string) {
+	if w.settings.Release != 0 && !w.upgraded {
+		return
+	}
+	r := new(erasure).request("begin", map[string]any{"prefix": prefix})
+	r.needsAllMembers = true
+	got := w.send(r)
+	if got.status == http.StatusConflict { // a wrong clock has stamped an event
+		return
+	}
+	var began struct {
+		At       int64
+		Complete bool
+	}
+	if w.expect(got, http.StatusOK) && w.decode(got, got.body, &began) && (began.At == 0 || !began.Complete) {
+		w.violate(BrokenPromise, "the erasure of a prefix has no timestamp of all members: %s", got)
+	}
 }
 
 func (w *world) eraseAll(prefix string) {
