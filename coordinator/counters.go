@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -23,15 +22,13 @@ const (
 	incrementBytesMax = 256 << 10
 	// partitionsAtOnce is how many partitions of a write are incremented side by side.
 	partitionsAtOnce = 16
-	// deletionWaitMax is how long a deletion of counters waits for more replicas than its level needs.
-	deletionWaitMax = time.Second
 )
 
 // CommitCounters is Commit for a write to tables with counters (ADR 69). Each of its rows either
 // only deletes, or has cells whose values are amounts to add, as eight big-endian bytes.
 //
 // The increments of one partition are applied together, and at most once. Deletions follow the
-// increments, and so delete them too.
+// increments, and so delete them too. They need every replica, whatever the write's level.
 //
 // After a *quorum.TimeoutError any part of the write may be applied, and to repeat it may count
 // twice. After any other error nothing is: those of Commit and of its result, and *TooLargeError.
@@ -39,16 +36,23 @@ func (c *Coordinator) CommitCounters(ctx context.Context, w *Write) error {
 	if len(w.rows) == 0 {
 		return nil
 	}
-	updates, deletions, err := w.splitCounters()
+	updates, entries, err := w.splitCounters()
 	if err == nil {
 		err = w.available()
 	}
 	if err != nil {
 		return w.refuse(err)
 	}
+	var deletions *Write
+	if len(entries) > 0 {
+		if deletions, err = w.counterDeletions(entries); err != nil {
+			return w.refuse(err)
+		}
+		defer deletions.Release()
+	}
 	err = w.incrementAll(ctx, updates)
-	if err == nil && len(deletions) > 0 {
-		err = w.deleteCounters(ctx, deletions)
+	if err == nil && deletions != nil {
+		err = deletions.deleteCounters(ctx)
 		if err != nil && len(updates) > 0 {
 			err = mayBeApplied(err)
 		}
@@ -147,50 +151,38 @@ func (w *Write) increment(ctx context.Context, u *counterUpdate) error {
 	return nil
 }
 
-// deleteCounters writes deletions, and waits for all live replicas. A replica that has not heard of a
-// deletion adds later increments to a deleted shard, where they are lost. If a live replica fails or
-// is slow, a second attempt needs only the client's level.
-func (w *Write) deleteCounters(ctx context.Context, entries []byte) error {
-	attempt := func(allLive bool, deadline time.Time) error {
-		p, err := w.part(w.terms.view, entries)
-		if err != nil {
-			return err
-		}
-		defer p.Release()
-		p.terms.allLive, p.deadline = allLive, deadline
-		p.terms.strict = p.terms.level == quorum.All
-		if err := p.available(); err != nil {
-			return err
-		}
-		if err := p.admit(ctx); err != nil {
-			return err
-		}
-		p.send(ctx)
-		if err := p.result.Err(); err != nil {
-			return mayBeApplied(err)
-		}
-		return nil
+// counterDeletions returns the write of some deletions, if all their replicas are alive. Any replica may
+// lead the next increment, and one that had missed a deletion would add it to a deleted shard.
+//
+// Deletions are ordered, because a shard may have begun by a faster clock, or above an earlier tombstone.
+func (w *Write) counterDeletions(entries []byte) (*Write, error) {
+	p, err := w.part(w.terms.view, entries, w.ordered)
+	if err != nil {
+		return nil, err
 	}
-	if w.terms.level == quorum.All {
-		return attempt(true, w.deadline)
+	p.terms.level, p.terms.everyReplica, p.terms.strict = quorum.All, true, true
+	if err := p.available(); err != nil {
+		p.Release()
+		return nil, fmt.Errorf("a deletion of counters needs every replica, at any consistency level: %w", err)
 	}
-	first := attempt(true, time.Now().Add(min(time.Until(w.deadline)/2, deletionWaitMax)))
-	if first == nil {
-		return nil
-	}
-	err := attempt(false, w.deadline)
-	if err != nil && isTimeout(first) {
-		return mayBeApplied(err)
+	return p, nil
+}
+
+// deleteCounters commits the result of counterDeletions.
+func (w *Write) deleteCounters(ctx context.Context) error {
+	result, err := w.c.Commit(ctx, w)
+	if err == nil && result.Err() != nil {
+		return mayBeApplied(result.Err())
 	}
 	return err
 }
 
 // part returns a write of some entries, at least one, with the terms and times of w. It is w that
 // counts in the metrics.
-func (w *Write) part(view *schema.View, entries []byte) (*Write, error) {
+func (w *Write) part(view *schema.View, entries []byte, ordered bool) (*Write, error) {
 	p := w.c.takeWrite()
 	p.terms, p.internal = w.terms, true
-	p.terms.view = view
+	p.terms.view, p.ordered = view, ordered
 	p.receipt, p.timestamp, p.born, p.place = false, w.timestamp, w.born, w.place
 	p.start, p.deadline = w.start, w.deadline
 	err := p.addHeld(&wire.Group{Entries: entries})

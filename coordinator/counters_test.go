@@ -3,7 +3,6 @@ package coordinator
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -199,49 +198,45 @@ func TestIncrementFollowsTheCatalog(t *testing.T) {
 	}
 }
 
-func TestCounterDeletionWaitsForLiveReplicas(t *testing.T) {
+func TestCounterDeletionNeedsEveryReplica(t *testing.T) {
+	const delay = 1500 * time.Millisecond
 	deletion := kit.Rows.HeadEntry("p", record.Head{Deletion: record.Deletion{Timestamp: 10, Seconds: 1}})
 	for name, test := range map[string]struct {
 		third func(*node)
-		took  time.Duration
+		want  string
 	}{
-		"slow":    {func(n *node) { n.delay = 300 * time.Millisecond }, 300 * time.Millisecond},
-		"hanging": {func(n *node) { n.hangs = true }, deletionWaitMax},
-		"dead":    {func(n *node) { n.dead = true }, 0},
+		"slow":       {func(n *node) { n.delay = delay }, "ok"},
+		"hanging":    {func(n *node) { n.hangs = true }, "timeout"},
+		"overloaded": {func(n *node) { n.refuses = &wire.Verdict{Code: wire.Overloaded} }, "timeout"},
+		"dead":       {func(n *node) { n.dead = true }, "unavailable"},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			cl := newCounterCluster(t)
-			cl.nodes[2].behave(test.third)
-			began := time.Now()
-			err := cl.commit(t, quorum.Quorum, deletion)
-			if got, want := fmt.Sprint(time.Since(began), err), fmt.Sprint(test.took, nil); got != want {
-				t.Errorf("a %s replica: %s, want %s", name, got, want)
-			}
-			cl.settle(t)
-		})
-	}
-}
-
-// The second replica is healthy, and the client's level does not need it.
-func TestCounterDeletionWaitsForAHealthyReplicaBesideAFailedOne(t *testing.T) {
-	const delay = 300 * time.Millisecond
-	deletion := kit.Rows.HeadEntry("p", record.Head{Deletion: record.Deletion{Timestamp: 10, Seconds: 1}})
-	for name, fail := range map[string]func(*node){
-		"dead":       func(n *node) { n.dead = true },
-		"overloaded": func(n *node) { n.refuses = &wire.Verdict{Code: wire.Overloaded} },
-	} {
-		for _, level := range []quorum.Level{quorum.One, quorum.LocalOne, quorum.Any} {
+		for _, level := range []quorum.Level{quorum.Any, quorum.LocalOne, quorum.Quorum, quorum.All} {
 			synctest.Test(t, func(t *testing.T) {
 				cl := newCounterCluster(t)
-				cl.nodes[1].behave(func(n *node) { n.delay = delay })
-				cl.nodes[2].behave(fail)
+				cl.nodes[2].behave(test.third)
 				began := time.Now()
 				err := cl.commit(t, level, deletion)
-				if took := time.Since(began); err != nil || took != delay {
-					t.Errorf("at %s beside a %s replica: %v after %v, want %v", level, name, err, took, delay)
+				if took := time.Since(began); outcomeKind(err) != test.want || (err == nil && took != delay) {
+					t.Errorf("at %s with a %s replica: %v after %v, want %s", level, name, err, took, test.want)
 				}
 				cl.settle(t)
 			})
 		}
 	}
+}
+
+// Drivers repeat a batch after Unavailable, so none of its increments may be applied.
+func TestBatchWhoseDeletionIsUnavailableAppliesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl := newCounterCluster(t)
+		cl.nodes[2].dead = true
+		deletion := kit.Rows.HeadEntry("q", record.Head{Deletion: record.Deletion{Timestamp: 10, Seconds: 1}})
+		err := cl.commit(t, quorum.One, addOne("p"), deletion)
+		if few, ok := errors.AsType[*quorum.UnavailableError](err); !ok || few.Sent || few.Need != 3 || few.Alive != 2 {
+			t.Errorf("%v, want 2 of 3 replicas and nothing sent", err)
+		}
+		if applies := cl.settle(t); cl.asked.Load() > 0 || slices.Max(applies) > 0 {
+			t.Errorf("%d leaders were asked, and the replicas were sent %v groups", cl.asked.Load(), applies)
+		}
+	})
 }

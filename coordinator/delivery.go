@@ -267,13 +267,14 @@ func (d *delivery) reach(g *group) (can quorum.Replicas, err error) {
 	if err != nil {
 		return 0, d.impossible(g, err)
 	}
-	var live quorum.Replicas
+	if d.terms.everyReplica {
+		g.sets = append(g.sets[:0], quorum.Set{Members: quorum.First(len(g.members)), Need: len(g.members)})
+	}
 	for tag, member := range g.members {
 		if d.alive(member) {
-			live.Add(tag)
+			can.Add(tag)
 		}
 	}
-	can = live
 	if !g.sets.Reached(can) {
 		can = d.chooseHintHosts(g, can)
 	}
@@ -281,9 +282,6 @@ func (d *delivery) reach(g *group) (can quorum.Replicas, err error) {
 		err.Sent = d.terms.retried
 		d.c.blameHanging(err, d.terms.view.Ring, g.members)
 		return 0, err
-	}
-	if d.terms.allLive {
-		g.sets = append(g.sets, quorum.Set{Members: live, Need: live.Len()})
 	}
 	return can, nil
 }

@@ -109,8 +109,7 @@ func (g *group) Done(tag uint32, v wire.Verdict) {
 		g.stale.note(g.replica(tag), v)
 	}
 	sample := g.timeResponse(tag)
-	waits := outcome == quorum.Open || d.terms.allLive && slices.Contains(g.codes, codePending)
-	decides := !waits && !g.decided
+	decides := outcome != quorum.Open && !g.decided
 	g.decided = g.decided || decides
 	g.mu.Unlock()
 	if decides {

@@ -50,7 +50,7 @@ func (w *Write) lead(ctx context.Context, u *counterUpdate) (shards *Write, err 
 
 // shardsOf makes a write of a leader's response.
 func (w *Write) shardsOf(leader ring.NodeID, view *schema.View, entries []byte) (*Write, error) {
-	shards, err := w.part(view, entries)
+	shards, err := w.part(view, entries, false) // a shard keeps its timestamp
 	if err != nil {
 		return nil, mayBeApplied(err)
 	}

@@ -102,7 +102,6 @@ type terms struct {
 	timeout time.Duration
 	sloppy  bool
 	strict  bool // hints never count toward the level, even if the table is sloppy
-	allLive bool // beyond its level, it needs every live replica, and waits for all of them even if one fails
 	whole   bool
 	expires bool   // it starts a TTL: a replica may refuse it for that, and so it shares no group with others
 	retried bool   // they were sent before: by an older catalog, or to the batch log
@@ -111,6 +110,10 @@ type terms struct {
 	// oldBorn is the accept time of hints that are appended again, and else 0. A delivery has the
 	// earliest of its writes, so a fence would refuse new writes along with these.
 	oldBorn hlc.Timestamp
+
+	// everyReplica makes the level ALL mean the replicas that exist, which are fewer than the replication
+	// factor in a small cluster.
+	everyReplica bool
 
 	storedOn ring.NodeID // a replica that has the rows already, and counts as having acknowledged them
 }

@@ -9,9 +9,13 @@ plant 'counters: a counted increment is reported as refused' \
   --test ./coordinator TestIncrementFailsAsATimeoutOnceItIsLed \
   --edit coordinator/counters.go 's/^\tif isTimeout(cause) {/\tif true {/'
 
-plant 'counters: a deletion stops waiting when one replica fails' \
-  --test ./coordinator TestCounterDeletionWaitsForAHealthyReplicaBesideAFailedOne \
-  --edit coordinator/group.go 's/ || d.terms.allLive && slices.Contains(g.codes, codePending)//'
+plant 'counters: a deletion needs only its level' \
+  --test ./internal/test/sim TestCounterDeletionNeedsEveryReplica \
+  --edit coordinator/counters.go '/p.terms.everyReplica/d'
+
+plant 'counters: a deletion stays below the shards' \
+  --test ./internal/test/sim TestCounterDeletionsIgnoreClocks \
+  --edit coordinator/counters.go 's/entries, w.ordered)/entries, false)/'
 
 plant 'counters: a shard id outlives its rows' \
   --test ./replica TestShardsEndWithTheirRows \

@@ -25,20 +25,33 @@ const (
 type counterHistory struct {
 	key        int
 	increments []counterIncrement
-	deletes    bool // a deletion may have been applied
+	unsure     bool // a deletion has timed out, and may take effect at any time
 }
 
 type counterIncrement struct {
 	result  Result
 	level   wire.Consistency
-	deleted bool // a quorum has shown it, and then not any more
+	deleted bool // it was applied before an acknowledged deletion began
 }
 
 func digit(sum int64, i int) int { return int(sum>>(2*i)) & 3 }
 
 // mustCount reports whether a sum has to include an increment.
 func (h *counterHistory) mustCount(inc counterIncrement, final bool) bool {
-	return inc.result == OK && !h.deletes && (final || inc.level != wire.One)
+	return inc.result == OK && !inc.deleted && !h.unsure && (final || inc.level != wire.One)
+}
+
+// deleteAll records the result of a deletion. before is a sum that was read before it began.
+func (h *counterHistory) deleteAll(result Result, before int64) {
+	h.unsure = h.unsure || result == Unknown
+	if result != OK {
+		return
+	}
+	for i := range h.increments {
+		if inc := &h.increments[i]; inc.result == OK || digit(before, i) == 1 {
+			inc.deleted = true
+		}
+	}
 }
 
 // judge checks a sum that was read from a quorum, or else in the end from all replicas.
@@ -184,30 +197,23 @@ func (x *incrementer) sumOf(rows []string) int64 {
 	return sum
 }
 
-func (x *incrementer) read(ctx context.Context, h *counterHistory) (sum int64, ok bool) {
+// read judges a read at quorum. It returns 0 if the read fails.
+func (x *incrementer) read(ctx context.Context, h *counterHistory) (sum int64) {
 	rows, err := x.do(ctx, x.anyNode(), wire.Quorum, driver.Query(h.query()))
 	if err != nil {
-		return 0, false
+		return 0
 	}
 	sum = x.sumOf(rows)
 	x.broken = append(x.broken, h.judge(sum, false)...)
-	return sum, true
+	return sum
 }
 
-// delete finds out by two reads what it has deleted: with wrong clocks that need not be everything.
+// delete reads first, to learn of the increments that were applied although they have timed out.
+// Any other such increment may still be applied after the deletion.
 func (x *incrementer) delete(ctx context.Context, h *counterHistory) {
-	before, _ := x.read(ctx, h)
-	result := x.write(ctx, x.anyNode(), wire.Quorum, fmt.Sprintf("DELETE FROM batched.counts WHERE k = %d", h.key))
-	h.deletes = h.deletes || result != Refused
-	after, ok := x.read(ctx, h)
-	if !ok || result != OK {
-		return
-	}
-	for i := range h.increments {
-		if digit(before, i) == 1 && digit(after, i) == 0 {
-			h.increments[i].deleted = true
-		}
-	}
+	before := x.read(ctx, h)
+	level := x.levels[x.draw.IntN(len(x.levels))]
+	h.deleteAll(x.write(ctx, x.anyNode(), level, fmt.Sprintf("DELETE FROM batched.counts WHERE k = %d", h.key)), before)
 }
 
 // finish reads all counters, when the replicas are equal, and judges them.

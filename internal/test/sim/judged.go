@@ -28,7 +28,7 @@ var floors = [checkers]struct {
 	valueChecker:   {"values", 25},
 	streamChecker:  {"streams", 30},
 	tailChecker:    {"tails", 15},
-	counterChecker: {"counters", 10},
+	counterChecker: {"counters", 30},
 	batchChecker:   {"batches", 40},
 	serialChecker:  {"serial", 25},
 }

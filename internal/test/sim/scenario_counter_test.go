@@ -39,29 +39,22 @@ func (s *cqlStory) sumIs(partition, want string) {
 }
 
 // TestCountersAcrossAPartition: both sides count, and hints, read repair and anti-entropy all
-// deliver the same totals. A deletion that one side has missed takes that side's count with it.
+// deliver the same totals.
 func TestCountersAcrossAPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newCounterStory(t, 3, 3)
 		defer s.end()
 		for node := range 3 {
-			s.ask(node, wire.All, increment("kept", 1))
-			s.ask(node, wire.All, increment("deleted", 1))
+			s.ask(node, wire.All, increment("p", 1))
 		}
 		mend := s.cut(2, 0, 1)
-		s.ask(0, wire.Quorum, "DELETE FROM ks.counts WHERE p = 'deleted'")
-		s.ask(0, wire.Quorum, increment("deleted", 10))
-		s.ask(1, wire.Quorum, increment("kept", 10))
+		s.ask(1, wire.Quorum, increment("p", 10))
 		time.Sleep(time.Second)
-		s.ask(2, wire.One, increment("deleted", 100))
-		s.ask(2, wire.One, increment("kept", 100))
+		s.ask(2, wire.One, increment("p", 100))
 		time.Sleep(10 * time.Second)
 		mend()
 		s.run("SELECT n FROM ks.counts")
-		s.sumIs("kept", "113")
-		s.sumIs("deleted", "10")
-		s.ask(2, wire.All, increment("deleted", 1000))
-		s.sumIs("deleted", "1010")
+		s.sumIs("p", "113")
 	})
 }
 
@@ -163,7 +156,21 @@ func TestCounterChecker(t *testing.T) {
 	check(1+8, false, CountedOnce)
 	check(1+16, false, NothingMadeUp)
 	check(1+256, false, NothingMadeUp)
-	h.deletes, h.increments[0].deleted = true, true
+
+	h.deleteAll(Refused, 0)
+	check(64, true, NothingLost)
+	h.deleteAll(OK, 0)
 	check(0, true, "")
+	check(4, true, "")
 	check(1, true, NothingBack)
+	check(64, false, NothingBack)
+	h.deleteAll(OK, 4)
+	check(4, true, NothingBack)
+
+	h.increments = append(h.increments, counterIncrement{result: OK, level: wire.One})
+	check(256, true, "")
+	check(0, true, NothingLost)
+	h.deleteAll(Unknown, 256)
+	check(256, true, "")
+	check(0, true, "")
 }

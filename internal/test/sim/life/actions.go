@@ -85,6 +85,7 @@ func (w *world) sideStep() {
 	w.aside(func() { w.stepAside(12, journalActions()) })
 	w.aside(func() { w.stepAside(300, sizeLimitActions()) })
 	w.aside(func() { w.stepAside(200, []action{{"step one clock", 1, (*world).stepOneClock}}) })
+	w.aside(func() { w.stepAside(60, []action{{"reset a counter", 1, (*world).resetCounter}}) })
 }
 
 func (w *world) stepAside(odds int, actions []action) {

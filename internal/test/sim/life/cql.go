@@ -25,6 +25,7 @@ type statement struct {
 	to        *machine  // nil: any node that is in service
 	began     time.Time // by the process's clock
 	ddl       bool
+	needsAll  bool // replicas, at any level
 	partition partitionKey
 }
 
@@ -155,6 +156,8 @@ func (w *world) demandOfStatement(s statement) demand {
 	switch {
 	case s.ddl:
 		d.replicas = wholeCluster
+	case s.needsAll:
+		d.replicas = w.settings.Replicas
 	case strings.HasPrefix(s.text, "BEGIN BATCH"): // the batch log needs a second node at any level
 		d.replicas = max(d.replicas, w.settings.quorum())
 	case strings.HasPrefix(s.text, "UPDATE "+countersTable):

@@ -173,26 +173,6 @@ func (w *world) deleteRows() {
 	t.delete(partition, covers, w.version("", w.promiseOf(got, t)))
 }
 
-const (
-	counterBits = 62
-	counted     = "counted" // the value of an increment in the model
-)
-
-func (w *world) increment() {
-	t := w.tables[countersTable]
-	partition := w.drawPartition()
-	bit := len(t.partitions[partition])
-	if bit == counterBits {
-		return
-	}
-	text := fmt.Sprintf("UPDATE %s SET v = v + %d WHERE k = %s", t.name, int64(1)<<bit, quote(partition))
-	got := w.execute(statement{text: text, level: w.drawLevel(), partition: keyOf(t.name, partition)})
-	v := w.version(counted, w.promiseOf(got, t))
-	v.unnamed = true
-	r := t.row(partition, strconv.Itoa(bit))
-	r.versions = append(r.versions, v)
-}
-
 func (w *world) appendByCQL() {
 	d := w.newDraft(w.drawStream())
 	d.id = event.KeyID(d.time, []byte(d.marker)).String()
