@@ -160,7 +160,8 @@ func (w *Write) counterDeletions(entries []byte) (*Write, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.terms.level, p.terms.everyReplica, p.terms.strict = quorum.All, true, true
+	p.terms.level, p.terms.everyReplica = quorum.All, true
+	p.Strict()
 	if err := p.available(); err != nil {
 		p.Release()
 		return nil, fmt.Errorf("a deletion of counters needs every replica, at any consistency level: %w", err)
