@@ -656,7 +656,8 @@ paths:
       description: |
         Each line is an event or a watermark (a `Mark`). Watermarks come at least every 10 s. After `complete: T`, you have received every event
         that was acknowledged with a `Dunlin-Clock` up to T, provided that R + W > N and the event has not been deleted or dropped by retention.
-        No such event will be acknowledged later.
+        No such event will be acknowledged later. Every other stored event comes too, but perhaps after that watermark. After an undrop, a merge
+        or a restore of the events, the tail goes back by itself, and `complete` with it.
 
         To resume, on any node, pass the last watermark's `after`. Events after that watermark come again. Events before it do not, on this
         connection or from that cursor, unless they were written again: recognise those by `stream` and `id`. `docs/reference/tail.md` names the rare exceptions.
@@ -1255,7 +1256,7 @@ paths:
         - {name: limit, in: query, description: the most earlier matches, schema: {type: integer, minimum: 1, maximum: 5000, default: 100}}
         - {name: delay_for, in: query, description: "seconds that new lines wait, to be sorted with those of slower senders", schema: {type: integer, minimum: 0, maximum: 5, default: 0}}
         - {$ref: "#/components/parameters/encodingFlags"}
-        - {$ref: "#/components/parameters/r"}
+        - {$ref: "#/components/parameters/tailLevel"}
       responses:
         "101": {description: The WebSocket.}
         default: {$ref: "#/components/responses/QueryError"}
@@ -1753,8 +1754,8 @@ components:
       name: r
       in: query
       description: |
-        how many replicas must have reported all their events before a watermark is sent. `all` also covers writes at `one`, but stalls
-        while a replica is down. `one` needs a single replica, and misses the events that this replica missed.
+        how many replicas must have reported all their events before a watermark is sent; by default `each_quorum`. At that level, `quorum`
+        and `all`, every stored event comes. `local_quorum` can miss the events of other datacenters, and `one` those that its replica missed.
       schema: {$ref: "#/components/schemas/Level"}
   requestBodies:
     Form:
@@ -2105,7 +2106,7 @@ components:
       required: [after]
       properties:
         complete: {type: string, format: date-time, description: all events up to this ingest time have been delivered; absent until that is known}
-        after: {type: string, description: the cursor to resume from}
+        after: {type: string, description: "the cursor to resume from: keep all of it"}
         warning: {type: string, description: "in the first watermark, if `after` is before a retention cutoff; or if `prefix` ends with a star, which is no wildcard, and no stream has that prefix"}
         waiting:
           description: present if some ranges are stalled because too few replicas respond; the others continue
@@ -2117,7 +2118,7 @@ components:
         uncovered:
           description: >-
             present if events have replicas in several datacenters, and some quorum writes need not overlap with the tail's level.
-            The tail can miss those events for good. `r=each_quorum` covers all quorum writes; only `r=all` covers lower levels, which are not listed
+            Those events can come after their watermark, and at a local level never. The default, `r=each_quorum`, covers all quorum writes
           type: object
           required: [levels]
           properties:

@@ -6,7 +6,7 @@ plant 'followers: one replica is enough' \
   --edit coordinator/share.go 's/target{level: s.q.Level, /target{level: 1, /'
 
 plant 'followers: what was held keeps its first place' \
-  --test ./internal/test/sim TestHeldEventsAreFollowed \
+  --test ./hinted TestHintsStayUntilFollowersHaveThem \
   --edit hinted/replay.go 's/if len(groups) == 0 {/if len(groups) >= 0 {/'
 
 plant 'followers: any quorum may show that a row is missing' \
@@ -15,7 +15,7 @@ plant 'followers: any quorum may show that a row is missing' \
 
 plant 'followers: a start forgets what was closed' \
   --test ./replica TestWhatWasClosedStaysClosed \
-  --edit replica/replica.go 's/r.closeTo(r.ctx, env.Clock.Ceiling())/r.closeTo(r.ctx, 0)/'
+  --edit replica/replica.go 's/r.closeTo(r.ctx, 0, env.Clock.Ceiling())/r.closeTo(r.ctx, 0, 0)/'
 
 plant 'followers: the past is closed beyond the ceiling' \
   --test ./replica TestWhatWasClosedStaysClosed \

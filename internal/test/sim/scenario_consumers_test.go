@@ -322,3 +322,28 @@ func TestConsumersGetRestoredStreams(t *testing.T) {
 		c.have("deleted", 1, 1)
 	})
 }
+
+// One replica has acknowledged events, which the consumers pass. A node joins while they are repaired.
+func TestConsumersGetLateEventsAcrossAJoin(t *testing.T) {
+	skipIfShort(t)
+	inBubble(t, func(t *testing.T) {
+		o := newOutageOf(t, 4, mechanisms{antiEntropy: true})
+		o.c.Absent(3)
+		o.begin()
+		o.clean()
+		c := o.newConsumers(1)
+		defer c.close()
+		c.start()
+		mend := c.sever(0, 1, 2)
+		time.Sleep(10 * time.Second)
+		c.append("alone", "one", 0)
+		time.Sleep(10 * time.Second)
+		c.have("alone", 0, 0)
+		mend()
+		c.c.Enter(3)
+		time.Sleep(time.Minute)
+		c.clean()
+		time.Sleep(time.Minute)
+		c.have("alone", 1, 3)
+	})
+}

@@ -74,13 +74,14 @@ func (s *Notes) Stage(b *storage.Batch, v *schema.View, past *Past, key, fragmen
 	if space, _ := record.KeySpace(key); s == nil || space != record.SpaceWindows || v.Features < schema.FeatureLateEvents {
 		return
 	}
-	k, err := record.ParseKey(key)
-	if err != nil || record.Frees(k.Space, fragment) {
+	// An offline table counts, since it may come back to tails that have read it.
+	table, _ := record.KeyTable(key)
+	t := v.Table(table)
+	if t == nil || t.Identity() != schema.EventsTable || t.Restoring() {
 		return
 	}
-	// An offline table counts, since it may come back to tails that have read it.
-	t := v.Table(k.Table)
-	if t == nil || t.Identity() != schema.EventsTable || t.Restoring() || !s.isRead(v, t, k.Token.Range()) {
+	k, err := record.ParseKey(key)
+	if err != nil || record.Frees(k.Space, fragment) || !s.isRead(v, t, k.Token.Range()) {
 		return
 	}
 	var row record.Row
