@@ -261,19 +261,33 @@ func (c *call) other(s *statement) (wire.Result, error) {
 			return nil, unconfirmed("too few nodes responded to confirm that this node has the newest roles", err)
 		}
 	case *parse.Describe:
-		// It must work without a majority, as system_schema does: it shows how to read this node's rows.
-		if c.env.Catalog.Refresh(c.ctx) != nil {
-			c.warn("This schema is unconfirmed, and may be outdated: too few nodes responded to tell whether a newer one exists")
-		}
-		if err := c.grow(large); err != nil {
-			return nil, err
-		}
-		return fresh(c, func(v *schema.View) (wire.Result, error) { return c.env.System.Describe(ast, s.keyspace, v) })
+		return c.describe(ast, s.keyspace)
 	}
 	if roles.Handles(s.ast) {
 		return c.env.Roles.Do(c.ctx, &c.session.Caller, s.keyspace, s.ast)
 	}
 	return c.define(s)
+}
+
+// describe works without a majority, as system_schema does, because it shows how to read this node's rows.
+func (c *call) describe(ast *parse.Describe, keyspace string) (wire.Result, error) {
+	behind := c.env.Catalog.Refresh(c.ctx)
+	v := c.env.Catalog.View()
+	if v == nil {
+		return nil, coordinator.ErrNoCatalog
+	}
+	if err := c.grow(large); err != nil {
+		return nil, err
+	}
+	result, err := c.env.System.Describe(ast, keyspace, v)
+	switch {
+	case behind == nil, errors.Is(err, wire.ErrNoKeyspace):
+	case is[*wire.Error](err):
+		err = unsure(behind)
+	default:
+		c.warn("This schema is unconfirmed, and may be outdated: too few nodes responded to tell whether a newer one exists")
+	}
+	return result, err
 }
 
 func (c *call) define(s *statement) (wire.Result, error) {

@@ -24,7 +24,7 @@ plant 'an acceptor is never stored' \
 
 plant 'definitions: what is there is judged by an old version' \
   --test ./catalog TestDefinitionsSeeWhatWasDecided \
-  --edit catalog/define.go 's/err := c.awaitNewest(ctx)/err := ctx.Err()/'
+  --edit catalog/define.go 's/err := c.AwaitNewest(ctx)/err := ctx.Err()/'
 
 plant 'definitions: a vote that was left open is overlooked' \
   --test ./catalog TestDefinitionsSeeWhatWasDecided \
