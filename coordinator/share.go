@@ -166,18 +166,18 @@ func (d disputes) has(key []byte) bool {
 	return ok
 }
 
-// dispute finds the rows that not all responses have with the same ingest time.
+// dispute finds the rows that not all responses have with the same ingest time, or as the same restricted version.
 func (x *share) dispute(responses []*wire.ChangesAnswer) (open disputes, err error) {
 	type version struct {
-		key      string
-		ingested int64
+		key                  string
+		ingested, restricted int64
 	}
 	have := map[version]int{}
 	var row record.Row
 	for _, a := range responses {
 		err := forEachRow(a.Rows, func(_ record.Key, key, fragment []byte) error {
 			err := record.DecodeRow(fragment, &row)
-			have[version{string(key), row.LastPlace(int64(x.mark))}]++
+			have[version{string(key), row.LastPlace(int64(x.mark)), row.RestrictedAt()}]++
 			return err
 		})
 		if err != nil {

@@ -64,6 +64,7 @@ func (a *API) postStreamEvents(w *answer, r *http.Request) error {
 		return err
 	}
 	out, err := a.write(r.Context(), w, opts, func(wr *coordinator.Write, m *rows.Maker) error {
+		m.Restricted = rows.ChoosesID(&ev) && w.restrictedOn(q.stream)
 		_, err := m.Append(wr, q.stream, id, ev.Type, ev.Data)
 		return err
 	})

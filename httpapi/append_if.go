@@ -38,6 +38,8 @@ type conditionalAppend struct {
 	table  *schema.TableView
 	events []newEvent
 	key    string // from idempotencyKey
+
+	restricted bool // see rows.Maker: the read of a quorum may miss an event that was appended below that level
 }
 
 type newEvent struct {
@@ -60,6 +62,7 @@ func (a *API) appendIf(w *answer, r *http.Request, media string) (err error) {
 		return err
 	}
 	c.key = w.idempotencyKey(&c.request, r)
+	c.restricted = w.restrictedOn(c.stream)
 	if err := c.readEvents(w, r, media); err != nil {
 		return err
 	}
@@ -213,7 +216,7 @@ func (c *conditionalAppend) decide(current *coordinator.ReadResult, wr *coordina
 		}
 		ids[i], last = id, id
 	}
-	var m rows.Maker
+	m := rows.Maker{Restricted: c.restricted}
 	for i, ev := range c.events {
 		if _, err := m.Append(wr, c.stream, ids[i], ev.typ, ev.data); err != nil {
 			return nil, err

@@ -107,6 +107,7 @@ func (a *API) prepareBulk(w *answer, r *http.Request, q *request, bulk *ingest.R
 	bulk.Holder = w.holder
 	bulk.Usage = &w.usage
 	bulk.Allowed = w.allowedOn
+	bulk.Restricted = w.restrictedOn
 	return a.checkLevel(bulk.Options.Level)
 }
 

@@ -116,6 +116,18 @@ func (w *answer) checkNeed(n need) error {
 // allowed checks again: a request may last longer than its right.
 func (w *answer) allowed() error { return w.caller.Check(&w.grant) }
 
+// restrictedOn reports whether the caller's appends to a stream must leave stored events as they are.
+func (w *answer) restrictedOn(stream []byte) bool {
+	if !w.api.env.Logins.Protected() {
+		return false
+	}
+	overwrite := access.Grant{Right: access.Write, On: w.grant.On}
+	if overwrite.On.Stream != string(stream) {
+		overwrite.On = access.Stream(string(stream))
+	}
+	return !w.caller.May(&overwrite)
+}
+
 // allowedOn checks a line of a body. Without a stream it is no event.
 func (w *answer) allowedOn(stream []byte) error {
 	if err := w.tenant.CheckAppend(stream); err != nil {

@@ -203,8 +203,7 @@ func (c *Caller) refresh() {
 // Check returns why the caller does not have a right now: ErrMissing, ErrWrong or an
 // *access.DeniedError. In an open cluster everybody has all rights but access.Admin.
 func (c *Caller) Check(g *access.Grant) error {
-	c.refresh()
-	if !c.policy.Protected && g.Right != access.Admin || c.role != nil && c.role.May(g) {
+	if c.May(g) {
 		return nil
 	}
 	why := ErrMissing
@@ -214,6 +213,12 @@ func (c *Caller) Check(g *access.Grant) error {
 		why = ErrWrong
 	}
 	return c.Refuse(g.Right.String(), g.On.String(), why)
+}
+
+// May is Check for a right that the request can do without: it counts and logs no refusal.
+func (c *Caller) May(g *access.Grant) bool {
+	c.refresh()
+	return (!c.policy.Protected && g.Right != access.Admin) || (c.role != nil && c.role.May(g))
 }
 
 // CheckSome is Check, but content with the right on any stream.

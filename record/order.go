@@ -30,6 +30,16 @@ func (r *Row) SupersededIn(stored *Row, shadow int64) int64 {
 	if deleted && !r.deletes() {
 		return own
 	}
+	if stored.HasVersions() {
+		s := stored.split()
+		if r.HasVersions() && s.tiesAt(own) {
+			return own
+		}
+		stored = &s.base
+	}
+	if r.HasVersions() {
+		return 0
+	}
 	ties := func(c Cell) bool { return c.Timestamp == own && c.Column != PlaceColumn }
 	if slices.ContainsFunc(stored.Beyond(r).Cells, ties) {
 		return own
@@ -38,7 +48,7 @@ func (r *Row) SupersededIn(stored *Row, shadow int64) int64 {
 }
 
 // AppendLater appends an encoded row or head whose timestamps are all later by the same amount. Expiry times and
-// deletion times stay. The errors are ErrPoison and ErrCorrupt.
+// deletion times stay. A restricted version withdraws its earlier self. The errors are ErrPoison and ErrCorrupt.
 func AppendLater(dst []byte, space Space, fragment []byte, by int64) ([]byte, error) {
 	if space != SpaceHeads {
 		var r Row
@@ -61,6 +71,10 @@ func AppendLater(dst []byte, space Space, fragment []byte, by int64) ([]byte, er
 }
 
 func (r *Row) postpone(by int64) {
+	if r.HasVersions() {
+		r.postponeVersion(by)
+		return
+	}
 	if l := r.Liveness; !l.IsZero() {
 		r.Liveness = Live(l.Timestamp+by, l.TTL, l.Expiry)
 	}

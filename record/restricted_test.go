@@ -53,10 +53,8 @@ func (c change) fragment() []byte {
 	case partitionDeletion:
 		return (&Head{Deletion: deletion}).Append(nil)
 	case restamped:
-		var row Row
-		_ = DecodeRow(c.firstRound(), &row)
-		row.postponeVersion((c.second - c.stale) * microsPerSecond)
-		return row.Append(nil)
+		later, _ := AppendLater(nil, SpaceRows, c.firstRound(), (c.second-c.stale)*microsPerSecond)
+		return later
 	case restrictedAppend, overwrite:
 	}
 	live := Live(c.timestamp(), 0, 0)
@@ -360,6 +358,30 @@ func TestAppendsCannotGrowARowOrCrowdOutItsEvent(t *testing.T) {
 		s.row = mergePresent(SpaceRows, s.row, again.fragment(), deletion.fragment())
 		if got := s.read(t, again.second); got != "again" || bytes.Contains(s.row, []byte("first")) {
 			t.Errorf("after a deletion of the full row, an append leaves %.10q", got)
+		}
+	}
+}
+
+func TestRestrictedAppendIsSupersededUnlessItIsTheLatestWrite(t *testing.T) {
+	own := change{second: 5, data: "own"}
+	for _, c := range []struct {
+		other change
+		want  int64
+	}{
+		{change{second: 4, data: "earlier"}, 0},
+		{own, 0},
+		{change{second: 5, data: "tied"}, 5},
+		{change{second: 6, data: "later"}, 6},
+		{change{kind: overwrite, second: 4, data: "earlier"}, 0},
+		{change{kind: overwrite, second: 5, data: "tied"}, 5},
+		{change{kind: rowDeletion, second: 4}, 0},
+		{change{kind: rowDeletion, second: 5}, 5},
+	} {
+		var written, merged Row
+		must(t, DecodeRow(own.fragment(), &written))
+		must(t, DecodeRow(mergePresent(SpaceRows, own.fragment(), c.other.fragment()), &merged))
+		if got := written.SupersededIn(&merged, NoShadow); got != c.want*microsPerSecond {
+			t.Errorf("beside %v, the append must exceed %d, want second %d", c.other, got, c.want)
 		}
 	}
 }

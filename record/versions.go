@@ -179,7 +179,8 @@ func (r *Row) versionPiece(from []byte, room int) (piece, next []byte) {
 	if len(from) == 1+8 && from[0] == amongVersions {
 		first := int64(binary.BigEndian.Uint64(from[1:]))
 		s.versions = slices.DeleteFunc(s.versions, func(v version) bool { return v.timestamp < first })
-		s.base.Liveness, s.base.Cells, taken = Liveness{}, s.base.Cells[:s.base.places()], false
+		s.base = Row{Deletion: s.base.Deletion, Cells: s.base.Cells[:s.base.places()]}
+		taken = false
 	}
 	room -= (&Head{Static: s.base}).sizeBound()
 	for i, v := range s.versions {

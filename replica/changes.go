@@ -179,6 +179,10 @@ func (r *Replica) changes(ctx context.Context, from ring.NodeID, q *wire.Changes
 		Appended: t.AppendOnly, MaxRows: wire.AtMost(q.MaxRows, r.cfg.MaxRows), MaxBytes: wire.AtMost(q.MaxBytes, r.cfg.MaxBytes),
 		MaxLooked: r.cfg.MaxLooked, Now: q.Now, Floor: t.Floor, Index: r.directory,
 		HasHeads: func(id token.RangeID) bool { return r.leaves[id].heads.Any(t.ID) },
+		Restricted: func(timestamp int64) {
+			entry = binary.BigEndian.AppendUint64(entry[:0], uint64(timestamp))
+			digester.AddEnd(entry)
+		},
 		Take: func(key, fragment []byte, place int64) {
 			entry = binary.BigEndian.AppendUint64(append(entry[:0], key...), uint64(place))
 			digester.AddEnd(entry)

@@ -45,13 +45,14 @@ func (r *Replica) SearchStored(ctx context.Context, q *storage.SearchRequest, vi
 }
 
 // DropVersions removes the overwritten and deleted versions of some rows, which are in key order. The
-// tombstones stay, so no read changes, and no clock or other node has to agree.
-func (r *Replica) DropVersions(ctx context.Context, keys [][]byte) error {
+// tombstones stay, so no read changes, and no clock or other node has to agree. It also removes the
+// restricted versions that have had no effect up to a horizon, until which the replica must have every write.
+func (r *Replica) DropVersions(ctx context.Context, keys [][]byte, horizon int64) error {
 	for len(keys) > 0 {
 		// Each key may lie in a pack of its own, and writes wait while the packs are rewritten.
 		some := keys[:min(together(keys), purgeAtOnce)]
 		leaf, _ := record.LeafOf(some[0]) // PurgeRows refuses a key without a leaf
-		_, err := r.PurgeRows(ctx, leaf.Range, some, record.PurgeForm{})
+		_, err := r.PurgeRows(ctx, leaf.Range, some, record.PurgeForm{Horizon: horizon, Kept: record.KeptAll})
 		if err == nil {
 			err = r.gather(ctx, some)
 		}

@@ -19,6 +19,10 @@ func StreamPartition(stream []byte) []byte { return stream }
 // Maker makes rows of events and adds them to writes. It belongs to one goroutine
 // and allocates nothing once its buffers have grown.
 type Maker struct {
+	// Restricted makes events that replace no stored event (ADR 100). It is for a caller without the right to
+	// overwrite, whose events have no TTL. An id from event.IDs does not need it: see ChoosesID.
+	Restricted bool
+
 	partition []byte // of the last event's stream
 	token     token.Token
 	known     bool
@@ -26,7 +30,7 @@ type Maker struct {
 	id                 event.ID
 	clustering         [1][]byte // id, for record.Shape.AppendSuffix
 	key, suffix, value []byte
-	cells              [3]record.Cell
+	cells              [4]record.Cell
 	at                 [8]byte // of a place
 	row                record.Row
 }
@@ -62,10 +66,24 @@ func (m *Maker) AppendFor(w *coordinator.Write, keep time.Duration, stream []byt
 	cells := append(m.cells[:0], record.PlaceCell(m.at[:], int64(w.Place()), live),
 		record.Cell{Column: schema.EventsType, Timestamp: timestamp, TTL: ttl, Expiry: expiry, Value: typ},
 		record.Cell{Column: schema.EventsData, Timestamp: timestamp, TTL: ttl, Expiry: expiry, Value: data})
+	if m.Restricted && ttl == 0 {
+		cells = Restrict(w, cells, timestamp)
+	}
 	m.row = record.Row{Liveness: live, Cells: cells}
 	m.value = m.row.Append(m.value[:0])
 	clear(cells) // they alias the request
 	return w.Add(t, m.token, m.key, m.value)
+}
+
+// ChoosesID reports whether an event's id follows from its request, and so may be that of a stored event.
+func ChoosesID(ev *event.Event) bool { return ev.HasID || ev.HasKey }
+
+// Restrict marks the cells of an event as a version that replaces nothing, once all members know such versions.
+func Restrict(w *coordinator.Write, cells []record.Cell, timestamp int64) []record.Cell {
+	if w.View().Features < schema.FeatureRestrictedAppends {
+		return cells
+	}
+	return append(cells, record.RestrictedCell(timestamp))
 }
 
 // rowKey makes the storage key of an event.

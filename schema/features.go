@@ -99,6 +99,8 @@ const (
 	FeatureWriteOrder FeatureLevel = 10
 	// FeatureErasureTimestamps lets a node ask all members for the timestamp of an erasure. It is the same level.
 	FeatureErasureTimestamps = FeatureWriteOrder
+	// FeatureRestrictedAppends allows rows with versions that replace nothing. It is the same level.
+	FeatureRestrictedAppends = FeatureWriteOrder
 )
 
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,

@@ -34,8 +34,11 @@ type ChangesRequest struct {
 	// HasHeads reports whether a range may have heads of partitions.
 	HasHeads func(token.RangeID) bool
 	// Take gets a row that is visible, and its last place in the slice. Both are valid until
-	// it returns.
+	// it returns. A row with restricted versions comes as the version that readers see.
 	Take func(key, fragment []byte, place int64)
+	// Restricted, if set, is told the timestamp of a row that is a restricted version, before Take. A replica
+	// that lacks an earlier version shows another row at the same place.
+	Restricted func(timestamp int64)
 }
 
 // ChangesAnswer says how far a walk came.
@@ -91,6 +94,7 @@ type changes struct {
 	bytes     int
 	opening   int // packs that were skipped on the way to the first key
 	scratch   []byte
+	version   []byte // see visibleVersion
 }
 
 func (c *changes) close() error {
@@ -228,6 +232,9 @@ func (c *changes) take(key *record.Key, out *ChangesAnswer) error {
 		return err
 	}
 	if place := c.state.row.LastPlace(c.q.To); place > c.q.After {
+		if c.state.row.HasVersions() {
+			fragment = c.visibleVersion(key)
+		}
 		c.q.Take(c.iter.Key(), fragment, place)
 		out.Rows++
 		c.bytes += record.EntrySize(c.iter.Key(), fragment)
@@ -235,13 +242,27 @@ func (c *changes) take(key *record.Key, out *ChangesAnswer) error {
 	return nil
 }
 
+// visibleVersion encodes what readers see of the row at hand. Its receiver has no head, and so could not choose.
+func (c *changes) visibleVersion(key *record.Key) []byte {
+	row := &c.state.row
+	row.Visible(c.state.shadowAt(key.Suffix), c.q.Now)
+	if row.HasVersions() && c.q.Restricted != nil {
+		c.q.Restricted(row.RestrictedAt())
+	}
+	c.version = row.Append(c.version[:0])
+	return c.version
+}
+
 // mayBeSuperseded reports whether a fragment that the walk skips could delete or overwrite a row of the
 // slice. Such fragments have timestamps up to After, so the row's own timestamp must be as old.
 //
 // For example, an event with the timestamp 10 is deleted at 20, and a retry of its append arrives at 30.
 // A walk after 25 finds the retry, and skips the tombstone.
+//
+// A restricted version of any timestamp yields to an earlier write.
 func (c *changes) mayBeSuperseded(row *record.Row) bool {
-	return c.q.Appended && row.Liveness.Timestamp <= c.q.After && row.LastPlace(c.q.To) > c.q.After
+	yields := row.Liveness.Timestamp <= c.q.After || row.HasVersions()
+	return c.q.Appended && yields && row.LastPlace(c.q.To) > c.q.After
 }
 
 // readWhole returns the merge of all fragments of a row, or nil. It is valid until the next call.

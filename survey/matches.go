@@ -24,8 +24,9 @@ import (
 type EventStore interface {
 	// SearchStored searches all that the node stores, or fails. The caller pauses before the next search.
 	SearchStored(context.Context, *storage.SearchRequest, storage.SearchVisitor) (end []byte, pause time.Duration, err error)
-	// DropVersions removes the overwritten and deleted versions of some rows.
-	DropVersions(ctx context.Context, keys [][]byte) error
+	// DropVersions removes the overwritten and deleted versions of some rows, and the restricted ones that
+	// have had no effect up to a GC horizon.
+	DropVersions(ctx context.Context, keys [][]byte, horizon int64) error
 }
 
 // Selection is the events that a log query matches.

@@ -98,7 +98,7 @@ func (s *matchSweep) advance(ctx context.Context) (waiting []Waiting, spans []st
 	if err != nil {
 		return nil, nil, err
 	}
-	scanner.FindObsolete = true
+	scanner.FindObsolete, scanner.Horizon = true, s.At.Seconds()
 	deadline := time.Now().Add(matchSweepTime)
 	for _, t := range slices.Concat(uncovered, covered) {
 		left, err := s.cleanTable(ctx, scanner, t, deadline)
@@ -136,7 +136,7 @@ func (s *matchSweep) cleanTable(ctx context.Context, scanner *eventscan.Scanner,
 			return nil, nil // the row was overwritten again, and the next step retries
 		default:
 			dropped = part.Obsolete[0]
-			if err := s.k.env.Events.DropVersions(ctx, part.Obsolete); err != nil {
+			if err := s.k.env.Events.DropVersions(ctx, part.Obsolete, scanner.Horizon); err != nil {
 				return nil, err
 			}
 		}

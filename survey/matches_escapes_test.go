@@ -20,7 +20,7 @@ func (noEvents) SearchStored(context.Context, *storage.SearchRequest, storage.Se
 	return nil, 0, nil
 }
 
-func (noEvents) DropVersions(context.Context, [][]byte) error { return nil }
+func (noEvents) DropVersions(context.Context, [][]byte, int64) error { return nil }
 
 // TestMemberThatMissesEscapes: the third member replies as release 0.6 does.
 func TestMemberThatMissesEscapes(t *testing.T) {

@@ -325,7 +325,24 @@ func (w *writer) admit(of *plan.Write, f *plan.Fragment) error {
 	if row.Cell(schema.EventsType) == nil || rows.Cell(row, schema.EventsData) == nil { // followers read no older fragments
 		return wire.Invalidf("An event can only be written as a whole: set its data, and in an UPDATE also its type")
 	}
+	if right == access.Append && !w.call.session.Caller.May(&access.Grant{Right: access.Write, On: eventScope(of.Table, f.Partition)}) {
+		w.restrict(row)
+	}
 	return w.env.Limits.CheckRow(of.Table, f.Partition, f.Suffix, row, w.write.Born().Time().Add(-time.Duration(w.run.Lead)*time.Second))
+}
+
+func eventScope(t *schema.TableView, stream []byte) access.Scope {
+	return access.Scope{Keyspace: t.Keyspace, Table: t.Name, Stream: string(stream)}
+}
+
+// restrict makes an inserted event one that replaces no stored event. A type of null becomes the empty
+// type, as a missing one does.
+func (w *writer) restrict(row *record.Row) {
+	if typ := row.Cell(schema.EventsType); typ.Tombstone {
+		*typ = record.Cell{Column: typ.Column, Timestamp: typ.Timestamp}
+	}
+	w.cells = rows.Restrict(w.write, row.Cells, row.Liveness.Timestamp)
+	row.Cells = w.cells
 }
 
 // Get implements plan.Store.

@@ -69,8 +69,18 @@ func (b *bulk) openBatch() error {
 	if !ok {
 		x = &batch{done: make(chan struct{}, 1)}
 	}
-	b.open = x
+	b.open, b.opened = x, time.Now()
 	return nil
+}
+
+// restrict decides whether the current event may replace a stored one. If not, the event needs a fresh timestamp,
+// because the earliest version wins. A sender that never pauses could otherwise keep a batch open, and add a
+// version that precedes an event which was stored meanwhile.
+func (b *bulk) restrict(stream []byte) {
+	b.maker.Restricted = rows.ChoosesID(&b.event) && b.request.Restricted(stream)
+	if b.maker.Restricted && time.Since(b.opened) > b.g.cfg.Linger {
+		b.send()
+	}
 }
 
 // send passes the open batch on, if there is one. It does not wait: the queue has

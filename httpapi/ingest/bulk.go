@@ -52,6 +52,7 @@ type bulk struct {
 	held     int64     // of memory, for the line that spans chunks
 	now      time.Time // of the last line; never goes back
 	open     *batch    // nil: none
+	opened   time.Time // when that began
 	timer    *time.Timer
 	queue    chan *batch    // that were sent, in the order of their lines
 	pipeline chan struct{}  // a place for each batch
@@ -336,6 +337,9 @@ func (b *bulk) put(r Record) error {
 	err := b.pace(len(r.Text))
 	if err == nil {
 		err = b.request.Allowed(stream)
+	}
+	if err == nil && l.err == nil {
+		b.restrict(stream)
 	}
 	if err == nil && b.open == nil {
 		err = b.openBatch()

@@ -103,6 +103,8 @@ type Request struct {
 	// Allowed is asked before each line is written, with its stream; with nil if none is known. An
 	// error ends the request.
 	Allowed func(stream []byte) error
+	// Restricted reports whether a line of a stream must not replace a stored event.
+	Restricted func(stream []byte) bool
 
 	// Mapping reads any JSON as events; nil: each line is one in Dunlin's own form.
 	Mapping *rows.Mapping

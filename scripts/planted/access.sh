@@ -20,3 +20,15 @@ plant 'ticket: it outlasts its password' \
 plant 'ticket: a connection remembers it' \
   --test ./internal/console TestATicketEnds \
   --edit login/http.go 's/ && !c.byTicket//'
+
+plant 'append: a bulk line replaces a stored event' \
+  --test ./httpapi TestAppendPermissionChangesNoEvent \
+  --edit httpapi/ingest/batch.go 's/ && b.request.Restricted(stream)/ \&\& false/'
+
+plant 'append: a tail delivers a version that has had no effect' \
+  --test ./internal/test/sim TestRestrictedAppendsAndTimestamps \
+  --edit storage/changes.go 's/ || row.HasVersions()$//'
+
+plant 'append: a second round leaves its first round in force' \
+  --test ./record TestRestrictedVersionsMergeInAnyOrder \
+  --edit record/restricted.go 's/withdrawn = append(withdrawn, v.killed())/withdrawn = append(withdrawn, v)/'

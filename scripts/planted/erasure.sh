@@ -51,7 +51,7 @@ plant 'erasure by a query: overwritten versions are overlooked' \
 
 plant 'erasure by a query: old versions stay on disk' \
   --test ./internal/test/sim TestEraseMatches \
-  --edit survey/matches_erased.go 's/FindObsolete = true/FindObsolete = false/'
+  --edit survey/matches_erased.go 's/scanner.Horizon = true,/scanner.Horizon = false,/'
 
 plant 'erasure by a query: a column scan hides unsealed versions' \
   --test ./storage TestSearchShowsOverwrittenFragments \

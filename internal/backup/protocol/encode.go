@@ -56,7 +56,7 @@ func (l *Stored) encode(table *schema.Table, part *segment.Part, converter *rowc
 		}
 		// A replica may know a column that this node does not yet. The chunk lacks its cells, so
 		// the checksum, which has them, must not let the next backup keep the chunk.
-		if slices.ContainsFunc(row.Cells, func(c record.Cell) bool { return c.Column >= table.NextColumn }) {
+		if slices.ContainsFunc(row.Cells, func(c record.Cell) bool { return c.Column >= table.NextColumn && c.Column != record.VersionColumn }) {
 			l.Sum = nil
 		}
 		converted, err := converter.ToRecord(&row)

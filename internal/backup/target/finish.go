@@ -214,6 +214,9 @@ func (s *Service) copyRows(ctx context.Context, from, to *schema.TableView, leve
 // renumber gives cells the ids that their columns have in another table, and drops ingest times.
 func renumber(cells []record.Cell, from, to *schema.Table) (kept []record.Cell) {
 	for _, c := range cells {
+		if c.Column == record.VersionColumn {
+			kept = append(kept, c)
+		}
 		was := from.Column(c.Column)
 		if was == nil {
 			continue

@@ -55,6 +55,7 @@ func restOf(suffix []byte) uint64 { return leading(suffix[min(9, len(suffix)):])
 // eventOf returns what a synopsis keeps of the value of a row.
 func eventOf(row *record.Row) synopsis.Row {
 	event := synopsis.Row{Plain: !row.Liveness.IsZero() && row.Deletion.IsZero(), Expires: record.Never}
+	event.Unknown = row.HasOtherContent()
 	if row.Liveness.TTL > 0 {
 		event.Expires = row.Liveness.Expiry
 	}
@@ -66,7 +67,7 @@ func eventOf(row *record.Row) synopsis.Row {
 		switch {
 		case cell.Tombstone || cell.Hashed:
 			event.Plain = false
-		case cell.Column == record.PlaceColumn:
+		case cell.Column == record.PlaceColumn, cell.Column == record.VersionColumn:
 		case cell.Column == TypeColumn && len(cell.Path) == 0:
 			event.Type = cell.Value
 		case cell.Column == DataColumn && len(cell.Path) == 0:

@@ -53,6 +53,9 @@ type Scanner struct {
 	Examples int
 	// FindObsolete has Part.Obsolete filled.
 	FindObsolete bool
+	// Horizon is up to which Unix second the node has every write. Restricted versions that have had no
+	// effect until then are obsolete.
+	Horizon int64
 
 	store   Searcher
 	program *logql.Program

@@ -76,6 +76,9 @@ func (v *visitor) Row(key, fragment []byte, shadow int64) error {
 	if err := record.DecodeRow(fragment, &v.row); err != nil {
 		return err
 	}
+	if v.row.HasOtherContent() {
+		return v.versions(key, shadow)
+	}
 	stored := contentOf(&v.row)
 	v.row.Visible(shadow, beforeAnyExpiry)
 	shown := contentOf(&v.row)
@@ -86,6 +89,24 @@ func (v *visitor) Row(key, fragment []byte, shadow int64) error {
 		return nil
 	}
 	return v.test(key, shown)
+}
+
+// versions is Row for a row whose restricted versions differ. Readers may see two of them: an event with
+// a TTL, and what was appended after its expiry. The others are obsolete.
+func (v *visitor) versions(key []byte, shadow int64) error {
+	stored, matches := v.row, len(v.part.Matches)
+	if v.FindObsolete && stored.HasObsoleteVersions(shadow, v.Horizon) {
+		v.addObsolete(key)
+	}
+	for _, now := range [...]int64{beforeAnyExpiry, record.Never} {
+		if v.row = stored.Without(shadow); !v.row.Visible(record.NoShadow, now) {
+			continue
+		}
+		if err := v.test(key, contentOf(&v.row)); err != nil || len(v.part.Matches) > matches {
+			return err
+		}
+	}
+	return nil
 }
 
 // test adds the visible row at hand, if it matches.
@@ -125,7 +146,8 @@ func (v *visitor) fragment(key, fragment, merged []byte) error {
 	if err := cmp.Or(record.DecodeRow(fragment, &v.row), record.DecodeRow(merged, &v.merged)); err != nil {
 		return err
 	}
-	if contentOf(&v.row).exceeds(contentOf(&v.merged)) {
+	hasOthers := v.row.HasOtherContent() && !bytes.Equal(fragment, merged)
+	if hasOthers || contentOf(&v.row).exceeds(contentOf(&v.merged)) {
 		v.addObsolete(key)
 	}
 	return nil

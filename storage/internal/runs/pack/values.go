@@ -46,8 +46,9 @@ type valueCodec struct {
 
 // split takes a value apart. It is kept raw unless it is a row that append restores exactly,
 // so nothing depends on the encoding of rows being canonical, or on this file knowing all of it.
+// A row whose versions differ is raw too, so that a search for words sees all of them.
 func (c *valueCodec) split(e *entry, value []byte, origin int64) {
-	if record.DecodeRow(value, &c.row) != nil || len(c.row.Cells) > cellsMax {
+	if record.DecodeRow(value, &c.row) != nil || len(c.row.Cells) > cellsMax || c.row.HasOtherContent() {
 		e.setRaw(value)
 		return
 	}
