@@ -11,7 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/schema"
 )
 
-// This file keeps a node that has missed changes from answering by its own copy of the catalog (ADR 99).
+// This file keeps a node that has missed changes from answering by its own copy of the catalog (ADR 101).
 
 // exemption says why a route responds although no majority has confirmed the node's catalog.
 // The reference of the admin API prints it.
