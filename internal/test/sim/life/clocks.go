@@ -32,6 +32,14 @@ func (w *world) hasClockFaults() bool { return w.OnlyFault == "" }
 
 func (m *machine) clockOffset() time.Duration { return time.Duration(m.clockOff.Load()) }
 
+// clockOf reads a machine's wall clock. Nodes may call it.
+func (w *world) clockOf(m *machine) time.Time {
+	if stopped := m.clockStopped.Load(); stopped != nil {
+		return *stopped
+	}
+	return w.now().Add(m.clockOffset())
+}
+
 func (w *world) setClock(m *machine, off time.Duration) {
 	w.note("the clock of machine %d is off by %s", m.index, off)
 	m.clockOff.Store(int64(off))
@@ -69,6 +77,7 @@ const (
 	byDrift    clockOnset = "drift"
 	byPowerCut clockOnset = "a power cut"
 	byFounding clockOnset = "the founding"
+	byPause    clockOnset = "a pause" // see pauseMajority
 )
 
 func (w *world) drawClockEpisode() (e clockEpisode) {

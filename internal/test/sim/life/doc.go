@@ -27,6 +27,9 @@
 //     (availability.go). DDL and admin requests must succeed only while no fault is in force;
 //   - a node whose disk hangs passes its readiness probe, lets a client wait, or does not report the hang;
 //   - a read or a table of a backup shows a value that was refused, or an older value than its level allows;
+//   - after a machine's pause (paused_machines.go), a write loses to an earlier one with which it shares
+//     an acknowledging replica, or a paused minority shortens a lease or a TTL (contests.go);
+//   - an event has survived, at any level, and a tail (lasting_tail.go) or the group never gets it;
 //   - a tail repeats an event that was not written again (repeats.go), or exceeds its batch;
 //   - the group commits past an event that is neither handled nor a dead letter (groups.go), or two
 //     handlers have one part (ledger.go);

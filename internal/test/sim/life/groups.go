@@ -20,12 +20,10 @@ const (
 
 // consumerGroup is the model of the one group, since its creation and its seek to the start.
 type consumerGroup struct {
-	epoch    groupEpoch
+	epoch    int // see groupEpoch
 	created  time.Time
 	ledger   *ledger
 	complete [groupParts]time.Time // the last committed watermarks that were seen
-	// excused has the events that a tail may have missed, although reads must find them since a healing.
-	excused map[eventName]bool
 	// sloppy says that hints may have counted for dead letters, which a read then misses until a healing.
 	sloppy bool
 	// forgotten has the ids of the events that a replay has picked, which may get another dead letter.
@@ -35,21 +33,20 @@ type consumerGroup struct {
 	seenLetters map[eventName]time.Time
 }
 
-// groupEpoch changes with everything after which the manual wants a seek, since events may have
-// appeared behind the cursors. It also changes with damage that may have cost the group its row, and
-// with a jump of the nodes' clocks, which ends leases early.
-type groupEpoch struct {
-	events    *table
-	upheavals int
+// groupEpoch changes with damage that may have cost the group its row, and with a jump of the nodes'
+// clocks, which ends leases early.
+func (w *world) groupEpoch() (epoch int) {
+	for _, event := range []string{"flipped bit", "accepted loss", "days without power"} {
+		epoch += w.report.Happened[event]
+	}
+	return epoch
 }
 
-func (w *world) groupEpoch() groupEpoch {
-	events := w.tables[eventsTable]
-	e := groupEpoch{events: events, upheavals: events.merges}
-	for _, event := range []string{"flipped bit", "accepted loss", "days without power"} {
-		e.upheavals += w.report.Happened[event]
-	}
-	return e
+// mayHaveRewound reports whether the table of events has been replaced or merged under the group. Its
+// cursors may then go back, and its dead letters come and go. It must still get each event that survives.
+func (w *world) mayHaveRewound() bool {
+	w.observeUpheavals()
+	return w.group != nil && !w.group.created.After(w.upheavals.undone)
 }
 
 // currentGroup returns the model of the group; nil: its state is unknown. The workers of a group whose
@@ -101,7 +98,7 @@ func (w *world) ensureGroup() bool {
 		w.askGroup(http.MethodPost, groupPath+"/seek", client.GroupSeek{To: "start"}, &g)
 	if ready {
 		w.group = &consumerGroup{
-			epoch: w.groupEpoch(), created: w.now(), ledger: newLedger(), excused: map[eventName]bool{}, sloppy: w.tables[eventsTable].sloppy,
+			epoch: w.groupEpoch(), created: w.now(), ledger: newLedger(), sloppy: w.tables[eventsTable].sloppy,
 			forgotten: map[string]bool{}, replayed: map[string]bool{}, seenLetters: map[eventName]time.Time{},
 		}
 	}
@@ -151,6 +148,10 @@ func (w *world) auditGroup() {
 	if w.mayHaveLostRows() {
 		return
 	}
+	if w.mayHaveRewound() {
+		w.checkHandlers(g.ledger.read())
+		return
+	}
 	for i, p := range shown.Positions {
 		if p.Complete.Before(g.complete[i]) {
 			w.violate(WrongData, "part %d of the consumer group has gone back from %s to %s", p.Part, g.complete[i], p.Complete)
@@ -167,7 +168,7 @@ func (w *world) auditGroup() {
 	}
 	w.checkConsumed(shown.Complete, func(name eventName) bool {
 		mayHaveLetter := (!known || g.sloppy) && len(done.failedAlone[name])+len(done.lostAlone[name]) > 0
-		return done.handled[name] != 0 || len(letters[name]) > 0 || mayHaveLetter || g.excused[name] || w.mayHaveExpiredLetter(name)
+		return done.handled[name] != 0 || len(letters[name]) > 0 || mayHaveLetter || w.mayHaveExpiredLetter(name)
 	})
 }
 
@@ -182,6 +183,9 @@ func (w *world) checkHandlers(done ledgerEntries) {
 			w.violate(WrongData, "a worker has got event %q of %.40q, which is not the group's", name.key, name.stream)
 			return
 		}
+	}
+	if w.mayHaveRewound() {
+		return
 	}
 	for _, name := range done.repeated {
 		if r := t.event(name); r != nil && !w.mayComeAgain(r, time.Time{}) {
@@ -223,23 +227,12 @@ func (w *world) checkConsumed(complete time.Time, isConsumed func(eventName) boo
 	}
 }
 
-// excuseUncertainEvents must run before a healing makes the model certain of all writes. The group may
-// have passed a write below a quorum, or one that has timed out, before repair has spread it.
-func (w *world) excuseUncertainEvents() {
+// settleGroup must run before a healing makes the model forget the damage.
+func (w *world) settleGroup() {
 	if w.mayHaveLostRows() {
 		w.forgetGroup()
 	}
-	g := w.currentGroup()
-	if g == nil {
-		return
-	}
-	by := w.reader(w.settings.quorum(), w.now())
-	w.eachGroupEvent(func(name eventName, r *row) {
-		if r.mayShow("", by) {
-			g.excused[name] = true
-		}
-	})
-	if w.damagedMachines() == 0 { // so all hints have been replayed
+	if g := w.currentGroup(); g != nil && w.damagedMachines() == 0 { // so all hints have been replayed
 		g.sloppy = w.tables[eventsTable].sloppy
 	}
 }
@@ -262,12 +255,31 @@ func (w *world) drainGroup() {
 	w.await(drainPatience, 2*time.Second, func() string {
 		var shown client.Group
 		w.fetch(newRequest(http.MethodGet, groupPath), &shown)
-		return pendingUnless(shown.Complete.After(began), fmt.Sprint("the consumer group has not caught up: ", mustJSON(shown)))
+		if !shown.Complete.After(began) {
+			return fmt.Sprint("the consumer group has not caught up: ", mustJSON(shown))
+		}
+		return pendingUnless(w.undeliveredToGroup() == "" || w.now().Sub(began) > deliveryPatience, "the consumer group lacks an event")
 	})
 	w.endWorkers()
+	if missing := w.undeliveredToGroup(); missing != "" {
+		w.violate(WrongData, "the consumer group has caught up, and has never got %s", missing)
+	}
 	w.auditGroup()
+	if w.mayHaveRewound() {
+		w.happened("drained group whose table has changed")
+		w.forgetGroup() // the next one gets all checks again
+		return
+	}
 	w.checkLetterCount()
 	w.replayDeadLetters()
 	w.checkLetterCount()
 	w.happened("drained group")
+}
+
+// undeliveredToGroup is undelivered for the group's handlers, whatever they have made of the events.
+func (w *world) undeliveredToGroup() string {
+	done := w.group.ledger.read()
+	return w.undelivered(func(stream string) bool { return strings.HasPrefix(stream, groupPrefix) }, func(name eventName) bool {
+		return done.handled[name] != 0 || len(done.failedAlone[name])+len(done.lostAlone[name]) > 0
+	})
 }

@@ -66,9 +66,9 @@ func (w *world) heal() {
 	w.report.Healing = max(w.report.Healing, time.Since(began))
 	w.checkWork(before)
 	w.checkDoctor()
-	w.excuseUncertainEvents()
+	w.settleGroup()
 	w.readEverything()
-	w.drainGroup()
+	w.drainConsumers()
 }
 
 // revealDamage restarts those of some nodes whose caches may hide a flipped bit.

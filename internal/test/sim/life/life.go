@@ -26,7 +26,7 @@ type Options struct {
 	History io.Writer
 	// Observe, if set, is told each HTTP request that has succeeded.
 	Observe func(*http.Request)
-	// OnlyFault, if set, names the one fault that occurs. Other faults excuse many of its checks.
+	// OnlyFault, if set, names the one fault that occurs, or is onlyPauses. Other faults excuse many of its checks.
 	OnlyFault string
 }
 
@@ -84,6 +84,7 @@ type world struct {
 	backups  []*savedBackup
 	erasures []*erasure
 	group    *consumerGroup // nil: its state is unknown
+	lasting  lastingTail
 	workers  []*worker
 	copied   sync.Map // markers of the events that may have a dead letter or a refused record; workers add to it
 	chores   []*chore
@@ -134,9 +135,12 @@ func Run(o Options) Report {
 			w.note("era %d begins", era+1)
 			w.liveEra(w.drawEmphasis())
 			w.heal()
+			w.reseed(forClocks)
 			if era%2 == 0 && w.hasClockFaults() {
-				w.reseed(forClocks)
 				w.liveClockEpisode(w.drawClockEpisode())
+			}
+			if era%2 == 1 {
+				w.pauseMajority()
 			}
 		}
 	})

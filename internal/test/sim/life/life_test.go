@@ -24,7 +24,7 @@ import (
 var (
 	seedFlag    = flag.Uint64("seed", 0, "the seed of TestSeed")
 	erasFlag    = flag.Int("eras", 4, "the eras of TestSeed's life")
-	faultFlag   = flag.String("fault", "", "the only fault of TestSeed's life, by its name in actions.go; by default all")
+	faultFlag   = flag.String("fault", "", "the only fault of TestSeed's life, by its name in actions.go, or \"pause machines\"; by default all")
 	historyFlag = flag.String("history", "", "the file for a life's history; by default a temporary file, which is kept if the life fails")
 )
 

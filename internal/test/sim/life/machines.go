@@ -37,7 +37,11 @@ type machine struct {
 
 	stoppedCleanly bool // and is still down
 
-	clockOff  atomic.Int64 // of its clock from the true time; its node reads that
+	// Its node reads these three.
+	clockOff     atomic.Int64              // of its clock from the true time
+	clockStopped atomic.Pointer[time.Time] // nil: the machine is not paused
+	endedPauses  atomic.Int64              // their total length
+
 	troubles  troubles
 	hangBegan time.Time
 	leaving   bool // its node is being decommissioned, and stops by itself when that is done
@@ -118,7 +122,8 @@ func (w *world) launch(e sim.Env) (sim.Node, error) {
 		}
 	}
 	wrong := time.Duration(e.Rand.Int64N(int64(2*clockError))) - clockError
-	env.Physical = func() time.Time { return w.now().Add(wrong + m.clockOffset()) }
+	env.Physical = func() time.Time { return w.clockOf(m).Add(wrong) }
+	env.Slewed = func() time.Duration { return w.timePaused(m) }
 	env.DataConnections = w.settings.DataConnections
 	env.Logger = slog.New(nodeLog{w, m.index})
 	env.Publish = p.publish

@@ -20,8 +20,6 @@ type deletion struct {
 // merge puts the rows of the table that was truncated to make this one before those written since.
 // It replaces what an earlier merge has put there. If the merge is not complete, any row may be missing.
 func (t *table) merge(old *table, all reader, complete bool) {
-	t.merges++
-	old.merges++ // an undrop may bring old back, after its rows have reached the workers again
 	for name, partition := range old.partitions {
 		for key, from := range partition {
 			r := t.row(name, key)

@@ -18,6 +18,8 @@ type version struct {
 	journal *journalFields // nil: the version is no event of a journal
 	expires time.Time      // zero: never
 	written time.Time
+	// backdated is by how much its TTL may have begun before it was written, on a paused machine's clock.
+	backdated time.Duration
 	// rewritable is the latest time at which an event may get a second ingest time; zero: it has only one.
 	rewritable time.Time
 	// endedOutages counts the outages that had ended when an event was written (see upheavals).
@@ -50,7 +52,7 @@ func (v *version) shows(value string, during period) bool {
 		return value == v.value
 	}
 	if value == "" {
-		return during.to.After(v.expires.Add(-expirySlack))
+		return during.to.After(v.expires.Add(-expirySlack - v.backdated))
 	}
 	return value == v.value && during.from.Before(v.expires.Add(expirySlack))
 }
@@ -147,8 +149,6 @@ type table struct {
 
 	// deadLetterCutoff is the highest cutoff that a rule may ever have had for the stream of dead letters.
 	deadLetterCutoff time.Time
-
-	merges int // into this table, or out of it
 }
 
 // emptied returns a table with the same settings and no rows.

@@ -18,6 +18,10 @@ func TestModelJudgesReads(t *testing.T) {
 		v.expires = now.Add(in)
 		return v
 	}
+	backdated := func(v version) version {
+		v.backdated = time.Minute
+		return v
+	}
 	for _, c := range []struct {
 		name     string
 		versions []version
@@ -37,6 +41,7 @@ func TestModelJudgesReads(t *testing.T) {
 		{"lost, with one copy of two harmed", []version{harmed(acked("a", 2), 0b001)}, 3, "", false},
 		{"lost, with both copies harmed", []version{harmed(acked("a", 2), 0b101)}, 3, "", true},
 		{"gone before its TTL", []version{expiring(acked("a", 3), time.Minute)}, 1, "", false},
+		{"gone before a TTL that a paused machine has begun", []version{backdated(expiring(acked("a", 3), time.Minute))}, 1, "", true},
 		{"there after its TTL", []version{expiring(acked("a", 3), -time.Minute)}, 1, "a", false},
 	} {
 		model := (&table{name: "t"}).emptied()
@@ -71,5 +76,26 @@ func TestModelFollowsRetention(t *testing.T) {
 	model.dropBefore(model.dueCutoff(now), 3)
 	if allows("old", "kept") || !allows("kept") {
 		t.Error("a row that was dropped must stay away")
+	}
+}
+
+func TestWritesThatShareAReplicaAreOrdered(t *testing.T) {
+	acked := func(copies int) promise { return promise{acknowledged: true, copies: copies} }
+	for _, c := range []struct {
+		name           string
+		earlier, later promise
+		overrules      bool
+	}{
+		{"two quorums", acked(2), acked(2), true},
+		{"one, then all", acked(1), acked(3), true},
+		{"all, then one", acked(3), acked(1), true},
+		{"one, then a quorum", acked(1), acked(2), false},
+		{"a hint, then all", acked(0), acked(3), false},
+		{"all, then a hint", acked(3), acked(0), false},
+		{"a timeout, then all", promise{}, acked(3), false},
+	} {
+		if got := c.later.overrules(c.earlier, 3); got != c.overrules {
+			t.Errorf("%s: the later write must win: %v", c.name, got)
+		}
 	}
 }

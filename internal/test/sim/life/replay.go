@@ -22,7 +22,7 @@ func (w *world) tendDeadLetters() {
 // replayDeadLetters requires a replay to deliver failed events as they were, and no finished letter again.
 func (w *world) replayDeadLetters() {
 	g := w.currentGroup()
-	if g == nil {
+	if g == nil || w.mayHaveRewound() {
 		return
 	}
 	began := time.Now()

@@ -160,17 +160,23 @@ func (w *world) startWorker(plan workerPlan) {
 }
 
 func (w *world) connectOperator(transport http.RoundTripper) *client.Client {
+	var nodes []string
+	for _, m := range w.members() {
+		// As for other users, a node is left out that may serve a table from before the operator's last change.
+		if m.catalog >= w.catalog || !m.down && m.connected() {
+			nodes = append(nodes, "http://"+w.address(m, sim.HTTPPort))
+		}
+	}
+	return w.connectTo(transport, nodes)
+}
+
+func (w *world) connectTo(transport http.RoundTripper, nodes []string) *client.Client {
 	cfg := client.Config{
+		Nodes: nodes,
 		Login: client.Login{User: operatorName, Password: w.secret, Insecure: true},
 		HTTP:  &http.Client{Transport: transport},
 		Rand:  rand.New(rand.NewPCG(w.route.Uint64(), 0)),
 		Now:   w.now,
-	}
-	for _, m := range w.members() {
-		// As for other users, a node is left out that may serve a table from before the operator's last change.
-		if m.catalog >= w.catalog || !m.down && m.connected() {
-			cfg.Nodes = append(cfg.Nodes, "http://"+w.address(m, sim.HTTPPort))
-		}
 	}
 	c, err := client.New(cfg)
 	if err != nil {
@@ -227,7 +233,7 @@ func (w *world) reapWorkers() {
 			return false
 		}
 		w.observeFaults()
-		explained := k.fate == isCutOff || !k.began.After(w.troubled) || w.mayHaveLostRows()
+		explained := k.fate == isCutOff || !k.began.After(w.troubled) || w.mayHaveLostRows() || w.mayHaveRewound()
 		if k.err != nil && !explained && w.currentGroup() != nil {
 			w.violate(FailedRequest, "%s has failed on a healthy cluster: %v", k.options.Worker, k.err)
 		}
