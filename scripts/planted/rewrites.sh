@@ -11,7 +11,7 @@ plant "rewrites: python's session follows a timestamp far ahead" \
 
 plant "rewrites: an erasure takes one node's clock" \
   --test ./internal/test/sim TestEraseThroughResumedNode \
-  --edit client/erase.go 's/case refused && (p.Status/case !refused || (p.Status/'
+  --edit client/erase.go 's/postErasure(ctx, "begin"/postErasure(ctx, "unknown"/'
 
 plant 'rewrites: an erasure overlooks events that are ahead of the clocks' \
   --test ./internal/test/sim TestEraseCoversEventsAheadOfTheClocks \

@@ -76,7 +76,8 @@ func TestEraseThroughResumedNode(t *testing.T) {
 				}
 				written := time.Now().UnixMicro()
 				s.appendLate("quorum", written)
-				s.connectFirst(true)
+				// The erasure begins before the node can learn the time from its peers.
+				time.AfterFunc(step, func() { s.connectFirst(true) })
 				at, ask := erase(s)
 				s.c.machines[0].clock.Jump(pause)
 				if at < written {
