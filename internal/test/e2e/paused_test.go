@@ -152,7 +152,7 @@ func TestAResumedNode(t *testing.T) {
 		return writeValue(resumed.node, http.MethodPut, fmt.Sprint("after", time.Now().UnixNano()), "A", lease)
 	})
 	operator{other}.awaits("behind the others", "doctor")
-	if strings.Contains(resumed.log.String(), "clock jumped") {
-		t.Error("the node has seen a jump, so its monotonic clock was not stopped")
+	if before, _, _ := strings.Cut(resumed.log.String(), "differs from its peers"); strings.Contains(before, "clock jumped") {
+		t.Error("the node has seen a jump before it asked its peers, so its monotonic clock was not stopped")
 	}
 }

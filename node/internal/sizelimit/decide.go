@@ -101,6 +101,9 @@ func decide(s situation) *plan {
 	for _, percent := range percents {
 		left = p.relieve(percent, p.liable(s.tables, percent), left)
 	}
+	if !slices.ContainsFunc(left, func(w window) bool { return !w.unconfirmed.IsZero() }) {
+		return p
+	}
 	for _, percent := range percents {
 		left = p.makeRoom(percent, p.liable(s.tables, percent), left)
 	}
@@ -181,7 +184,8 @@ func (p *plan) relieve(percent int, tables []uint32, candidates []window) (left 
 }
 
 // makeRoom is relieve for disks that are about to refuse writes, and takes unconfirmed windows too. It takes
-// no more than it must: if the clocks have leapt, the cutoff may move into the future.
+// no more than it must: if the clocks have leapt, the cutoff may move into the future. The disks stay
+// this full for up to a day, so they get the margin that every limit should leave: a second reserve.
 func (p *plan) makeRoom(percent int, tables []uint32, candidates []window) (left []window) {
 	ahead := map[*load]map[uint32]uint64{} // the bytes of the candidates from the present one on
 	for _, l := range p.loads {
@@ -192,7 +196,7 @@ func (p *plan) makeRoom(percent int, tables []uint32, candidates []window) (left
 	}
 	for _, w := range candidates {
 		gains := func(l *load) bool {
-			return p.trusts(l) && ahead[l][w.table.ID] > 0 && l.over(percent) && l.needsRoom(sumOf(ahead[l], tables))
+			return p.trusts(l) && ahead[l][w.table.ID] > 0 && l.over(percent) && l.needsRoom(sumOf(ahead[l], tables), l.Reserve)
 		}
 		if slices.Contains(tables, w.table.ID) && p.witnessed(gains) {
 			p.drop(w)
@@ -236,15 +240,15 @@ func (p *plan) witnessed(holds func(*load) bool) bool {
 func (l *load) needsDrop(percent int, tables []uint32) bool {
 	stored, droppable := sumOf(l.stored, tables), sumOf(l.droppable, tables)
 	curable := l.Used <= l.allowed(percent)+droppable
-	return l.over(percent) && (curable || stored > l.allowed(percent) || l.needsRoom(droppable))
+	return l.over(percent) && (curable || stored > l.allowed(percent) || l.needsRoom(droppable, l.Reserve/2))
 }
 
-// needsRoom reports whether the disk is in or near its reserve, and some bytes would keep it out. Half
-// a reserve is left for the writes until the next step. A member that does not check the effect of
+// needsRoom reports whether the disk is in or near its reserve, and some bytes would keep it out. The
+// margin is left for the writes until the next step. A member that does not check the effect of
 // drops never needs room, because nothing would stop those drops if snapshots kept their space.
-func (l *load) needsRoom(droppable uint64) bool {
+func (l *load) needsRoom(droppable, margin uint64) bool {
 	needed := l.Used + l.Working + l.Reserve
-	return l.Checks && needed+l.Reserve/2 > l.Total && needed < l.Total+droppable
+	return l.Checks && needed+margin > l.Total && needed < l.Total+droppable
 }
 
 func (p *plan) drop(w window) {
