@@ -57,9 +57,10 @@ func TestCounterDeletionNeedsEveryReplica(t *testing.T) {
 
 // TestCounterDeletionsIgnoreClocks: increments and deletions take effect in the order of their
 // acknowledgements, through nodes whose clocks differ by seconds, and with any timestamp of the driver.
+// The slow node is no replica: it would learn the time from the writes that it stores.
 func TestCounterDeletionsIgnoreClocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newCQLStory(t, 3, 3, everyday)
+		s := newCounterStory(t, 3, 2)
 		defer s.end()
 		s.run("CREATE TABLE ks.cells (p text, c int, shared counter STATIC, n counter, PRIMARY KEY (p, c))")
 		s.run("SELECT n FROM ks.cells")
@@ -78,12 +79,16 @@ func TestCounterDeletionsIgnoreClocks(t *testing.T) {
 			"batch": {"n", `BEGIN COUNTER BATCH UPDATE ks.cells SET n = n + 7 WHERE p = '%[1]s' AND c = 1;
 				DELETE FROM ks.cells WHERE p = '%[1]s'; DELETE FROM ks.cells WHERE p = 'other'; APPLY BATCH`},
 		} {
-			add := fmt.Sprintf("UPDATE ks.cells SET n = n + 1 WHERE p = '%s' AND c = 1", name)
-			if kind.column == "shared" {
-				add = fmt.Sprintf("UPDATE ks.cells SET shared = shared + 1 WHERE p = '%s'", name)
+			partition := name
+			for s.outsider(partition) != behind {
+				partition += "+"
 			}
-			sum := fmt.Sprintf("SELECT sum(%s) FROM ks.cells WHERE p = '%s'", kind.column, name)
-			remove := fmt.Sprintf(kind.deletion, name)
+			add := fmt.Sprintf("UPDATE ks.cells SET n = n + 1 WHERE p = '%s' AND c = 1", partition)
+			if kind.column == "shared" {
+				add = fmt.Sprintf("UPDATE ks.cells SET shared = shared + 1 WHERE p = '%s'", partition)
+			}
+			sum := fmt.Sprintf("SELECT sum(%s) FROM ks.cells WHERE p = '%s'", kind.column, partition)
+			remove := fmt.Sprintf(kind.deletion, partition)
 			for i, step := range []struct {
 				node      int
 				statement string
