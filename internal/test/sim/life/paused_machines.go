@@ -1,11 +1,12 @@
 package life
 
 import (
+	"math"
 	"net/http"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
-
-	"github.com/dunlindb/dunlin/client"
 )
 
 // A hypervisor pauses a machine with both its clocks. Its node then resumes with a time that is behind,
@@ -86,7 +87,7 @@ func (w *world) pauseMinority() {
 		return
 	}
 	count := oneOf(w.draw, 1, (len(w.members())-1)/2)
-	p := w.pauseMachines(count, oneOf(w.draw, briefPause, outvotedPause, longPause))
+	p := w.pauseMachines(count, oneOf(w.draw, briefPause, outvotedPause, outvotedPause, longPause))
 	p.decideContests(p.contests, p.paused)
 	p.awaitVote(p.paused)
 	correct := func() bool {
@@ -108,11 +109,10 @@ func (w *world) pauseMinority() {
 // hasTrueTime reports whether a node's time is as exact as the model's ordinary writes need it. A node
 // keeps any time that is within clock.max_skew of its peers' time.
 func (w *world) hasTrueTime(m *machine) bool {
-	var clocks client.Clocks
-	began := w.now()
-	responded := w.peek(m, "/v1/clock", &clocks)
-	half := w.now().Sub(began) / 2
-	return responded && half <= clockError && clocks.Time.Sub(began.Add(half)).Abs() <= clockError
+	_, sample, _ := strings.Cut(string(w.peekText(m, "/metrics")), "\ndunlin_node_clock_jump_seconds ")
+	sample, _, _ = strings.Cut(sample, "\n")
+	ignored, err := strconv.ParseFloat(sample, 64)
+	return err == nil && math.Abs(m.clockOffset().Seconds()-ignored) <= clockError.Seconds()
 }
 
 // pauseMajority needs a cluster that has just healed. All nodes take the time of the paused machines,
