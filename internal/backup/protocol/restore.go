@@ -37,7 +37,7 @@ const (
 // RestoreRequest describes a restore. It is the same for Plan, Begin and Finish.
 type RestoreRequest struct {
 	Backup string `json:"backup"` // its id
-	// Cluster is the one of which the backup was made. With it, tails find their positions in its events.
+	// Cluster is the one of which the backup was made, for Finish. With it, tails find their positions in its events.
 	Cluster uuid.UUID `json:"cluster,omitzero"`
 	// Keyspaces are created if they are missing.
 	Keyspaces []schema.Keyspace `json:"keyspaces"`
@@ -90,6 +90,8 @@ type RestorePlan struct {
 	NewUsers     []string       `json:"new_users,omitempty"`
 	KeptUsers    []string       `json:"kept_users,omitempty"` // they exist, and are not changed
 	Notes        []string       `json:"notes,omitempty"`
+	// TakesCluster says that all members know RestoreRequest.Cluster. Release 0.7 refuses that field.
+	TakesCluster bool `json:"takes_cluster,omitempty"`
 }
 
 // KeyspacePlan is a keyspace that a restore creates.

@@ -73,7 +73,7 @@ func Prepare(ctx context.Context, repo *backup.Repository, m *backup.Manifest, c
 // selectTables makes the request.
 func (r *Restore) selectTables() error {
 	m, o := r.manifest, r.options
-	r.request = protocol.RestoreRequest{Backup: m.ID, Cluster: m.Cluster, Replication: o.Replication, Replace: o.Replace}
+	r.request = protocol.RestoreRequest{Backup: m.ID, Replication: o.Replication, Replace: o.Replace}
 	if o.Users {
 		r.request.Users = m.Users
 	}
@@ -157,6 +157,9 @@ func (r *Restore) Run(ctx context.Context) (*Report, error) {
 	begun, err := r.askPlan(ctx, protocol.BeginPath)
 	if err != nil {
 		return nil, err
+	}
+	if begun.TakesCluster {
+		r.request.Cluster = r.manifest.Cluster
 	}
 	report := r.Report()
 	var unfilled []*backup.Table
