@@ -11,7 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/wire"
 )
 
-// AppendAgain writes the appends of hinted groups once more, with a new ingest time: tails have passed
+// AppendAgain writes hinted or late appends once more, with a new ingest time: tails have passed
 // the first one. Timestamps and accept times stay, so no deleted row is resurrected.
 //
 // Without a live quorum it falls back to level ONE. Otherwise the hints that queue behind these
@@ -62,8 +62,10 @@ func (w *Write) addAppends(g *wire.Group) error {
 	w.born = min(w.born, g.Born)
 	return forEachRow(g.Entries, func(k record.Key, key, fragment []byte) error {
 		t := w.terms.view.Table(k.Table)
-		if t != nil && t.AppendOnly && k.Space != record.SpacePaxos && !record.Frees(k.Space, fragment) {
-			_, _ = w.Add(t, k.Token, key, fragment) // it fitted before; no tail needs a row that is past retention
+		isAppend := t != nil && t.AppendOnly && k.Space != record.SpacePaxos && !record.Frees(k.Space, fragment)
+		// The row was accepted under some node's size limit. No tail needs a row that is past retention.
+		if isAppend && w.checkCutoff(t, key) == nil {
+			w.addRow(t, k.Token, key, fragment)
 		}
 		return nil
 	})
