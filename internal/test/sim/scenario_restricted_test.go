@@ -290,3 +290,39 @@ func TestBackupOfRestrictedEvents(t *testing.T) {
 		restored.expect(0, "original", "forged")
 	})
 }
+
+// TestTailGetsALateEventAfterAnotherVersion: a tail has got a later append to the same id, which loses
+// once the event arrives. So that append's ingest time must not count as the event's.
+func TestTailGetsALateEventAfterAnotherVersion(t *testing.T) {
+	for name, m := range map[string]mechanisms{"anti-entropy": {antiEntropy: true}, "hints": {hints: true}} {
+		for _, author := range []string{appenderName, operatorName} {
+			t.Run(name+"/"+author, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					o := newOutage(t, 3, m)
+					defer o.end()
+					a := o.withAppenders()
+					tail := func(after time.Time) string {
+						return a.send(appenderName, 0, http.MethodGet, ledgerPath+"/tail?wait=1s&after="+after.UTC().Format(time.RFC3339), nil)
+					}
+					cut, mend := o.c.blocks(append(o.c.between([]int{2}, []int{0, 1}), o.c.between([]int{0, 1}, []int{2})...))
+					cut()
+					time.Sleep(time.Second)
+					a.send(author, 2, http.MethodPost, ledgerPath+"/events?w=one", strings.NewReader(a.line("k", "original")))
+					time.Sleep(time.Second)
+					a.append(0, "quorum", "k", "forged")
+					time.Sleep(time.Second)
+					passed := time.Now()
+					time.Sleep(20 * time.Second)
+					if got := tail(a.began); !strings.Contains(got, "forged") {
+						t.Fatalf("during the partition, a tail delivers %s", got)
+					}
+					mend()
+					time.Sleep(3 * time.Minute)
+					if got := tail(passed); !strings.Contains(got, "original") {
+						t.Errorf("after the partition, the tail delivers %s", got)
+					}
+				})
+			})
+		}
+	}
+}

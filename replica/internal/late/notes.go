@@ -88,14 +88,15 @@ func (s *Notes) Stage(b *storage.Batch, v *schema.View, past *Past, key, fragmen
 	if record.DecodeRow(fragment, &row) != nil {
 		return
 	}
-	ingested := hlc.Timestamp(row.LastPlace(record.Never))
-	// All replicas have had the events below the horizon (ADR 27), so these only replace damaged ones.
-	if !past.Has(ingested) || ingested.Seconds() < s.Horizon(k.Token.Range()) {
-		return
+	for _, ingested := range slices.Compact([]hlc.Timestamp{winnerIngested(&row), lastIngested(&row)}) {
+		// All replicas have had the events below the horizon (ADR 27), so these only replace damaged ones.
+		if !past.Has(ingested) || ingested.Seconds() < s.Horizon(k.Token.Range()) {
+			continue
+		}
+		n := note{table: k.Table, window: k.Window, token: k.Token, ingested: ingested, suffix: k.Suffix}
+		b.Set(n.key(), binary.BigEndian.AppendUint64(nil, uint64(s.Clock.Last())))
+		s.resolved.Store(false)
 	}
-	n := note{table: k.Table, window: k.Window, token: k.Token, ingested: ingested, suffix: k.Suffix}
-	b.Set(n.key(), binary.BigEndian.AppendUint64(nil, uint64(s.Clock.Last())))
-	s.resolved.Store(false)
 }
 
 // isRead reports whether tails read a range here. They do not while a new replica is being filled.

@@ -160,7 +160,7 @@ func (r *Resolver) sift(ctx context.Context, notes []note) (open, done []note, e
 	notes = slices.DeleteFunc(slices.Clone(notes), damaged)
 	isOpen := make([]bool, len(notes))
 	err = eachRow(ctx, r.env.Notes.Engine, notes, func(i int, _ []byte, row *record.Row) bool {
-		isOpen[i] = isOpen[i] || lastIngested(row) <= notes[i].ingested
+		isOpen[i] = isOpen[i] || winnerIngested(row) <= notes[i].ingested
 		return true
 	})
 	if err != nil {

@@ -23,15 +23,39 @@ func eachRow(ctx context.Context, e *storage.Engine, notes []note, visit func(i 
 	return e.Lookup(ctx, keys, 0, func(fragment []byte, shadow int64) bool {
 		at++
 		var row record.Row
-		// No clock decides here: an event that has expired keeps its expiry when it is written again.
-		if len(fragment) == 0 || record.DecodeRow(fragment, &row) != nil || !row.Visible(shadow, 0) {
+		if len(fragment) == 0 || record.DecodeRow(fragment, &row) != nil || !keepSurvivor(&row, shadow) {
 			return true
 		}
 		return visit(owners[at], keys[at], &row)
 	})
 }
 
+// keepSurvivor is Row.Visible without a clock. An event that has expired keeps its expiry when it is
+// written again, but yields to a restricted version that was appended after its expiry.
+func keepSurvivor(row *record.Row, shadow int64) (exists bool) {
+	if row.HasVersions() && row.LiveAt(shadow, record.Never) {
+		return row.Visible(shadow, record.Never)
+	}
+	return row.Visible(shadow, 0)
+}
+
 func lastIngested(row *record.Row) hlc.Timestamp { return hlc.Timestamp(row.LastPlace(record.Never)) }
+
+// winnerIngested is lastIngested for the write in the row's ordinary cells. At the ingest time of a write
+// that has lost to it, tails may have got that other write.
+func winnerIngested(row *record.Row) hlc.Timestamp {
+	ofLoser := func(c record.Cell) bool { return c.Timestamp != row.Liveness.Timestamp }
+	if !slices.ContainsFunc(row.Cells, ofLoser) {
+		return lastIngested(row)
+	}
+	return lastIngested(&record.Row{Liveness: row.Liveness, Cells: slices.DeleteFunc(slices.Clone(row.Cells), ofLoser)})
+}
+
+// hasReceived reports whether a row has the write of an ingest time, or one that takes its place. A
+// restricted version takes no other write's place, since it may lose to that.
+func hasReceived(row *record.Row, ingested hlc.Timestamp) bool {
+	return row.LastPlace(int64(ingested)) == int64(ingested) || (!row.HasVersions() && winnerIngested(row) > ingested)
+}
 
 // rowKeys lists the keys that the notes may stand for, and the index of each one's note.
 func rowKeys(e *storage.Engine, notes []note) (keys [][]byte, owners []int, err error) {

@@ -41,7 +41,7 @@ func (r *Resolver) Respond(ctx context.Context, body []byte) ([]byte, error) {
 	said := slices.Repeat([]testimony{missed}, len(notes))
 	lacking := make([]bool, len(notes))
 	err := eachRow(ctx, r.env.Notes.Engine, notes, func(i int, _ []byte, row *record.Row) bool {
-		lacking[i] = lacking[i] || lastIngested(row) < notes[i].ingested
+		lacking[i] = lacking[i] || !hasReceived(row, notes[i].ingested)
 		said[i] = received
 		return true
 	})
