@@ -32,3 +32,7 @@ plant 'append: a tail delivers a version that has had no effect' \
 plant 'append: a second round leaves its first round in force' \
   --test ./record TestRestrictedVersionsMergeInAnyOrder \
   --edit record/restricted.go 's/withdrawn = append(withdrawn, v.killed())/withdrawn = append(withdrawn, v)/'
+
+plant 'append: an open batch backdates a line' \
+  --test ./internal/test/sim TestOpenBatchDoesNotBackdateAnAppend \
+  --edit httpapi/ingest/batch.go 's/if b.maker.Restricted && time.Since/if false \&\& time.Since/'

@@ -1,0 +1,30 @@
+package life
+
+import (
+	"testing"
+	"time"
+)
+
+// TestAppendsWithoutWrite dwells on users who may only append, whom only the lives of protected clusters have.
+func TestAppendsWithoutWrite(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-all runs it")
+	}
+	const attempt, enough = "append that must replace nothing", 25
+	actions := append(userActions(),
+		action{"append without --write", 100, (*world).appendWithoutWrite},
+		action{"crash", 8, (*world).crash})
+	report := simulate(t, Options{Seed: 1}, func(o Options) Report {
+		w := newWorld(o)
+		w.settings.Protected = true
+		return w.live(func() {
+			for began := time.Now(); time.Since(began) < time.Hour && !w.failed() && w.report.Happened[attempt] < enough; time.Sleep(thinkTime) {
+				w.step(drawAction(w.script, actions))
+			}
+			w.heal()
+		})
+	})
+	if report.Happened[attempt] < enough || report.Judged == 0 {
+		t.Errorf("%d rows were judged in a life with %v", report.Judged, report.Happened)
+	}
+}
