@@ -26,7 +26,7 @@ plant 'append: a bulk line replaces a stored event' \
   --edit httpapi/ingest/batch.go 's/ && b.request.Restricted(stream)/ \&\& false/'
 
 plant 'append: a tail delivers a version that has had no effect' \
-  --test ./internal/test/sim TestRestrictedAppendsAndTimestamps \
+  --test ./storage TestChangesShowTheEarliestVersion \
   --edit storage/changes.go 's/ || row.HasVersions()$//'
 
 plant 'append: a second round leaves its first round in force' \
@@ -34,5 +34,5 @@ plant 'append: a second round leaves its first round in force' \
   --edit record/restricted.go 's/withdrawn = append(withdrawn, v.killed())/withdrawn = append(withdrawn, v)/'
 
 plant 'append: an open batch backdates a line' \
-  --test ./internal/test/sim TestOpenBatchDoesNotBackdateAnAppend \
+  --test ./httpapi TestOpenBatchDoesNotBackdateALine \
   --edit httpapi/ingest/batch.go 's/if b.maker.Restricted && time.Since/if false \&\& time.Since/'
