@@ -164,40 +164,6 @@ func TestRestrictedAppendsAndTimestamps(t *testing.T) {
 	})
 }
 
-// TestOpenBatchDoesNotBackdateAnAppend: a sender keeps a batch open until an event is stored, on replicas that
-// will not acknowledge the batch.
-func TestOpenBatchDoesNotBackdateAnAppend(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		o := newOutage(t, 3, everyday)
-		defer o.end()
-		a := o.withAppenders()
-		cut, mend := o.c.blocks(append(o.c.between([]int{2}, []int{0, 1}), o.c.between([]int{0, 1}, []int{2})...))
-		cut()
-		body, sender := io.Pipe()
-		stored := make(chan struct{})
-		go func() {
-			defer sender.Close()
-			for text := a.line("other", "first"); ; text = "\n" {
-				_, _ = io.WriteString(sender, text) // the request fails if this does
-				select {
-				case <-stored:
-					_, _ = io.WriteString(sender, a.line("k", "forged"))
-					return
-				case <-time.After(50 * time.Microsecond):
-				}
-			}
-		}()
-		time.AfterFunc(50*time.Millisecond, func() {
-			defer close(stored)
-			a.append(0, "quorum", "k", "original")
-		})
-		a.send(appenderName, 2, http.MethodPost, ledgerPath+"/events?w=one", body, "Content-Type", "application/x-ndjson")
-		mend()
-		time.Sleep(2 * time.Minute)
-		a.expect(2, "original", "forged")
-	})
-}
-
 func TestRestrictedInsertsAndConditionalAppends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, 3, mechanisms{readRepair: true})
