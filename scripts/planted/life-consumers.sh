@@ -12,3 +12,11 @@ plant 'consumers: an ordinary hint gets a new ingest time' \
 plant 'consumers: an event that is too large for its dead letter is dropped' \
   --test ./internal/test/sim/life TestWorkersHandleOrDeadLetterEachEvent \
   --edit client/deadletter.go 's/return put(0, deadLetterType, d.encode(&bad))/return nil/'
+
+plant 'consumers: an event that replicas get behind a watermark is never delivered' \
+  --life 4 'has never got event' --fault 'pause machines' \
+  --edit replica/apply.go 's/if a.group.Place == 0 || p.tooLate {/if false {/'
+
+plant 'consumers: a cursor stays where it is when its events come back' \
+  --life 4 'has never got event' --fault 'cut a node off' \
+  --edit httpapi/tail/cursor/history.go 's/return slices.Min(times), true/return slices.Min(times), false/'

@@ -39,3 +39,7 @@ plant 'life: a node starts with an older catalog' \
 plant 'life: a rule spares the stream that is named as its prefix' \
   --life 9 'wrong rows, such as dunlin.events .* shows ' \
   --edit node/internal/expiry/round.go 's/if r.ranges.Has(tok.Range()) && /&string(name) != rule.Prefix \&\& /'
+
+plant 'life: a resumed node acknowledges writes that lose to earlier ones' \
+  --life 4 'wrong rows, such as [^:]*pause-[0-9]+-[0-9]+' --fault 'pause machines' \
+  --edit coordinator/restamp.go 's/if len(newer) == 0 {/if true {/'

@@ -41,9 +41,31 @@ type contest struct {
 // contestWrite sends a write, and gives the model the version that contest.version returns.
 type contestWrite func(c *contest, to *machine, l level)
 
+func (p *pause) nameOf(number int) string {
+	return fmt.Sprintf("pause-%d-%d", p.w.report.Happened["pause"], number)
+}
+
+func (p *pause) newEventContest(name string) *contest {
+	c := &contest{pause: p, table: eventsTable, partition: groupPrefix + name}
+	c.event = p.w.newDraft(c.partition)
+	c.event.time = p.began.Truncate(time.Millisecond)
+	c.event.id = event.KeyID(c.event.time, []byte(name)).String()
+	return c
+}
+
+// appendAlone appends through a resumed node before it has reached a peer. Only its own replica or hint
+// acknowledges the event, whose ingest time the other replicas have long closed.
+func (p *pause) appendAlone(through *machine) {
+	c, l := p.newEventContest(p.nameOf(contestsPerPause)), level{"any", 0}
+	if slices.Contains(p.w.possibleReplicas(c.partitionKey()), through) {
+		l = level{"one", 1}
+	}
+	c.append(through, l)
+}
+
 func (p *pause) drawContest(number int) *contest {
 	w := p.w
-	name := fmt.Sprintf("pause-%d-%d", w.report.Happened["pause"], number)
+	name := p.nameOf(number)
 	c := &contest{pause: p, partition: name}
 	var writes, deletes, timed []contestWrite
 	switch c.table = oneOf(w.draw, valuesTable, itemsTable, eventsTable); c.table {
@@ -57,10 +79,7 @@ func (p *pause) drawContest(number int) *contest {
 		deletes = []contestWrite{(*contest).deleteRows}
 		timed = []contestWrite{(*contest).insertWithTTL}
 	case eventsTable:
-		c.partition = groupPrefix + name
-		c.event = w.newDraft(c.partition)
-		c.event.time = p.began.Truncate(time.Millisecond)
-		c.event.id = event.KeyID(c.event.time, []byte(name)).String()
+		c = p.newEventContest(name)
 		writes = []contestWrite{(*contest).append, (*contest).append, (*contest).appendByCQL}
 		deletes = []contestWrite{(*contest).deleteStream}
 		timed = writes // an event has no TTL, but its ingest time may be behind a watermark

@@ -88,6 +88,9 @@ func (w *world) pauseMinority() {
 	}
 	count := oneOf(w.draw, 1, (len(w.members())-1)/2)
 	p := w.pauseMachines(count, oneOf(w.draw, briefPause, outvotedPause, outvotedPause, longPause))
+	if p.length >= outvotedPause { // connections take a moment to come back
+		p.appendAlone(p.paused[0])
+	}
 	p.decideContests(p.contests, p.paused)
 	p.awaitVote(p.paused)
 	correct := func() bool {
