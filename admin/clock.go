@@ -32,6 +32,10 @@ func (s *Server) confirmClock(w http.ResponseWriter, r *http.Request) {
 	case !q.DryRun && q.Time.IsZero():
 		fail(w, http.StatusBadRequest, "nothing was changed: give the time that a dry run has returned", "time")
 		return
+	case s.env.Catalog != nil && s.env.Catalog.HeldBack():
+		// It reaches the members that would delete, and its plan may lack a shorter retention or a dropped table.
+		unavailable(w, errHeldBack)
+		return
 	}
 	plan, err := s.env.Clocks.ConfirmClock(r.Context(), q)
 	if !q.DryRun {

@@ -40,6 +40,7 @@ type catalogReader interface {
 	Document() *document.Document
 	AwaitNewest(context.Context) error
 	Moved() *document.Moved
+	HeldBack() bool
 }
 
 // confirming returns a route's handler, preceded by the confirmation that the route needs.
@@ -115,6 +116,9 @@ func (e *unconfirmedError) Error() string {
 	}
 	return text + ". Ask another node, or start those that are down; if a majority is permanently lost, see dunlin recover"
 }
+
+// errHeldBack is for a node that knows its catalog to be outdated, without asking a voter.
+var errHeldBack = &unconfirmedError{cause: errors.New("it has no space for the newest catalog; ask another node")}
 
 func isUnconfirmed(err error) bool { return errors.As(err, new(*unconfirmedError)) }
 

@@ -38,12 +38,14 @@ var (
 
 // fakeCatalog is confirmed by a function.
 type fakeCatalog struct {
-	doc     *document.Document
-	confirm func() error
+	doc      *document.Document
+	confirm  func() error
+	heldBack bool
 }
 
 func (c *fakeCatalog) Document() *document.Document      { return c.doc }
 func (c *fakeCatalog) Moved() *document.Moved            { return nil }
+func (c *fakeCatalog) HeldBack() bool                    { return c.heldBack }
 func (c *fakeCatalog) AwaitNewest(context.Context) error { return c.confirm() }
 
 func withoutMajority() *fakeCatalog {
@@ -103,6 +105,24 @@ func TestExemptRouteConfirmsItsRefusal(t *testing.T) {
 	s.env.Catalog = behind(func() { n.setErr = nil })
 	if w := do(s, request, ""); w.Code != http.StatusOK {
 		t.Errorf("a table that only the newest catalog has: %d %s", w.Code, w.Body)
+	}
+}
+
+type agreeingClocks struct{}
+
+func (agreeingClocks) ConfirmClock(context.Context, apitypes.ClockConfirmation) (apitypes.ClockPlan, error) {
+	return apitypes.ClockPlan{}, nil
+}
+
+func TestClockPlanIsNotMadeByAnOutdatedCatalog(t *testing.T) {
+	for heldBack, want := range map[bool]int{false: http.StatusOK, true: http.StatusServiceUnavailable} {
+		catalog := withoutMajority()
+		catalog.heldBack = heldBack
+		s := newServer(t, &fakeNode{}, nil)
+		s.env.Catalog, s.env.Clocks = catalog, agreeingClocks{}
+		if w := do(s, "POST /v1/clock/confirm", `{"dry_run": true}`); w.Code != want {
+			t.Errorf("held back: %t; the response is %d %s", heldBack, w.Code, w.Body)
+		}
 	}
 }
 
