@@ -45,8 +45,8 @@ func (m *Monitor) Lag() time.Duration {
 	return max(0, lag)
 }
 
-// LastedLag is how much of the lag has lasted for a period of uptime. What is older than that period by
-// Passed plus this part is truly that old, even if the clocks have leapt.
+// LastedLag is how much of the lag has lasted for a period of uptime. What a node has dated, and is older than
+// that period by Passed plus this part, is truly that old, even if the clocks have leapt.
 func (m *Monitor) LastedLag(period time.Duration) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
