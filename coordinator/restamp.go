@@ -3,6 +3,7 @@ package coordinator
 import (
 	"context"
 	"math"
+	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/record"
@@ -107,31 +108,40 @@ func (w *Write) rowsAround(newer map[int]hlc.Timestamp) (numbers []int) {
 	return numbers
 }
 
-// tieSpread is how many microseconds above a newer timestamp a second round may begin. Concurrent writes that
-// have heard of the same timestamp would otherwise tie, and be merged cell by cell.
-const tieSpread = 1 << 10
+// A second round begins some microseconds above a newer timestamp. Concurrent writes that have heard of the
+// same timestamp would otherwise tie, and be merged cell by cell. These limit that spread.
+const (
+	tieSpreadMin = 61 // a prime, because a clock may tick in round steps
+	tieSpreadMax = 1 << 10
+)
 
 // timestampAbove returns the timestamp of a second round. It never moves the clock: the newer timestamp may
 // come from a clock that was wrong.
-func timestampAbove(newer, now hlc.Timestamp) (hlc.Timestamp, error) {
+//
+// The spread is less than the first round took. Otherwise the timestamp of a busy row would outrun the clocks.
+func timestampAbove(newer, now hlc.Timestamp, firstRound time.Duration) (hlc.Timestamp, error) {
 	switch {
 	case now > newer:
 		return now, nil
 	case newer > math.MaxInt64/2:
 		return 0, errLastTimestamp
 	}
-	return newer + 1 + now%tieSpread, nil
+	spread := min(max(firstRound.Microseconds()/2, tieSpreadMin), tieSpreadMax)
+	return newer + 1 + now%hlc.Timestamp(spread), nil
 }
 
 // writeAbove writes some rows again, with timestamps above a newer one, and makes that their result.
 func (w *Write) writeAbove(ctx context.Context, numbers []int, newer hlc.Timestamp) error {
 	ctx, cancel := context.WithDeadline(ctx, w.deadline)
 	defer cancel()
+	if err := ctx.Err(); err != nil {
+		return err // the caller may have moved on, and its next write must not lose to this one
+	}
 	now, err := w.c.now(ctx, w.deadline)
 	if err != nil {
 		return err
 	}
-	timestamp, err := timestampAbove(newer, now)
+	timestamp, err := timestampAbove(newer, now, time.Since(w.start))
 	if err != nil {
 		return err
 	}
@@ -154,7 +164,11 @@ func (w *Write) writeAbove(ctx context.Context, numbers []int, newer hlc.Timesta
 		return err
 	}
 	for i := range result.groups {
-		result.groups[i].restamped = timestamp
+		g := &result.groups[i]
+		g.restamped = timestamp
+		if g.Err != nil {
+			g.Err = mayBeApplied(g.Err) // the first round is stored, and may have had a part of its effect
+		}
 	}
 	w.takeResults(result, numbers)
 	return nil

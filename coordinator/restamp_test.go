@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -12,7 +13,9 @@ import (
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/wire"
 )
 
 // setClock gives a node's coordinator a clock that is off, and that hears of no other clock.
@@ -109,6 +112,65 @@ func TestWhichRowsAreStampedAgain(t *testing.T) {
 				t.Error("the session token is further ahead than its node would accept")
 			}
 		})
+	}
+}
+
+// namingPeers acknowledge an ordered group with a timestamp in the future, and refuse any other.
+type namingPeers struct {
+	*cluster
+	beforeAck func()
+}
+
+func (p namingPeers) Apply(_ ring.NodeID, g *wire.Group, _ time.Time, sink wire.Sink, tag uint32) uint32 {
+	v := wire.Verdict{Code: wire.Overloaded}
+	if g.Ordered {
+		p.beforeAck()
+		v = wire.Verdict{Newer: wire.NewerOf(map[wire.RowID]hlc.Timestamp{wire.AllRows: hlc.FromTime(time.Now().Add(time.Hour))})}
+	}
+	sink.Done(tag, v)
+	return 0
+}
+
+// After any other error, a driver would repeat a list append that the first round has stored.
+func TestRefusedSecondRoundIsATimeout(t *testing.T) {
+	cl := newCluster(t, 3, 3, nil)
+	cl.nodes[0].coordinator.env.Peers = namingPeers{cl, func() {}}
+	result, err := cl.nodes[0].write(t, orderedQuorum, func(w *Write) { put(t, w, "p", 1, "v") })
+	if err != nil || !isTimeout(result.Err()) {
+		t.Errorf("%v, %v; want a timeout", err, resErr(result))
+	}
+}
+
+func TestNoSecondRoundAfterTheCallerHasGone(t *testing.T) {
+	cl := newCluster(t, 3, 3, nil)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	c := cl.nodes[0].coordinator
+	c.env.Peers = namingPeers{cl, cancel}
+	w, err := c.NewWrite(ctx, orderedQuorum)
+	if err != nil {
+		t.Fatal(err)
+	}
+	put(t, w, "p", 1, "v")
+	result, err := c.Commit(ctx, w)
+	if err != nil || !isTimeout(result.Err()) {
+		t.Fatalf("%v, %v; want a timeout", err, resErr(result))
+	}
+	if result.Timestamp(0) != w.Timestamp() {
+		t.Error("the row was stamped again")
+	}
+}
+
+func TestClockCatchesUpWithABusyRow(t *testing.T) {
+	for _, round := range []time.Duration{100 * time.Microsecond, 300 * time.Microsecond, 2 * time.Millisecond} {
+		now, stored := hlc.Timestamp(1), hlc.Timestamp(100_000)
+		for range 10_000 {
+			now += hlc.Timestamp(round.Microseconds())
+			stored, _ = timestampAbove(stored, now, round)
+		}
+		if stored != now {
+			t.Errorf("with rounds of %s, the row is %d microseconds ahead", round, stored-now)
+		}
 	}
 }
 
