@@ -127,6 +127,7 @@ func (b *bulk) finish(stopped error) error {
 	if b.report.broken {
 		return nil
 	}
+	b.request.Stamped(b.report.clock) // a second round may have passed this node's clock
 	b.report.summary.Warnings = append(b.warnings(), b.report.summary.Warnings...)
 	decided := b.lines
 	if errors.Is(stopped, panics.ErrRecovered) {

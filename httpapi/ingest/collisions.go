@@ -33,9 +33,13 @@ func (t *idTable) claim(stream []byte, l *line, ev *event.Event) (earlier uint32
 	if !found {
 		owner, found = t.previous[name]
 	}
-	if found {
-		return owner.line, owner.content != content
+	switch {
+	case !found:
+		owner = idOwner{content: content, line: uint32(l.number)}
+	case owner.content != content:
+		return owner.line, true
 	}
+	// A repeat is remembered anew, because its line is in flight too.
 	if len(t.current) == collisionWindow {
 		t.current, t.previous = t.previous, t.current
 		clear(t.current)
@@ -43,7 +47,7 @@ func (t *idTable) claim(stream []byte, l *line, ev *event.Event) (earlier uint32
 	if t.current == nil {
 		t.current = map[uint64]idOwner{}
 	}
-	t.current[name] = idOwner{content: content, line: uint32(l.number)}
+	t.current[name] = owner
 	return 0, false
 }
 

@@ -74,6 +74,7 @@ type report struct {
 	unsent  []string // warnings that wait for a line of the response
 
 	superseded hlc.Timestamp // the greatest coordinator.Result.Superseded so far
+	clock      hlc.Timestamp // the greatest coordinator.Result.Clock so far
 
 	paced atomic.Int64 // nanoseconds that the request has waited for the rate limit, and not yet reported
 
@@ -122,6 +123,7 @@ func (r *report) take(x *batch) (stored, refused, failed int) {
 		if err == nil {
 			stored++
 			r.superseded = max(r.superseded, x.outcome.Superseded(l.row))
+			r.clock = max(r.clock, x.outcome.Clock)
 			r.warnIfFirstToDouble(l)
 			r.summary.countStored(l)
 			if r.form == Lines {

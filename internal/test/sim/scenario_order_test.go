@@ -99,6 +99,19 @@ func TestStreamedResponseNamesSupersededLines(t *testing.T) {
 	})
 }
 
+func TestSessionCoversTheSecondRoundOfABulkRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOutage(t, 3, everyday)
+		defer o.end()
+		deleted := soon()
+		o.unrelated(request{method: http.MethodDelete, path: "/v1/streams/s", timestamp: deleted})
+		a := o.unrelated(request{method: http.MethodPost, path: "/v1/streams/s/events", contentType: "application/x-ndjson", body: []byte(`{"data":1}`)})
+		if clock, err := strconv.ParseInt(a.header.Get("Dunlin-Clock"), 10, 64); clock <= deleted {
+			t.Errorf("the session token is %d, but the event lies above %d; error %v", clock, deleted, err)
+		}
+	})
+}
+
 func TestLaterWriteWinsByCQL(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newCQLStory(t, 3, 3, everyday)
