@@ -2,6 +2,7 @@ package antientropy
 
 import (
 	"errors"
+	"maps"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/replica"
 	"github.com/dunlindb/dunlin/replica/names"
 	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/wire"
 )
 
 // receiveOne begins a Reception whose open piece has one pack, and returns the pack's leaf.
@@ -59,6 +61,30 @@ func TestReceptionEndsHashesAndEpochs(t *testing.T) {
 		}
 		if len(j.gains.content(t)) != 1 {
 			t.Error("the leaf is not listed")
+		}
+	})
+}
+
+func TestReceivedRowSupersedesAnOlderWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := newJoining(t)
+		newer := hlc.FromTime(time.Now()) // above the bound with which the replicas have started
+		for _, name := range j.partitions {
+			for day := 1; day <= joiningDays; day++ {
+				j.source.apply(t, kit.Days.Entry(name, day, int64(newer), "a newer event of "+name))
+			}
+		}
+		time.Sleep(time.Minute) // an idle store seals its rows
+		j.mustGet(t, joiningRows)
+
+		entry := kit.Days.Entry(j.partitions[0], 1, int64(newer-1), "older")
+		g := wire.Group{Version: j.gains.view.Version.Number, Born: hlc.FromTime(time.Now()), Ordered: true, Count: 1, Entries: entry}
+		verdicts := make(wire.Verdicts, 1)
+		j.gains.Apply(j.source.id, g, time.Now().Add(time.Minute), verdicts, 0)
+		v := <-verdicts
+		key, _, _, _ := record.NextEntry(entry)
+		if got := maps.Collect(v.Newer.All())[wire.RowIDOf(key)]; got != newer {
+			t.Errorf("the acknowledgement names %d, want %d; error %v", got, newer, v.Err())
 		}
 	})
 }
