@@ -33,7 +33,9 @@ func TestLaterWriteWinsByHTTP(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, 3, everyday)
 		defer o.end()
-		put := func(text string) request { return request{method: http.MethodPut, path: "/v1/kv/b/k", body: []byte(text)} }
+		put := func(text string) request {
+			return request{method: http.MethodPut, path: "/v1/kv/b/k", body: []byte(text)}
+		}
 		post := func(media, text string) request {
 			return request{method: http.MethodPost, path: "/v1/streams/s/events", contentType: media, body: []byte(text)}
 		}
