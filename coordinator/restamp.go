@@ -134,8 +134,13 @@ func timestampAbove(newer, now hlc.Timestamp, firstRound time.Duration) (hlc.Tim
 func (w *Write) writeAbove(ctx context.Context, numbers []int, newer hlc.Timestamp) error {
 	ctx, cancel := context.WithDeadline(ctx, w.deadline)
 	defer cancel()
-	if err := ctx.Err(); err != nil {
-		return err // the caller may have moved on, and its next write must not lose to this one
+	// A caller that has stopped waiting may have moved on, and its next write must not lose to this one.
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-w.callerGone:
+		return context.Canceled
+	default:
 	}
 	now, err := w.c.now(ctx, w.deadline)
 	if err != nil {

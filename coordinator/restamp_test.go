@@ -142,22 +142,28 @@ func TestRefusedSecondRoundIsATimeout(t *testing.T) {
 }
 
 func TestNoSecondRoundAfterTheCallerHasGone(t *testing.T) {
-	cl := newCluster(t, 3, 3, nil)
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	c := cl.nodes[0].coordinator
-	c.env.Peers = namingPeers{cl, cancel}
-	w, err := c.NewWrite(ctx, orderedQuorum)
-	if err != nil {
-		t.Fatal(err)
-	}
-	put(t, w, "p", 1, "v")
-	result, err := c.Commit(ctx, w)
-	if err != nil || !isTimeout(result.Err()) {
-		t.Fatalf("%v, %v; want a timeout", err, resErr(result))
-	}
-	if result.Timestamp(0) != w.Timestamp() {
-		t.Error("the row was stamped again")
+	for _, outlivesCaller := range []bool{false, true} {
+		cl := newCluster(t, 3, 3, nil)
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		c := cl.nodes[0].coordinator
+		c.env.Peers = namingPeers{cl, cancel}
+		opts := orderedQuorum
+		if outlivesCaller { // as the batch of a bulk request does
+			opts.CallerGone, ctx = ctx.Done(), t.Context()
+		}
+		w, err := c.NewWrite(ctx, opts)
+		if err != nil {
+			t.Fatal(err)
+		}
+		put(t, w, "p", 1, "v")
+		result, err := c.Commit(ctx, w)
+		if err != nil || !isTimeout(result.Err()) {
+			t.Fatalf("%v, %v; want a timeout", err, resErr(result))
+		}
+		if result.Timestamp(0) != w.Timestamp() {
+			t.Error("the row was stamped again")
+		}
 	}
 }
 

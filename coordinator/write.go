@@ -31,6 +31,8 @@ type WriteOptions struct {
 	// a new write whose caller waits, and never for a copy of an earlier write. A Timestamp is not raised:
 	// Result.Superseded then tells the caller what to exceed.
 	Ordered bool
+	// CallerGone is closed when the caller stops waiting. It is for a write whose context outlives the caller.
+	CallerGone <-chan struct{}
 	// Sloppy lets hints on other nodes count toward the level, in place of dead replicas. Reads do
 	// not see hints. A table's option can ask for the same.
 	Sloppy bool
@@ -68,14 +70,15 @@ type Write struct {
 	maxBytes        int // WriteOptions.MaxBytes
 	timestamp, born hlc.Timestamp
 	ttlStart        hlc.Timestamp
-	place           hlc.Timestamp // the ingest time of what it appends
-	ordered         bool          // WriteOptions.Ordered, if the feature level allows
-	clientStamped   bool          // it has WriteOptions.Timestamp
-	logged          bool          // it is in the batch log
-	tries           int           // that have failed before, for whatever reason
-	queued          bool          // it waited for admission
-	internal        bool          // it is part of another write, which counts in the metrics
-	task            string        // see conc.Task
+	place           hlc.Timestamp   // the ingest time of what it appends
+	ordered         bool            // WriteOptions.Ordered, if the feature level allows
+	clientStamped   bool            // it has WriteOptions.Timestamp
+	callerGone      <-chan struct{} // WriteOptions.CallerGone
+	logged          bool            // it is in the batch log
+	tries           int             // that have failed before, for whatever reason
+	queued          bool            // it waited for admission
+	internal        bool            // it is part of another write, which counts in the metrics
+	task            string          // see conc.Task
 	start, deadline time.Time
 
 	rows   []row
@@ -176,7 +179,7 @@ func (c *Coordinator) newWrite(ctx context.Context, opts WriteOptions) (*Write, 
 	w.terms = terms{view: view, level: opts.Level, timeout: timeout, sloppy: opts.Sloppy, whole: opts.Whole}
 	w.receipt = opts.Receipt
 	w.ordered = opts.Ordered && view.Features >= schema.FeatureWriteOrder
-	w.clientStamped = opts.Timestamp != 0
+	w.clientStamped, w.callerGone = opts.Timestamp != 0, opts.CallerGone
 	w.task = conc.Task(ctx)
 	w.timestamp, w.place = timestamp, place
 	w.born = min(place, c.env.Clock.Begun())
@@ -199,7 +202,7 @@ func (c *Coordinator) takeWrite() *Write {
 	w.users.Store(1)
 	w.queued, w.internal = false, false
 	w.ordered, w.clientStamped = false, false
-	w.logged = false
+	w.logged, w.callerGone = false, nil
 	w.task = ""
 	return w
 }

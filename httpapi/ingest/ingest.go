@@ -188,6 +188,7 @@ func (g *Ingester) Serve(w http.ResponseWriter, r *http.Request, body io.ReadClo
 	// then, so only answers that cannot be written cancel.
 	b.ctx, b.cancel = context.WithCancel(context.WithoutCancel(r.Context()))
 	defer b.cancel()
+	b.request.Options.CallerGone = r.Context().Done()
 	b.reading, b.stopReading = context.WithCancelCause(b.ctx)
 	defer b.stopReading(nil)
 	defer context.AfterFunc(g.stopping, func() { b.stopReading(coordinator.ErrStopping) })()
