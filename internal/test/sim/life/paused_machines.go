@@ -34,6 +34,14 @@ func (w *world) hasPauses() bool {
 	return (w.hasClockFaults() || w.OnlyFault == onlyPauses) && len(w.members()) >= 3
 }
 
+// pauseOdds is after one in how many steps a minority is paused. Each pause excuses some thirty requests.
+func (w *world) pauseOdds() int {
+	if w.OnlyFault == onlyPauses {
+		return 100
+	}
+	return 150
+}
+
 // timePaused is for how long a machine has been paused in all. Nodes may call it.
 func (w *world) timePaused(m *machine) time.Duration {
 	total := time.Duration(m.endedPauses.Load())

@@ -73,7 +73,7 @@ func (w *world) liveEra(people, hardware []action) {
 		w.step(drawAction(w.script, actions))
 		w.strikeIfExposed(hardware)
 		w.aside(w.sideStep)
-		w.aside(func() { w.stepAside(100, []action{{"pause a minority", 1, (*world).pauseMinority}}) })
+		w.aside(func() { w.stepAside(w.pauseOdds(), []action{{"pause a minority", 1, (*world).pauseMinority}}) })
 		w.aside(func() {
 			w.stepAside(12, []action{{"poll the lasting tail", 1, func(w *world) { w.pollLastingTail() }}})
 		})
