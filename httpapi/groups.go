@@ -76,7 +76,7 @@ func (c *groupCall) create() (any, error) {
 		limited = ""
 	}
 	return c.store.Create(c.r.Context(), c.name, limited, c.timeout, func(row *groupstore.Row, at group.Stamp) (*group.State, any, error) {
-		after, err := groupPosition("from", cmp.Or(given.From, "now"), config.Prefix, cursor.Part{}, at.Now)
+		after, err := groupPosition("from", cmp.Or(given.From, "now"), config.Prefix, cursor.Part{}, c.w.api.env.View().EventSource(), at.Now)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -183,7 +183,8 @@ func (c *groupCall) seek() (any, error) {
 	}
 	c.noteSeek(seek)
 	return c.update(func(state *group.State, at group.Stamp) (any, error) {
-		after, err := groupPosition("to", seek.To, state.Config.Prefix, cursor.Part{Number: seek.Part, Of: len(state.Parts)}, at.Now)
+		part := cursor.Part{Number: seek.Part, Of: len(state.Parts)}
+		after, err := groupPosition("to", seek.To, state.Config.Prefix, part, c.w.api.env.View().EventSource(), at.Now)
 		if err != nil {
 			return nil, err
 		}

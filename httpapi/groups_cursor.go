@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
@@ -14,10 +15,11 @@ import (
 	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 // groupPosition turns start, now, a time or a cursor into the cursor that a group stores for a part.
-func groupPosition(field, text, prefix string, part cursor.Part, now time.Time) (string, error) {
+func groupPosition(field, text, prefix string, part cursor.Part, source schema.EventSource, now time.Time) (string, error) {
 	var times timeparse.Parser
 	if at, err := times.ParseParameter(text); err == nil {
 		text = string(event.AppendTime(nil, at))
@@ -26,6 +28,10 @@ func groupPosition(field, text, prefix string, part cursor.Part, now time.Time) 
 	c, err := parsePartCursor(field, text, prefix, part, now.Add(-time.Second))
 	if err != nil {
 		return "", err
+	}
+	if !strings.Contains(text, "~") && c.Low() > 0 { // a worker's tail could not tell a bare time from an old cursor
+		first := cursor.Begin(c.Low(), cursor.Part{})
+		c = first.Follow(source)
 	}
 	return c.String(), nil
 }

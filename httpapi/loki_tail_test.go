@@ -9,13 +9,18 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/coder/websocket"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/httpapi/tail"
 	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
 	"github.com/dunlindb/dunlin/internal/query/loki"
@@ -113,6 +118,43 @@ func TestLiveTailJoinsHistoryAndNewLines(t *testing.T) {
 		}
 		if n := f.api.searches.admitted.Load().Used + f.api.searches.results.Load().Used; n != 0 {
 			t.Errorf("the history still holds %d permits or bytes", n)
+		}
+	})
+}
+
+// levelsOfTails records the levels at which tails read.
+type levelsOfTails struct {
+	tail.Source
+	levels *sync.Map
+}
+
+func (s levelsOfTails) Changes(ctx context.Context, q *coordinator.ChangesRequest) (*coordinator.ChangesPage, error) {
+	s.levels.Store(q.Level, true)
+	return s.Source.Changes(ctx, q)
+}
+
+func TestLiveTailCoversEveryDatacenterByDefault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, l := newAPI(t, newFakeStore(t), nil), newPipeListener()
+		var levels sync.Map
+		env := &f.api.env
+		tails, err := tail.New(DefaultConfig().Tail, tail.Env{
+			Source: levelsOfTails{env.Changes, &levels}, View: env.View, Logger: env.Logger, Registerer: prometheus.NewRegistry(), Panics: env.Panics,
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.api.tails.Stop()
+		f.api.tails = tails
+		f.client, f.url = f.newClient(&http.Transport{DialContext: l.dial}), "http://127.0.0.1"
+		f.serve(l)
+		readLines(t, f.openTail(cartTail), time.Minute, 0)
+		var got []quorum.Level
+		for level := range levels.Range {
+			got = append(got, level.(quorum.Level))
+		}
+		if !slices.Equal(got, []quorum.Level{quorum.EachQuorum}) {
+			t.Errorf("the tail reads at %v", got)
 		}
 	})
 }

@@ -40,6 +40,9 @@ func TestFollowPrintsEachMatchOnce(t *testing.T) {
 		if r.FormValue("after") != next.after || r.FormValue("query") != someLogs || r.Header.Get("X-Scope-OrgID") != "shop" {
 			t.Errorf("%s %v, want after=%s", r.URL, r.Header, next.after)
 		}
+		if level := r.FormValue("r"); level != "each_quorum" {
+			t.Errorf("%s asks for level %q, which misses the writes of other datacenters", r.URL, level)
+		}
 		w.Header().Set("Content-Type", "application/x-ndjson")
 		fmt.Fprint(w, next.body)
 	}))

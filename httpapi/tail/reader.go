@@ -76,7 +76,7 @@ func (t *Tailer) Serve(w Answer, r *http.Request, q *Request) error {
 		if err != nil {
 			return err
 		}
-		after = []cursor.Cursor{cursor.At(at, q.Part)}
+		after = []cursor.Cursor{cursor.Begin(at, q.Part)}
 	}
 	source := t.env.View().EventSource()
 	var from []cursor.Cursor

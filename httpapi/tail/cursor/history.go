@@ -16,7 +16,8 @@ import (
 const leftMax = 8
 
 // History is what lets a cursor go back when events return that it has passed in their absence. The
-// zero value is that of a bare time, from which nothing was read yet.
+// zero value knows nothing, and so owes everything: a bare time may be where a reader of any earlier
+// table has stopped.
 type History struct {
 	Table   schema.TableRef // that the cursor reads
 	Returns uint64          // the number of the last schema.Return that it has taken account of
@@ -28,6 +29,19 @@ type History struct {
 type Left struct {
 	Table schema.TableRef
 	At    hlc.Timestamp
+}
+
+// Begin is the cursor of a new reader, which owes no event up to a time.
+func Begin(t hlc.Timestamp, p Part) Cursor {
+	c := At(t, p)
+	c.History.First = t
+	return c
+}
+
+// isStart reports whether a cursor without a table may be where a reader is asked to begin. It must
+// not go back for returns that are over, or no reader could begin at a time after one.
+func (c *Cursor) isStart() bool {
+	return c.History.Table.ID == 0 && (c.History.First != 0 || c.isTime())
 }
 
 // had is up to when the events of an earlier table have come, if that is remembered.
@@ -45,12 +59,14 @@ func (c *Cursor) Follow(source schema.EventSource) Cursor {
 	switch {
 	case source.Table.ID == 0, h.Table == source.Table && h.Returns == last:
 		return *c
-	case h.Table.ID == 0:
-		return Cursor{Part: c.Part, Spans: c.Spans, History: History{Table: source.Table, Returns: last, First: c.Low()}}
+	case c.isStart(), h.Table.ID == 0 && last == 0:
+		return Cursor{Part: c.Part, Spans: c.Spans, History: History{Table: source.Table, Returns: last, First: h.First}}
 	case h.Table.Cluster != source.Table.Cluster:
 		h.Returns = 0
 	}
-	h.Left = append(slices.Clip(h.Left), Left{h.Table, c.Low()})
+	if h.Table.ID != 0 {
+		h.Left = append(slices.Clip(h.Left), Left{h.Table, c.Low()})
+	}
 	back, returned := h.owed(source)
 
 	next := Cursor{Part: c.Part, History: History{Table: source.Table, Returns: last, First: h.First}}
@@ -71,6 +87,29 @@ func (c *Cursor) Follow(source schema.EventSource) Cursor {
 		next.Spans = append(next.Spans, s)
 	}
 	next.settle()
+	return next
+}
+
+// FollowRestored is Follow for a cursor that was restored from the same backup as the source's table.
+//
+// A restore is two returns: of the table, and then of the events that were deleted from it after the
+// backup. The cursor was copied before the events, so it cannot have passed the latter.
+func (c *Cursor) FollowRestored(source schema.EventSource) Cursor {
+	last := len(source.Returns) - 1
+	if last < 1 || source.Returns[last].From != (schema.TableRef{}) { // other events have come back since
+		return c.Follow(source)
+	}
+	before := schema.EventSource{Table: source.Table, Returns: source.Returns[:last]}
+	if c.History.Table.ID == 0 {
+		before.Returns = before.Returns[:last-1] // it cannot tell that it has read the restored table
+	}
+	next := c.Follow(before)
+	next.History.Returns = source.LastReturn()
+	if c.History.Table.Cluster != source.Table.Cluster { // a backup lacks the merges that the cursor has not seen
+		for _, l := range c.History.Left {
+			next.Spans = At(min(next.Low(), l.At), c.Part).Spans
+		}
+	}
 	return next
 }
 

@@ -60,7 +60,7 @@ func TestCursorsGoBackForEventsThatReturn(t *testing.T) {
 func TestCursorsGoNoFurtherBackThanTheyMust(t *testing.T) {
 	old := schema.TableRef{Cluster: 1, ID: 1}
 	empty, restored := schema.TableRef{Cluster: 2, ID: 1}, schema.TableRef{Cluster: 2, ID: 5}
-	c := At(10, Part{})
+	c := Begin(10, Part{})
 	for i, table := range []schema.TableRef{old, empty} {
 		c = c.Follow(schema.EventSource{Table: table})
 		c.Move(token.AllRanges(), hlc.Timestamp(20+10*i))
@@ -74,6 +74,53 @@ func TestCursorsGoNoFurtherBackThanTheyMust(t *testing.T) {
 		back.Move(token.AllRanges(), 40)
 		if again := back.Follow(source); again.Low() != 40 {
 			t.Errorf("the cursor goes back twice, to %d", again.Low())
+		}
+	}
+}
+
+// A table was truncated before cursors had a history, and comes back.
+func TestCursorsWithoutHistoryGoBackToTheStart(t *testing.T) {
+	old, empty := schema.TableRef{Cluster: 1, ID: 1}, schema.TableRef{Cluster: 1, ID: 5}
+	undropped := schema.EventSource{Table: old, Returns: []schema.Return{{Number: 1, From: old}}}
+	for name, c := range map[string]struct {
+		from           Cursor
+		reading, later hlc.Timestamp // where it goes if it has read before the undrop, and if not
+	}{
+		"a time":       {At(20, Part{}), 0, 20},
+		"a part's":     {At(20, Part{Number: 1, Of: 2}), 0, 0},
+		"a new reader": {Begin(20, Part{Number: 1, Of: 2}), 20, 20},
+	} {
+		upgraded := c.from.Follow(schema.EventSource{Table: empty})
+		reading, later := upgraded.Follow(undropped), c.from.Follow(undropped)
+		if upgraded.Low() != 20 || reading.Low() != c.reading || later.Low() != c.later || parsed(t, later.String()).History.Table != old {
+			t.Errorf("%s: at %d after the upgrade, and at %d or %d after the undrop", name, upgraded.Low(), reading.Low(), later.Low())
+		}
+	}
+}
+
+func TestCursorsOfTheSameBackupKeepTheirPosition(t *testing.T) {
+	truncated, saved := schema.TableRef{Cluster: 1, ID: 1}, schema.TableRef{Cluster: 1, ID: 5}
+	restore := []schema.Return{{Number: 1, From: saved}, {Number: 2}}
+	inPlace := schema.EventSource{Table: schema.TableRef{Cluster: 1, ID: 6}, Returns: restore}
+	elsewhere := schema.EventSource{Table: schema.TableRef{Cluster: 2, ID: 6}, Returns: restore}
+	merged := schema.EventSource{Table: inPlace.Table, Returns: append(restore, schema.Return{Number: 3, From: truncated})}
+	for name, c := range map[string]struct {
+		history History
+		source  schema.EventSource
+		want    hlc.Timestamp
+	}{
+		"in place":               {History{Table: saved, First: 10, Left: []Left{{truncated, 20}}}, inPlace, 30},
+		"in a new cluster":       {History{Table: saved, First: 10}, elsewhere, 30},
+		"perhaps before a merge": {History{Table: saved, First: 10, Left: []Left{{truncated, 20}}}, elsewhere, 20},
+		"of another table":       {History{Table: truncated, First: 10}, inPlace, 10},
+		"without a history":      {History{}, elsewhere, 30},
+		"after a further return": {History{Table: saved, First: 10}, merged, 10},
+	} {
+		from := At(30, Part{Number: 1, Of: 2})
+		from.History = c.history
+		next := from.FollowRestored(c.source)
+		if next = next.Follow(c.source); next.Low() != c.want {
+			t.Errorf("%s: the cursor is at %d, want %d", name, next.Low(), c.want)
 		}
 	}
 }

@@ -41,7 +41,7 @@ var (
 // cursor of a reader can gain any number of spans, so clients get it from Bounded.
 func (c *Cursor) String() string {
 	mark := event.AppendTime(nil, c.Low().Time())
-	if len(c.Spans) == 1 && c.Spans[0].Half == nil && c.Part.Of == 0 && c.History.Table.ID == 0 {
+	if c.isTime() {
 		return string(mark)
 	}
 	more := []byte{version, 0}
@@ -80,6 +80,21 @@ func (c *Cursor) String() string {
 	return string(mark) + "~" + base64.RawURLEncoding.EncodeToString(more)
 }
 
+// isTime reports whether the cursor's text is a bare time.
+func (c *Cursor) isTime() bool {
+	return len(c.Spans) == 1 && c.Spans[0].Half == nil && c.Part.Of == 0 && c.History.Table.ID == 0
+}
+
+// Coarse reads a stored cursor, and sets all its ranges back to the earliest of their times. The
+// result keeps the history, has a short text, and fits any table.
+func Coarse(text string) (Cursor, error) {
+	c, err := Parse(text, hlc.FromTime(event.MaxTime))
+	if err == nil {
+		c.Spans = At(c.Low(), c.Part).Spans
+	}
+	return c, err
+}
+
 func checksum(mark, more []byte) uint32 {
 	table := crc32.MakeTable(crc32.Castagnoli)
 	return crc32.Update(crc32.Checksum(mark, table), table, more)
@@ -95,7 +110,7 @@ func Parse(text string, now hlc.Timestamp) (Cursor, error) {
 	case "start":
 		return At(0, Part{}), nil
 	case "now":
-		return At(now, Part{}), nil
+		return Begin(now, Part{}), nil
 	}
 	mark, more, long := strings.Cut(text, "~")
 	t, err := event.ParseTime(mark)

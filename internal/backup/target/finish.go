@@ -81,15 +81,20 @@ func (s *Service) name(ctx context.Context, req *protocol.RestoreRequest, found 
 		if err != nil {
 			return next, err
 		}
-		return withReturns(next, found.steps, req.Cluster, s.Catalog.View().Cluster), nil
+		return withReturns(next, found.steps, req.Cluster), nil
 	})
 }
 
 // withReturns lets tails go back for the events among the tables that have just got their names.
-func withReturns(s schema.Schema, steps []step, backedUp, here uuid.UUID) schema.Schema {
+//
+// A restore is two returns. The first is that of the backup's table. The second is that of the events
+// which were deleted there after the backup, perhaps before a tail had read them. Only a cursor from
+// the same backup is exempt from it.
+func withReturns(s schema.Schema, steps []step, backedUp uuid.UUID) schema.Schema {
 	for _, st := range steps {
 		if st.unnamed() {
-			s = s.WithRestoredReturn(st.ID, schema.RefOf(backedUp, st.table.Definition.ID), schema.RefOf(here, st.holder))
+			source := schema.RefOf(backedUp, st.table.Definition.ID)
+			s = s.WithRestoredReturn(st.ID, source, schema.TableRef{}).WithRestoredReturn(st.ID, source, source)
 		}
 	}
 	return s

@@ -9,7 +9,9 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/httpapi/tail/cursor"
 	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 // format is the version of the stored JSON. Another one needs a feature level.
@@ -134,11 +136,25 @@ func (s *State) adoptRestored() {
 	// The next batch then begins elsewhere than a stall says. Dead letters stay: the backup may have
 	// those that were begun, and their events come again.
 	for i := range s.Parts {
-		s.Parts[i].After = watermark(s.Parts[i].After)
+		s.Parts[i].After = coarse(s.Parts[i].After)
 		s.Parts[i].Stall = nil
 		s.Parts[i].Crash = nil
 	}
 	s.Recent = nil // a replay after the backup may have told the group to forget these letters
+}
+
+// FollowRestored takes the cursors to the table of events, which was restored from the same backup as
+// the table from which Decode has read the state. It does nothing once the state was written there.
+func (s *State) FollowRestored(table string, events schema.EventSource) {
+	if s.Table == table {
+		return
+	}
+	for i := range s.Parts {
+		if c, err := cursor.Coarse(s.Parts[i].After); err == nil {
+			c = c.FollowRestored(events)
+			s.Parts[i].After = c.String()
+		}
+	}
 }
 
 // Admit returns why a user who is no administrator may not use the group. The right to read is not
@@ -208,7 +224,7 @@ func (p *Part) move(after string, now time.Time) {
 		p.Stall = nil
 	}
 	if len(after) > cursorMax {
-		after = watermark(after) // a valid cursor too, which repeats some events
+		after = coarse(after)
 	}
 	p.After = after
 }
@@ -222,8 +238,17 @@ func (p *Part) complete() time.Time {
 	return t.UTC()
 }
 
+// coarse returns a short cursor that repeats some events of another, and skips none.
+func coarse(after string) string {
+	c, err := cursor.Coarse(after)
+	if err != nil || !strings.Contains(after, "~") {
+		return watermark(after)
+	}
+	return c.String()
+}
+
 // watermark is the time with which every cursor begins.
-func watermark(cursor string) string {
-	text, _, _ := strings.Cut(cursor, "~")
+func watermark(after string) string {
+	text, _, _ := strings.Cut(after, "~")
 	return text
 }

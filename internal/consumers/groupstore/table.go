@@ -3,6 +3,7 @@ package groupstore
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
@@ -27,6 +28,8 @@ type table struct {
 	*schema.TableView
 	state    uint16 // the column's id
 	identity string // differs in every copy that a restore makes
+	// restoredWith is the table of events if that is from the same backup, and otherwise zero.
+	restoredWith schema.EventSource
 }
 
 // tableIn returns nil if a view has no such table.
@@ -50,7 +53,17 @@ func tableIn(v *schema.View) (*table, error) {
 		return nil, group.Errorf(group.Conflict, "consumer groups need the table %s (name text PRIMARY KEY, state text), "+
 			"but it has other columns: copy its rows elsewhere, and drop it", t.FullName())
 	}
-	return &table{TableView: t, state: t.ColumnNamed(stateColumn).ID, identity: fmt.Sprint(v.Cluster, "/", t.ID)}, nil
+	found := &table{TableView: t, state: t.ColumnNamed(stateColumn).ID, identity: fmt.Sprint(v.Cluster, "/", t.ID)}
+	if events := v.Builtin(schema.EventsTable); events != nil && backupOf(t) != "" && backupOf(t) == backupOf(events) {
+		found.restoredWith = v.EventSource()
+	}
+	return found, nil
+}
+
+// backupOf names the backup from which a table was restored; "": none.
+func backupOf(t *schema.TableView) string {
+	backup, _, _ := strings.Cut(t.Restored.Label, " ")
+	return backup
 }
 
 // table asks a majority before it reports that the table is missing. Workers end when their group
@@ -86,6 +99,9 @@ func (t *table) decode(name string, found []coordinator.Row) *Row {
 	}
 	row := &Row{Name: name}
 	row.State, row.Unreadable = group.Decode(rows.Cell(&found[0].Row, t.state), t.identity)
+	if row.Unreadable == nil && t.restoredWith.Table.ID != 0 {
+		row.State.FollowRestored(t.identity, t.restoredWith)
+	}
 	return row
 }
 

@@ -268,7 +268,11 @@ func TestConsumersGetEventsThatReturn(t *testing.T) {
 				}
 				time.Sleep(time.Minute)
 				c.have("unread", 1, 1)
-				c.have("read", 1, 1)
+				if way == "restore" { // it may revive deleted events, so the consumers begin again
+					c.have("read", 2, 2)
+				} else {
+					c.have("read", 1, 1)
+				}
 			})
 		})
 	}
@@ -302,7 +306,8 @@ func (s *cqlStory) backUpEvents() (restore func()) {
 	}
 }
 
-// Streams are deleted before the consumers have read them, and a restore brings them back.
+// Streams are deleted before the consumers have read them, and a restore brings them back. It replaces
+// another table than the backup's.
 func TestConsumersGetRestoredStreams(t *testing.T) {
 	skipIfShort(t)
 	inBubble(t, func(t *testing.T) {
@@ -317,6 +322,8 @@ func TestConsumersGetRestoredStreams(t *testing.T) {
 		c.start()
 		time.Sleep(30 * time.Second)
 		c.have("deleted", 0, 0)
+		s.truncate("dunlin", "events")
+		time.Sleep(30 * time.Second)
 		restore()
 		time.Sleep(time.Minute)
 		c.have("deleted", 1, 1)

@@ -2,6 +2,7 @@ package late
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -27,10 +28,23 @@ type move struct {
 	since    hlc.Timestamp // when this node first saw them, which is late enough
 }
 
+// seeing returns the move once the node sees some replicas. A time in the future is from a clock that
+// was wrong, and would void all testimony until then. The present is after the move too.
+func (m move) seeing(replicas uint64, now hlc.Timestamp) move {
+	if replicas != m.replicas || m.since > now {
+		return move{replicas, now}
+	}
+	return m
+}
+
+func (m *moves) isAhead(now hlc.Timestamp) bool {
+	return slices.ContainsFunc(m.ranges[:], func(one move) bool { return one.since > now })
+}
+
 // follow takes account of a view.
 func (m *moves) follow(meta *storage.Meta, v *schema.View, now hlc.Timestamp) error {
 	placement, ok := v.PlacementOf(schema.BuiltinKeyspace)
-	if m.seen == v || !ok {
+	if !ok || (m.seen == v && !m.isAhead(now)) {
 		return nil
 	}
 	if m.seen == nil {
@@ -49,9 +63,7 @@ func (m *moves) follow(meta *storage.Meta, v *schema.View, now hlc.Timestamp) er
 		for _, member := range v.Ring.Current(placement, id) {
 			replicas += xxhash.Sum64(v.Ring.Member(member).ID[:])
 		}
-		if replicas != next[id].replicas {
-			next[id] = move{replicas, now}
-		}
+		next[id] = next[id].seeing(replicas, now)
 		encoded = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(encoded, replicas), uint64(next[id].since))
 	}
 	if next != m.ranges {

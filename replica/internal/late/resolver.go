@@ -48,12 +48,13 @@ type Resolver struct {
 
 	// The job's own:
 	moves  moves
+	failed backoffs
 	from   []byte    // where the pass over the notes goes on; nil: there is none
 	warned time.Time // of a failure
 }
 
 // NewResolver starts nothing.
-func NewResolver(env Env) *Resolver { return &Resolver{env: env} }
+func NewResolver(env Env) *Resolver { return &Resolver{env: env, failed: backoffs{}} }
 
 // Step is a job. It resolves what it can of the next page of notes.
 func (r *Resolver) Step(ctx context.Context) (idle bool, err error) {
@@ -93,15 +94,21 @@ func (r *Resolver) step(ctx context.Context, v *schema.View) (resolved int, err 
 	if len(page) == pageNotes {
 		r.from = append(page[pageNotes-1].key(), 0)
 	}
-	var done []note
-	for _, alike := range byReplicas(v, page) {
-		some, failure := r.resolve(ctx, v, alike)
-		done, err = append(done, some...), errors.Join(err, failure)
+	for group, alike := range byReplicas(v, page) {
+		if !r.failed.isDue(group, time.Now()) {
+			continue
+		}
+		done, failure := r.resolve(ctx, v, alike)
+		failure = errors.Join(failure, notes.remove(ctx, done))
+		if failure != nil || len(done) > 0 { // notes that merely wait say nothing about the next attempt
+			r.failed.record(group, failure != nil, time.Now())
+		}
+		resolved, err = resolved+len(done), errors.Join(err, failure)
 	}
-	if len(done) < len(page) {
+	if resolved < len(page) {
 		notes.resolved.Store(false)
 	}
-	return len(done), errors.Join(err, notes.remove(ctx, done))
+	return resolved, err
 }
 
 // byReplicas groups notes by their table and replica set.

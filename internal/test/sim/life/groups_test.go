@@ -280,6 +280,33 @@ func TestGroupFollowsSeekRestoreAndDrop(t *testing.T) {
 	})
 }
 
+func TestGroupOfTheSameBackupDoesNotBeginAgain(t *testing.T) {
+	tellGroupStory(t, 2, func(s *groupStory) {
+		s.append(100)
+		worker := s.startWorker("worker", 0)
+		s.awaitHandled(5*time.Second, 100, 1)
+		time.Sleep(10 * time.Second)
+		worker.stop()
+		s.command("back up and restore", wholeCluster, func(ctx context.Context, cluster *remote.Cluster) error {
+			made, err := create.Create(ctx, cluster, s.repo, create.Options{})
+			if err != nil {
+				return err
+			}
+			options := restore.Options{Tables: []string{"dunlin.consumer_groups", "dunlin.events"}, Replace: true}
+			planned, err := restore.Prepare(ctx, s.repo, made.Manifest, cluster, options)
+			if err == nil {
+				_, err = planned.Run(ctx)
+			}
+			return err
+		})
+		s.startWorker("next", 0)
+		s.append(10)
+		s.awaitHandled(40*time.Second, 110, 1)
+		time.Sleep(10 * time.Second)
+		s.awaitHandled(0, 0, 2)
+	})
+}
+
 // want sends "METHOD PATH" below /v1/groups, and wants a status and some text in the response.
 func (s *groupStory) want(route, body string, status int, text string) {
 	method, path, _ := strings.Cut(route, " ")
