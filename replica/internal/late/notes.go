@@ -68,8 +68,8 @@ type Notes struct {
 	resolved atomic.Bool // the Resolver knows of every stored note
 }
 
-// Stage adds a note to the batch that stores a row, if tails may have missed the row on this replica.
-// The receiver may be nil.
+// Stage adds a note to the batch that stores a row, if tails may have missed the row on this replica,
+// or a version that its deletion uncovers. The receiver may be nil.
 func (s *Notes) Stage(b *storage.Batch, v *schema.View, past *Past, key, fragment []byte) {
 	if space, _ := record.KeySpace(key); s == nil || space != record.SpaceWindows || v.Features < schema.FeatureLateEvents {
 		return
@@ -81,14 +81,21 @@ func (s *Notes) Stage(b *storage.Batch, v *schema.View, past *Past, key, fragmen
 		return
 	}
 	k, err := record.ParseKey(key)
-	if err != nil || record.Frees(k.Space, fragment) || !s.isRead(v, t, k.Token.Range()) {
+	if err != nil || !s.isRead(v, t, k.Token.Range()) {
 		return
 	}
 	var row record.Row
 	if record.DecodeRow(fragment, &row) != nil {
 		return
 	}
-	for _, ingested := range slices.Compact([]hlc.Timestamp{winnerIngested(&row), lastIngested(&row)}) {
+	var times []hlc.Timestamp
+	if !record.Frees(k.Space, fragment) {
+		times = []hlc.Timestamp{winnerIngested(&row), lastIngested(&row)}
+	}
+	if ingested, ok := uncoveredBy(b, key, row.Deletion); ok {
+		times = append(times, ingested)
+	}
+	for _, ingested := range slices.Compact(times) {
 		// All replicas have had the events below the horizon (ADR 27), so these only replace damaged ones.
 		if !past.Has(ingested) || ingested.Seconds() < s.Horizon(k.Token.Range()) {
 			continue

@@ -51,10 +51,31 @@ func winnerIngested(row *record.Row) hlc.Timestamp {
 	return lastIngested(&record.Row{Liveness: row.Liveness, Cells: slices.DeleteFunc(slices.Clone(row.Cells), ofLoser)})
 }
 
-// hasReceived reports whether a row has the write of an ingest time, or one that takes its place. A
-// restricted version takes no other write's place, since it may lose to that.
-func hasReceived(row *record.Row, ingested hlc.Timestamp) bool {
-	return row.LastPlace(int64(ingested)) == int64(ingested) || (!row.HasVersions() && winnerIngested(row) > ingested)
+// hasReceived reports whether a row shows the write with some timestamp, or one that replaces it, at an
+// ingest time or a later one. A restricted version replaces no other write.
+func hasReceived(row *record.Row, written int64, ingested hlc.Timestamp) bool {
+	if shown := row.Liveness.Timestamp; shown < written || (shown > written && row.HasVersions()) {
+		return false
+	}
+	return row.LastPlace(int64(ingested)) == int64(ingested) || winnerIngested(row) > ingested
+}
+
+// uncoveredBy returns the ingest time of the stored version that a row's deletion makes visible. At that
+// time, tails may have got the deleted write.
+func uncoveredBy(b *storage.Batch, key []byte, deletion record.Deletion) (ingested hlc.Timestamp, ok bool) {
+	if deletion.IsZero() {
+		return 0, false
+	}
+	// A damaged row comes back by a repair, which makes its own note.
+	var before record.Row
+	if stored, err := b.Get(key); err != nil || record.DecodeRow(stored, &before) != nil || !before.HasOtherContent() {
+		return 0, false
+	}
+	after := before.Without(deletion.Timestamp)
+	if !keepSurvivor(&before, record.NoShadow) || !keepSurvivor(&after, record.NoShadow) {
+		return 0, false
+	}
+	return winnerIngested(&after), after.RestrictedAt() != before.RestrictedAt()
 }
 
 // rowKeys lists the keys that the notes may stand for, and the index of each one's note.

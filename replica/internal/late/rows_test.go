@@ -32,20 +32,23 @@ func TestOnlyTheWinnersIngestTimesTakeOver(t *testing.T) {
 		ingested hlc.Timestamp // of the winner
 		received bool          // the write of second 10
 	}{
-		"a rewrite":                       {[]record.Row{restricted(10, 10), restricted(10, 30)}, 30, true},
-		"an overwrite":                    {[]record.Row{written(20, 20, 0)}, 20, true},
-		"a later version alone":           {[]record.Row{restricted(20, 20)}, 20, false},
-		"a later version":                 {[]record.Row{restricted(10, 10), restricted(20, 20)}, 10, true},
-		"a version after a write":         {[]record.Row{written(5, 5, 0), restricted(20, 20)}, 5, false},
-		"a rewrite of an overwritten row": {[]record.Row{written(10, 10, 0), written(5, 30, 0)}, 10, true},
-		"a version after an expiry":       {[]record.Row{written(5, 5, 1), restricted(10, 10)}, 10, true},
+		"a rewrite":                         {[]record.Row{restricted(10, 10), restricted(10, 30)}, 30, true},
+		"a rewrite alone":                   {[]record.Row{written(10, 30, 0)}, 30, true},
+		"a rewrite of an older write alone": {[]record.Row{written(5, 30, 0)}, 30, false},
+		"an earlier version that hides it":  {[]record.Row{restricted(5, 5), restricted(10, 10)}, 5, false},
+		"an overwrite":                      {[]record.Row{written(20, 20, 0)}, 20, true},
+		"a later version alone":             {[]record.Row{restricted(20, 20)}, 20, false},
+		"a later version":                   {[]record.Row{restricted(10, 10), restricted(20, 20)}, 10, true},
+		"a version after a write":           {[]record.Row{written(5, 5, 0), restricted(20, 20)}, 5, false},
+		"a rewrite of an overwritten row":   {[]record.Row{written(10, 10, 0), written(5, 30, 0)}, 10, true},
+		"a version after an expiry":         {[]record.Row{written(5, 5, 1), restricted(10, 10)}, 10, true},
 	} {
 		var row record.Row
 		for i := range c.writes {
 			record.MergeRow(&row, &c.writes[i])
 		}
 		exists := keepSurvivor(&row, record.NoShadow)
-		if ingested, received := winnerIngested(&row), hasReceived(&row, 10*second); !exists || ingested != c.ingested*second || received != c.received {
+		if ingested, received := winnerIngested(&row), hasReceived(&row, 10*second, 10*second); !exists || ingested != c.ingested*second || received != c.received {
 			t.Errorf("%s: exists %t, ingested at %d, received %t", name, exists, ingested, received)
 		}
 	}

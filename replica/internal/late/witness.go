@@ -2,8 +2,10 @@ package late
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -14,7 +16,8 @@ import (
 )
 
 // Call is the kind of the control call that asks a replica about events. Its body is the keys of
-// notes of one table, each after its length. The response has a testimony for each.
+// notes of one table, each after its length, and followed by the timestamp of the write that the caller
+// shows. The response has a testimony for each.
 const Call = "late.witness"
 
 const callTimeout = 5 * time.Second
@@ -31,8 +34,10 @@ const (
 // Respond answers a Call.
 func (r *Resolver) Respond(ctx context.Context, body []byte) ([]byte, error) {
 	var notes []note
+	var written []int64
 	for d := (wire.Decoder{B: body}); len(d.B) > 0; {
 		n, err := parseNote(d.Bytes())
+		written = append(written, int64(d.Uint64()))
 		if err != nil || d.Bad || len(notes) == pageNotes || (len(notes) > 0 && n.table != notes[0].table) {
 			return nil, errors.New("late: the request is malformed")
 		}
@@ -41,7 +46,7 @@ func (r *Resolver) Respond(ctx context.Context, body []byte) ([]byte, error) {
 	said := slices.Repeat([]testimony{missed}, len(notes))
 	lacking := make([]bool, len(notes))
 	err := eachRow(ctx, r.env.Notes.Engine, notes, func(i int, _ []byte, row *record.Row) bool {
-		lacking[i] = lacking[i] || !hasReceived(row, notes[i].ingested)
+		lacking[i] = lacking[i] || !hasReceived(row, written[i], notes[i].ingested)
 		said[i] = received
 		return true
 	})
@@ -64,13 +69,27 @@ func (r *Resolver) Respond(ctx context.Context, body []byte) ([]byte, error) {
 	return said, nil
 }
 
+// shownWrites returns for each note the timestamp of the write that this replica shows. If it cannot
+// be read, that is one which no witness has.
+func (r *Resolver) shownWrites(ctx context.Context, notes []note) []int64 {
+	written := slices.Repeat([]int64{math.MinInt64}, len(notes))
+	err := eachRow(ctx, r.env.Notes.Engine, notes, func(i int, _ []byte, row *record.Row) bool {
+		written[i] = max(written[i], row.Liveness.Timestamp)
+		return true
+	})
+	if err != nil {
+		return slices.Repeat([]int64{math.MaxInt64}, len(notes))
+	}
+	return written
+}
+
 // ask returns the testimonies on some notes, by replica and note. This node's are missed.
 func (r *Resolver) ask(ctx context.Context, v *schema.View, replicas []uint16, notes []note) [][]testimony {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var body []byte
-	for i := range notes {
-		body = wire.AppendBytes(body, notes[i].key())
+	for i, written := range r.shownWrites(ctx, notes) {
+		body = binary.BigEndian.AppendUint64(wire.AppendBytes(body, notes[i].key()), uint64(written))
 	}
 	said := make([][]testimony, len(replicas))
 	var asking sync.WaitGroup
