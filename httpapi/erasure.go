@@ -25,7 +25,7 @@ import (
 	"github.com/dunlindb/dunlin/survey"
 )
 
-// This file, erasure_delete.go and erasure_warnings.go have the routes of an erasure by a query (ADR 91).
+// This file and the files erasure_*.go have the routes of an erasure by a query (ADR 91).
 //
 // The query is a secret, and so may be the names of its streams. Errors reach the node's log, the audit
 // log and the client's logs. So no error here quotes the body, or passes on the message of a parser.
@@ -97,6 +97,10 @@ func (a *API) findErasurePage(w *answer, r *http.Request, selection survey.Selec
 		return erasurePage{}, problem.BadInput("cursor", "must be next from the previous page")
 	}
 	if err != nil {
+		return erasurePage{}, err
+	}
+	check := versionCheck{coordinator: a.env.Coordinator, view: a.env.View()}
+	if found.Matches, err = check.harmless(r.Context(), selection, found.Matches); err != nil {
 		return erasurePage{}, err
 	}
 	for _, m := range found.Matches {

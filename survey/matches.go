@@ -50,6 +50,9 @@ type Match struct {
 	Timestamp int64  `json:"timestamp"`
 	Failure   string `json:"failure,omitempty"` // the label __error__, or a result of logql.Runner.Doubt
 	Line      string `json:"line,omitempty"`    // the beginning, of a few matches
+	// Restricted says that the row has restricted versions. The tombstone may then also cover an event that
+	// the member lacks, and that does not match.
+	Restricted bool `json:"restricted,omitempty"`
 }
 
 // MatchPage is a part of a search. An event comes at least once for each member that stores it.
@@ -221,7 +224,9 @@ func resume(tables []*schema.TableView, at eventscan.Position) (left []*schema.T
 func (p *MatchPage) add(t *schema.TableView, matches []eventscan.Match) (size int) {
 	for _, m := range matches {
 		if m.Window >= t.Cutoff() {
-			p.Matches = append(p.Matches, Match{Table: t.ID, Stream: m.Stream, ID: m.ID.String(), Timestamp: m.Written, Failure: m.Failure, Line: m.Line})
+			p.Matches = append(p.Matches, Match{
+				Table: t.ID, Stream: m.Stream, ID: m.ID.String(), Timestamp: m.Written, Failure: m.Failure, Line: m.Line, Restricted: m.Restricted,
+			})
 			size += len(m.Stream) + matchOverhead
 		}
 	}

@@ -68,6 +68,16 @@ func (a appenders) send(user string, node int, method, path string, body io.Read
 	return string(text)
 }
 
+func (a appenders) connect(user string) *api.Client {
+	a.t.Helper()
+	login := api.Login{User: user, Password: a.secrets[user], Insecure: true}
+	c, err := api.New(api.Config{Nodes: []string{"http://" + netip.AddrPortFrom(a.c.machines[0].address, httpPort).String()}, HTTP: &a.client.http, Login: login})
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	return c
+}
+
 func (a appenders) id(key string) string { return event.KeyID(a.began, []byte(key)).String() }
 
 func (a appenders) line(key, data string) string {
@@ -94,12 +104,14 @@ func (a appenders) expect(node int, shown, hidden string) {
 	}
 }
 
-func (a appenders) insert(statement string) error {
+func (a appenders) insert(statement string) error { return a.execute(appenderName, statement) }
+
+func (a appenders) execute(user, statement string) error {
 	socket, err := a.cql.host.Dial(a.t.Context(), netip.AddrPortFrom(a.c.machines[0].address, cqlPort).String())
 	if err != nil {
 		return err
 	}
-	conn, err := driver.Connect(a.t.Context(), socket, driver.Options{User: appenderName, Password: a.secrets[appenderName]})
+	conn, err := driver.Connect(a.t.Context(), socket, driver.Options{User: user, Password: a.secrets[user]})
 	if err != nil {
 		return err
 	}
@@ -197,13 +209,7 @@ func TestRestrictedInsertsAndConditionalAppends(t *testing.T) {
 func TestSealedVersions(t *testing.T) {
 	runLeakStory(t, 3, everyday, func(s leakStory) {
 		a := s.withAppenders()
-		connect := func(user string) *api.Client {
-			login := api.Login{User: user, Password: a.secrets[user], Insecure: true}
-			c, err := api.New(api.Config{Nodes: []string{"http://" + netip.AddrPortFrom(s.c.machines[0].address, httpPort).String()}, HTTP: &s.client.http, Login: login})
-			s.check(err)
-			return c
-		}
-		s.api = connect(appenderName)
+		s.api = a.connect(appenderName)
 		var leaks, originals []api.Event
 		for range 20 {
 			leaks = append(leaks, s.leak(leakStream, 100))
@@ -222,7 +228,7 @@ func TestSealedVersions(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		a.expect(1, "again", "original")
 
-		s.api = connect(operatorName)
+		s.api = a.connect(operatorName)
 		s.awaitGone(s.erase(s.plan(len(shown))))
 	})
 }
@@ -290,5 +296,71 @@ func TestTailGetsALateEventAfterAnotherVersion(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+// TestTailGetsAnEventAfterALateDelete: a tail has got the deleted event in place of the next append to its id.
+func TestTailGetsAnEventAfterALateDelete(t *testing.T) {
+	for name, m := range map[string]mechanisms{"anti-entropy": {antiEntropy: true}, "hints": {hints: true}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				o := newOutage(t, 3, m)
+				defer o.end()
+				a := o.withAppenders()
+				tail := func(after time.Time) string {
+					return a.send(appenderName, 0, http.MethodGet, ledgerPath+"/tail?wait=1s&after="+after.UTC().Format(time.RFC3339), nil)
+				}
+				a.append(0, "all", "k", "original")
+				cut, mend := o.c.blocks(append(o.c.between([]int{2}, []int{0, 1}), o.c.between([]int{0, 1}, []int{2})...))
+				cut()
+				time.Sleep(time.Second)
+				a.send(operatorName, 2, http.MethodDelete, ledgerPath+"/events/"+a.id("k")+"?w=one", nil)
+				time.Sleep(time.Second)
+				a.append(0, "quorum", "k", "again")
+				time.Sleep(time.Second)
+				passed := time.Now()
+				time.Sleep(20 * time.Second)
+				if got := tail(a.began); !strings.Contains(got, "original") {
+					t.Fatalf("during the partition, a tail delivers %s", got)
+				}
+				mend()
+				time.Sleep(3 * time.Minute)
+				if got := tail(passed); !strings.Contains(got, "again") {
+					t.Errorf("after the partition, the tail delivers %s", got)
+				}
+			})
+		})
+	}
+}
+
+// TestErasureSparesAnEventThatAReplicaLacks: that replica has only a later append to the id, which matches.
+func TestErasureSparesAnEventThatAReplicaLacks(t *testing.T) {
+	for name, truncated := range map[string]bool{"the table": false, "a copy for undo": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				o := newOutage(t, 3, mechanisms{})
+				defer o.end()
+				a := o.withAppenders()
+				cut, mend := o.c.blocks(append(o.c.between([]int{2}, []int{0, 1}), o.c.between([]int{0, 1}, []int{2})...))
+				cut()
+				time.Sleep(20 * time.Second)
+				a.append(0, "quorum", "k", "original")
+				time.Sleep(20 * time.Second)
+				mend()
+				time.Sleep(30 * time.Second)
+				a.append(2, "all", "k", "hunter2")
+				a.append(2, "all", "leak", "hunter2")
+				if truncated {
+					if err := a.execute(operatorName, "TRUNCATE dunlin.events"); err != nil {
+						t.Fatal(err)
+					}
+					time.Sleep(10 * time.Second)
+				}
+				plan, err := a.connect(operatorName).PlanEventErasure(t.Context(), api.EventSelection{Query: `{stream="ledger"} |= "hunter2"`}, 10)
+				if err != nil || len(plan.Matches) != 1 || plan.Matches[0].ID != a.id("leak") {
+					t.Errorf("the search has found %+v, %v", plan.Matches, err)
+				}
+			})
+		})
 	}
 }

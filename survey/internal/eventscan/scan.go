@@ -33,6 +33,8 @@ type Match struct {
 	Range  token.RangeID
 	Window uint32
 
+	Restricted bool // the row has restricted versions
+
 	Written int64  // the write's timestamp
 	Failure string // a result of logql.Runner.Doubt, or else the label __error__
 	Line    string // the beginning, and only of a scanner's first matches

@@ -47,11 +47,19 @@ func version(live record.Liveness, ingested int64, data string) []byte {
 	return row.Append(nil)
 }
 
+func restricted(at int64, data string) []byte {
+	row := record.Row{Liveness: record.Live(at, 0, 0)}
+	row.Cells = []record.Cell{record.PlaceCell(nil, at, row.Liveness), {Column: schema.EventsData, Timestamp: at, Value: []byte(data)}, record.RestrictedCell(at)}
+	return row.Append(nil)
+}
+
 func TestScanTellsMatchesFromOldVersions(t *testing.T) {
 	table := kit.Cluster(t, kit.Members(1), 1).View().Builtin(schema.EventsTable)
 	written := func(at int64, data string) []byte { return version(record.Live(at, 0, 0), at, data) }
 	leak := written(10, `"hunter2"`)
 	tombstone := (&record.Row{Deletion: record.Deletion{Timestamp: 10, Seconds: 1}}).Append(nil)
+	expired := version(record.Live(10, 1, 2), 10, `"hunter2"`)
+	const later = 5_000_000 // than the expiry
 	for name, c := range map[string]struct {
 		fragments [][]byte
 		shadow    int64
@@ -70,6 +78,9 @@ func TestScanTellsMatchesFromOldVersions(t *testing.T) {
 		"deleted":          {fragments: [][]byte{leak, leak, tombstone}, obsolete: 1},
 		"a deleted stream": {fragments: [][]byte{leak}, shadow: 10, obsolete: 1},
 		"only a tombstone": {fragments: [][]byte{tombstone}},
+
+		"another text after an expiry": {fragments: [][]byte{expired, restricted(20, `"void"`), restricted(later, `"kept"`)}, written: 20, obsolete: 1},
+		"a match after an expiry":      {fragments: [][]byte{expired, restricted(later, `"hunter2"`)}, written: later},
 	} {
 		scanner, err := New(t.Context(), oneRow{c.fragments, c.shadow}, `@2 {stream="s"} |= "hunter2"`, event.MinTime, event.MaxTime)
 		if err != nil {

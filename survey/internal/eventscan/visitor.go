@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/format/columns"
@@ -39,6 +40,7 @@ type visitor struct {
 	began       time.Time
 	nextReading int
 	row, merged record.Row
+	restricted  bool // the stored row at hand has restricted versions
 }
 
 var _ columns.Visitor = (*visitor)(nil)
@@ -76,6 +78,7 @@ func (v *visitor) Row(key, fragment []byte, shadow int64) error {
 	if err := record.DecodeRow(fragment, &v.row); err != nil {
 		return err
 	}
+	v.restricted = v.row.HasVersions()
 	if v.row.HasOtherContent() {
 		return v.versions(key, shadow)
 	}
@@ -84,9 +87,6 @@ func (v *visitor) Row(key, fragment []byte, shadow int64) error {
 	shown := contentOf(&v.row)
 	if v.FindObsolete && stored.exceeds(shown) {
 		v.addObsolete(key) // a tombstone of the stream hides the row
-	}
-	if shown.data == nil {
-		return nil
 	}
 	return v.test(key, shown)
 }
@@ -98,24 +98,32 @@ func (v *visitor) versions(key []byte, shadow int64) error {
 	if v.FindObsolete && stored.HasObsoleteVersions(shadow, v.Horizon) {
 		v.addObsolete(key)
 	}
-	for _, now := range [...]int64{beforeAnyExpiry, record.Never} {
-		if v.row = stored.Without(shadow); !v.row.Visible(record.NoShadow, now) {
-			continue
-		}
+	first := stored.Without(shadow)
+	if !first.Visible(record.NoShadow, beforeAnyExpiry) {
+		return nil
+	}
+	if v.row = stored.Without(shadow); v.row.Visible(record.NoShadow, record.Never) && v.row.RestrictedAt() > first.RestrictedAt() {
 		if err := v.test(key, contentOf(&v.row)); err != nil || len(v.part.Matches) > matches {
 			return err
 		}
+		// A tombstone gets the row's newest timestamp, and must spare the successor.
+		successor := v.row.RestrictedAt()
+		first.Cells = slices.DeleteFunc(first.Cells, func(c record.Cell) bool { return c.Column == record.PlaceColumn && c.Timestamp >= successor })
 	}
-	return nil
+	v.row = first
+	return v.test(key, contentOf(&v.row))
 }
 
 // test adds the visible row at hand, if it matches.
 func (v *visitor) test(key []byte, c content) error {
+	if c.data == nil {
+		return nil
+	}
 	k, err := record.ParseKey(key)
 	if err != nil {
 		return err
 	}
-	m := Match{Range: k.Token.Range(), Window: k.Window}
+	m := Match{Range: k.Token.Range(), Window: k.Window, Restricted: v.restricted}
 	if err := v.shape.DecodeOnly(m.ID[:], k.Suffix); err != nil {
 		return err
 	}
