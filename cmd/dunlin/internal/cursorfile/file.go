@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"unicode"
+
+	"github.com/dunlindb/dunlin/internal/input/textfile"
 )
 
 // sizeMax is far above the cursors of all workers together.
@@ -31,7 +33,7 @@ func load(path, selection string) (string, error) {
 	case info.Size() > sizeMax:
 		return "", fmt.Errorf("%s is too large to hold a cursor", path)
 	}
-	content, err := os.ReadFile(path)
+	content, err := textfile.ReadFile(path)
 	if err != nil {
 		return "", err
 	}
