@@ -23,6 +23,8 @@ type disk struct {
 	Checks bool `json:"checks,omitempty"`
 	// Working is the space that the member needs beyond Used and its reserve, such as for its logs.
 	Working uint64 `json:"working,omitempty"`
+	// Growth is how much the tables with limits have lately grown, in about the time that a drop takes to act.
+	Growth uint64 `json:"growth,omitempty"`
 	// Step is how much the member's last drop allows the next one to take.
 	Step uint64 `json:"step,omitempty"`
 	// Withheld says that the space of the last drop is missing. Used is then 0, so that the member is no
@@ -185,7 +187,8 @@ func (p *plan) relieve(percent int, tables []uint32, candidates []window) (left 
 
 // makeRoom is relieve for disks that are about to refuse writes, and takes unconfirmed windows too. It takes
 // no more than it must: if the clocks have leapt, the cutoff may move into the future. The disks stay
-// this full for up to a day, so they get the margin that every limit should leave: a second reserve.
+// this full for up to a day, so they get the margin that every limit should leave: a second reserve, and room
+// for the writes that arrive until a drop has freed its space.
 func (p *plan) makeRoom(percent int, tables []uint32, candidates []window) (left []window) {
 	ahead := map[*load]map[uint32]uint64{} // the bytes of the candidates from the present one on
 	for _, l := range p.loads {
@@ -196,7 +199,7 @@ func (p *plan) makeRoom(percent int, tables []uint32, candidates []window) (left
 	}
 	for _, w := range candidates {
 		gains := func(l *load) bool {
-			return p.trusts(l) && ahead[l][w.table.ID] > 0 && l.over(percent) && l.needsRoom(sumOf(ahead[l], tables), l.Reserve)
+			return p.trusts(l) && ahead[l][w.table.ID] > 0 && l.over(percent) && l.needsRoom(sumOf(ahead[l], tables), l.Reserve+l.Growth)
 		}
 		if slices.Contains(tables, w.table.ID) && p.witnessed(gains) {
 			p.drop(w)

@@ -73,6 +73,28 @@ func (h history) drift() int64 {
 	return max(0, taken[len(taken)/2])
 }
 
+// growth adds up what the tables with limits have gained from one measurement to the next. A drop takes
+// nothing off, and other programs' files add nothing.
+func (h history) growth() (total uint64) {
+	for i := 1; i < len(h); i++ {
+		if h[i-1].Windows == nil { // the disk was under all limits, so its windows were not measured
+			continue
+		}
+		before, after := h[i-1].windowBytes(), h[i].windowBytes()
+		total += after - min(after, before)
+	}
+	return total
+}
+
+func (m *measurement) windowBytes() (total uint64) {
+	for _, windows := range m.Windows {
+		for _, bytes := range windows {
+			total += bytes
+		}
+	}
+	return total
+}
+
 // workingSpace is the transient space that the node has needed throughout, such as its open logs. A node
 // that refuses writes frees what it can at once, so the recent measurements are enough then.
 func (h history) workingSpace() uint64 {

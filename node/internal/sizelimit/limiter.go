@@ -175,6 +175,7 @@ func (l *Limiter) assess(ctx context.Context, v *schema.View, tables []*schema.T
 		confirmed.Used = 0
 	}
 	confirmed.Used = l.history.lasting(l.samples.confirm(confirmed))
+	confirmed.Growth = l.history.growth()
 	confirmed = l.effect.qualify(confirmed, l.history)
 	l.report.Store(&report{confirmed, time.Now()})
 	return m.disk, confirmed, nil
