@@ -106,6 +106,7 @@ type Node struct {
 
 	gone      chan error            // one slot: why this node is no member any more
 	adopted   chan struct{}         // one slot: the catalog has changed
+	wakeLate  chan struct{}         // the same, for the job that notes since when each range has had its replicas
 	republish chan struct{}         // the same, for the file of what clients trust
 	early     atomic.Bool           // that retention waits for voters' clocks was said
 	outcast   atomic.Pointer[error] // why most peers refuse this node; nil: they do not
@@ -122,6 +123,7 @@ func Open(cfg Config, env Env) (*Node, error) {
 	watch := diskwatch.New()
 	env.FS = watch.Wrap(env.FS)
 	n := &Node{cfg: cfg, env: env, diskWatch: watch, metrics: newMetrics(env.Registry), started: time.Now(), gone: make(chan error, 1), adopted: make(chan struct{}, 1)}
+	n.wakeLate = make(chan struct{}, 1)
 	n.space = nospace.New(env.FS, cfg.DataDir, env.Logger)
 	n.log = slog.New(n.space.Quiet(limitRepeats(env.Logger.Handler())))
 	n.republish = make(chan struct{}, 1)
@@ -386,7 +388,7 @@ func (n *Node) adopt(v *schema.View) error {
 	if n.antientropy != nil {
 		n.antientropy.Wake()
 	}
-	for _, job := range []chan struct{}{n.adopted, n.republish} {
+	for _, job := range []chan struct{}{n.adopted, n.wakeLate, n.republish} {
 		conc.Signal(job)
 	}
 	return nil

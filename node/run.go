@@ -101,7 +101,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 		g.start("hints", n.hints.Run)
 	}
 	g.start("search", n.job(job{name: "search", every: roster.SearchEvery, step: n.peers.Search}))
-	g.start("late", n.job(job{name: "late", every: replica.LateEvery, step: n.late.Step}))
+	g.start("late", n.job(job{name: "late", every: replica.LateEvery, wake: n.wakeLate, step: n.late.Step}))
 	g.start("returns", n.job(job{name: "returns", every: returnsEvery, step: newReturns(n).step}))
 	if n.antientropy != nil {
 		g.start("antientropy", n.antientropy.Run)
