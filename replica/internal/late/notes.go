@@ -100,6 +100,10 @@ func (s *Notes) Stage(b *storage.Batch, v *schema.View, past *Past, key, fragmen
 		if !past.Has(ingested) || ingested.Seconds() < s.Horizon(k.Token.Range()) {
 			continue
 		}
+		// The first copy has made its own note if it was late. Another would keep this replica from testifying.
+		if b.Holds(key, fragment) {
+			return
+		}
 		n := note{table: k.Table, window: k.Window, token: k.Token, ingested: ingested, suffix: k.Suffix}
 		b.Set(n.key(), binary.BigEndian.AppendUint64(nil, uint64(s.Clock.Last())))
 		s.resolved.Store(false)
