@@ -114,6 +114,3 @@ func (b *Bounds) NoteUnseen(timestamp int64) {
 	b.base = max(b.base, timestamp)
 	b.newest = max(b.newest, timestamp)
 }
-
-// Newest bounds every timestamp in the committer's ranges.
-func (b *Bounds) Newest() int64 { return b.newest }
