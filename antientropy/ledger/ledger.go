@@ -24,7 +24,7 @@ type Ledger struct {
 
 	mu     sync.Mutex // guards the fields below
 	view   *schema.View
-	last   map[pair]time.Duration          // when each was verified, since start
+	last   map[partner]verified
 	unread map[token.RangeID]time.Duration // when something was left out that cannot be read
 	round  uint64                          // how many are over
 	began  time.Duration                   // the present one
@@ -33,16 +33,18 @@ type Ledger struct {
 	used  map[string]time.Duration // by placement
 }
 
-// pair is a range and another replica of it.
-type pair struct {
+// partner is another replica of a placement's ranges.
+type partner struct {
 	placement string
-	id        token.RangeID
 	peer      ring.NodeID
 }
 
+// verified says when each range was last verified with one partner, since the ledger's start.
+type verified map[token.RangeID]time.Duration
+
 // New makes the ledger of a node.
 func New(self ring.NodeID) *Ledger {
-	return &Ledger{self: self, start: time.Now(), last: map[pair]time.Duration{}, unread: map[token.RangeID]time.Duration{}}
+	return &Ledger{self: self, start: time.Now(), last: map[partner]verified{}, unread: map[token.RangeID]time.Duration{}}
 }
 
 // meet takes up a newer view: ranges that have other replicas since are not verified
@@ -51,8 +53,13 @@ func (l *Ledger) meet(v *schema.View) {
 	if !v.Newer(l.view) {
 		return
 	}
-	for p := range l.last {
-		if l.view.Version.Generation != v.Version.Generation || v.Ring.ChangedAt(p.id) > l.view.Version.Number {
+	for p, ranges := range l.last {
+		for id := range ranges {
+			if l.view.Version.Generation != v.Version.Generation || v.Ring.ChangedAt(id) > l.view.Version.Number {
+				delete(ranges, id)
+			}
+		}
+		if len(ranges) == 0 {
 			delete(l.last, p)
 		}
 	}
@@ -85,12 +92,15 @@ func (l *Ledger) noteChanges(v *schema.View) {
 // Credit records that a range was verified with a peer, by a comparison that went by a view:
 // whatever either of the two had when it began, both have.
 func (l *Ledger) Credit(v *schema.View, t overlap.Range, peer ring.NodeID, began time.Time) {
-	p := pair{overlap.Name(v, t.Placement), t.ID, peer}
+	p := partner{overlap.Name(v, t.Placement), peer}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.meet(v)
 	if l.view.Version.Generation == v.Version.Generation && l.view.Ring.ChangedAt(t.ID) <= v.Version.Number {
-		l.last[p] = max(l.last[p], began.Sub(l.start))
+		if l.last[p] == nil {
+			l.last[p] = verified{}
+		}
+		l.last[p][t.ID] = max(l.last[p][t.ID], began.Sub(l.start))
 	}
 }
 
@@ -107,7 +117,7 @@ func (l *Ledger) Verified(v *schema.View, placement string, id token.RangeID, pe
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.meet(v)
-	at, ok := l.last[pair{placement, id, peer}]
+	at, ok := l.last[partner{placement, peer}][id]
 	return l.start.Add(at), ok && !l.view.Newer(v)
 }
 
@@ -145,13 +155,18 @@ func (l *Ledger) each(v *schema.View, placement int, see func(id token.RangeID, 
 	if name == "" || !member {
 		return
 	}
+	// Each scrape comes here, so a partner is looked up once, and not for each of its ranges.
+	byMember := make([]verified, v.Ring.Members())
+	for m := range uint16(len(byMember)) {
+		byMember[m] = l.last[partner{name, v.Ring.Member(m).ID}]
+	}
 	for id := range token.RangeID(token.Ranges) {
 		if !v.Ring.Holds(placement, id, self) {
 			continue
 		}
 		for _, m := range v.Ring.Writers(placement, id) {
 			if m != self {
-				at, ok := l.last[pair{name, id, v.Ring.Member(m).ID}]
+				at, ok := byMember[m][id]
 				see(id, at, ok)
 			}
 		}
