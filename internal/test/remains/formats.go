@@ -97,7 +97,8 @@ func carvePacks(data []byte) []Text {
 		panic(err) // the options are constant
 	}
 	defer decoder.Close()
-	var fast, small []byte
+	var fast [][]byte
+	var small []byte
 	buffer := make([]byte, chunkSizeMax)
 	for at, codec := range data {
 		if codec != chunkS2 && codec != chunkZstd {
@@ -110,12 +111,14 @@ func carvePacks(data []byte) []Text {
 		}
 		stored := rest[n:][:length]
 		if codec == chunkS2 {
-			fast = append(fast, decodeS2(buffer, stored)...)
+			if text := decodeS2(buffer, stored); text != nil {
+				fast = append(fast, bytes.Clone(text))
+			}
 		} else if bytes.HasPrefix(stored, zstdMagic) {
 			small, _ = decoder.DecodeAll(stored, small) // a damaged chunk gives what it can
 		}
 	}
-	return []Text{{S2Pack, fast}, {ZstdPack, small}}
+	return []Text{{S2Pack, slices.Concat(fast...)}, {ZstdPack, small}}
 }
 
 // decodeS2 returns nothing unless stored is a chunk that compression has shortened.

@@ -31,28 +31,44 @@ var eventLabel = regexp.MustCompile(`~(e\d+)~(\w{24})`)
 // markersIn returns those of some markers that files hold.
 func markersIn(markers []string, files ...disk.File) map[string]bool {
 	pieces := make(map[uint64]string, 3*len(markers))
+	var possible pieceFilter
 	for _, marker := range markers {
 		for at := 0; at < markerLength; at += markerPiece {
-			pieces[binary.LittleEndian.Uint64([]byte(marker[at:]))] = marker
+			piece := binary.LittleEndian.Uint64([]byte(marker[at:]))
+			pieces[piece] = marker
+			possible.add(piece)
 		}
 	}
 	held := map[string]bool{}
 	for _, file := range files {
-		run := 0 // of letters and digits, which spares most look-ups
-		for i, c := range file.Content {
-			run++
-			if c < '0' || c > 'z' {
-				run = 0
-			}
-			if run < markerPiece {
+		for rest := file.Content; len(rest) >= markerPiece; rest = rest[1:] {
+			piece := binary.LittleEndian.Uint64(rest)
+			if !possible.mayHave(piece) {
 				continue
 			}
-			if marker, ok := pieces[binary.LittleEndian.Uint64(file.Content[i+1-markerPiece:])]; ok {
+			if marker, ok := pieces[piece]; ok {
 				held[marker] = true
 			}
 		}
 	}
 	return held
+}
+
+// pieceFilter has a bit for the hash of each piece. It spares most look-ups in a map.
+type pieceFilter [1 << pieceHashBits / 64]uint64
+
+const pieceHashBits = 17
+
+func hashPiece(piece uint64) uint64 { return piece * 0x9e3779b97f4a7c15 >> (64 - pieceHashBits) }
+
+func (f *pieceFilter) add(piece uint64) {
+	hash := hashPiece(piece)
+	f[hash/64] |= 1 << (hash % 64)
+}
+
+func (f *pieceFilter) mayHave(piece uint64) bool {
+	hash := hashPiece(piece)
+	return f[hash/64]&(1<<(hash%64)) != 0
 }
 
 // markersOf lists the markers that were written to rows.
