@@ -12,8 +12,8 @@ import (
 	"syscall"
 )
 
-// Dir is a store in a directory, which Put creates. Its files are readable by their owner only,
-// since a backup has all the data and the hashes of passwords.
+// Dir is a store in a directory, which Put creates if its parent exists. Its files are readable by
+// their owner only, since a backup has all the data and the hashes of passwords.
 type Dir string
 
 // String implements Store.
@@ -40,7 +40,7 @@ func (d Dir) Put(ctx context.Context, name string, data []byte) error {
 func (d Dir) put(name string, data []byte) error {
 	target := d.path(name)
 	folder := filepath.Dir(target)
-	if err := makeDirs(folder); err != nil {
+	if err := d.makeDirs(folder); err != nil {
 		return err
 	}
 	file, err := os.CreateTemp(folder, filepath.Base(target)+".*.tmp")
@@ -70,11 +70,15 @@ func writeAndClose(file *os.File, data []byte) error {
 	return err
 }
 
-// makeDirs is os.MkdirAll, but the new directories survive a crash.
-func makeDirs(dir string) error {
+// makeDirs is os.MkdirAll, but the new directories survive a crash. It makes none above the store: a
+// mistyped path or a missing mount would put the backup on the wrong disk.
+func (d Dir) makeDirs(dir string) error {
 	err := os.Mkdir(dir, 0o700)
-	if errors.Is(err, fs.ErrNotExist) && filepath.Dir(dir) != dir {
-		if err := makeDirs(filepath.Dir(dir)); err != nil {
+	if errors.Is(err, fs.ErrNotExist) {
+		if dir == d.path("") {
+			return fmt.Errorf("the directory %s does not exist: check the path and that its disk is mounted, or create that directory", filepath.Dir(dir))
+		}
+		if err := d.makeDirs(filepath.Dir(dir)); err != nil {
 			return err
 		}
 		err = os.Mkdir(dir, 0o700)

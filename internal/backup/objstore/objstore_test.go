@@ -72,7 +72,7 @@ func TestStoresBehaveAlike(t *testing.T) {
 	isolate(t)
 	useKeys(t)
 	for _, store := range []Store{
-		mustOpen(t, filepath.Join(t.TempDir(), "new", "with space"), ""),
+		mustOpen(t, filepath.Join(t.TempDir(), "new with space"), ""),
 		mustOpen(t, "s3://backups", fakeS3(t, nil)),
 		mustOpen(t, "s3://backups//a b/ü+/", fakeS3(t, nil)),
 	} {
