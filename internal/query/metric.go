@@ -26,6 +26,9 @@ func (e *Engine) Metric(ctx context.Context, q *logql.Query, grid logql.Grid, o 
 			return nil, err
 		}
 		s.Progress.textLines.Store(max(s.Progress.TextLines(), cells[i].TextLines()))
+		if cells[i].HasSamples() {
+			s.Progress.matched.Or(1 << i)
+		}
 	}
 	memory := reservation{hold: o.Hold}
 	return q.Evaluate(grid, cells, func(bytes int) error { return cmp.Or(ctx.Err(), memory.growTo(bytes)) })

@@ -77,6 +77,7 @@ type Progress struct {
 	done     atomic.Int64 // in units of 1/progressScale
 
 	textLines atomic.Int64
+	matched   atomic.Uint64 // a bit for each program of a metric
 }
 
 const progressScale = 1 << 40
@@ -87,6 +88,10 @@ func (p *Progress) Examined() int64 { return p.examined.Load() }
 // TextLines returns the greatest logql.Cells.TextLines of a finished metric. A sum would count a line
 // twice if two selectors have it.
 func (p *Progress) TextLines() int64 { return p.textLines.Load() }
+
+// Matched reports whether an event has passed a program of a finished metric, by the index in
+// logql.Query.Programs. The result cannot tell that: "or vector(0)" has a series without any event.
+func (p *Progress) Matched(program int) bool { return p.matched.Load()&(1<<program) != 0 }
 
 // Done estimates the finished fraction, from 0 to 1.
 func (p *Progress) Done() float64 { return min(float64(p.done.Load())/progressScale, 1) }

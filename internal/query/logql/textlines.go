@@ -88,3 +88,9 @@ func (c *Cells) TextLines() int64 {
 	}
 	return int64(c.cells[c.series[index].recent].count)
 }
+
+// HasSamples reports whether an event has passed the program. The count of text lines is no sample.
+func (c *Cells) HasSamples() bool {
+	_, hasCount := c.byKey[string(textLinesKey)]
+	return len(c.series) > 1 || (len(c.series) == 1 && !hasCount)
+}

@@ -42,10 +42,18 @@ func Of(h http.Header) (Scope, error) {
 	if slices.ContainsFunc(values, func(value string) bool { return value != values[0] }) {
 		return Scope{}, errSeveral
 	}
-	if len(values) == 0 || values[0] == "" {
+	if len(values) == 0 {
 		return Scope{}, nil
 	}
-	return Scope{name: values[0], prefix: labelset.Prefix(values[0])}, nil
+	return Named(values[0]), nil
+}
+
+// Named returns the Scope of a tenant, or for "" the zero Scope.
+func Named(tenant string) Scope {
+	if tenant == "" {
+		return Scope{}
+	}
+	return Scope{name: tenant, prefix: labelset.Prefix(tenant)}
 }
 
 // Refuse returns ErrUnconfined if a request names a tenant.
