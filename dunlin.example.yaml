@@ -344,3 +344,8 @@ metrics:
   # Use the same value on all nodes.
   # --metrics-max-tables, DUNLIN_METRICS_MAX_TABLES
   max_tables: 50
+
+  # Serve /metrics without a login, even if authentication is on. Anyone who can reach the admin port can then see
+  # the names of users, tables and consumer groups, and the addresses of members. Use the same value on all nodes.
+  # --metrics-public, DUNLIN_METRICS_PUBLIC
+  public: false

@@ -49,7 +49,7 @@ func TestRightsHoldBelow(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		has := rapid.SliceOfN(grants, 0, 12).Draw(t, "has")
 		role := NewPolicy(Users{{Name: "u", Grants: has}}, true).Role("u")
-		for _, asked := range append(rapid.SliceOfN(grants, 50, 50).Draw(t, "asked"), Administer()) {
+		for _, asked := range append(rapid.SliceOfN(grants, 50, 50).Draw(t, "asked"), Administer(), Monitoring()) {
 			want := slices.ContainsFunc(has, func(g Grant) bool {
 				return (g.Right == asked.Right || g.Right == Write && asked.Right == Append) && strings.HasPrefix(path(asked.On), path(g.On))
 			})
@@ -58,6 +58,15 @@ func TestRightsHoldBelow(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestMonitorIncludesNoOtherRight(t *testing.T) {
+	role := NewPolicy(Users{{Name: "u", Grants: []Grant{Monitoring()}}}, true).Role("u")
+	for right := Read; right <= Monitor; right++ {
+		if got := role.MaySome(right); got != (right == Monitor) {
+			t.Errorf("%s is allowed: %v", right, got)
+		}
+	}
 }
 
 func TestRefusalsNameTheCommand(t *testing.T) {
@@ -69,6 +78,7 @@ func TestRefusalsNameTheCommand(t *testing.T) {
 		{Append, Stream("*")}:       `tugs may not append to stream "*": dunlin user grant tugs --append 'stream:*'`,
 		{Write, Stream("';rm")}:     `tugs may not write to stream "';rm": dunlin user grant tugs --write ''\'';rm'`,
 		Administer():                `tugs is not an administrator: dunlin user grant tugs --administrator`,
+		Monitoring():                `tugs may not read the metrics: dunlin user grant tugs --monitor`,
 	} {
 		if got := role.Deny(g).Error(); got != want {
 			t.Errorf("%s\nwant %s", got, want)
@@ -88,6 +98,7 @@ func TestTheLifeOfAUser(t *testing.T) {
 		{Change{Kind: AddUser, Name: "u", Grants: harbour, Secret: Hash{Salt: "1"}}, "[1 --read 'harbour/*']"},
 		{Change{Kind: AddUser, Name: "u"}, "already"},
 		{Change{Kind: AddGrants, Name: "u", Grants: []Grant{{Admin, Stream("x")}}}, "admin applies only to keyspace:*"},
+		{Change{Kind: AddGrants, Name: "u", Grants: []Grant{{Monitor, Stream("x")}}}, "monitor applies only to keyspace:*"},
 		{Change{Kind: AddGrants, Name: "u", Grants: []Grant{{Right: Read}}}, "a permission and a resource"},
 		{Change{Kind: AddGrants, Name: "u", Grants: harbour}, "[1 --read 'harbour/*']"},
 		{Change{Kind: RevokeGrants, Name: "u", Grants: tugs}, "exactly as it was granted"},

@@ -13,14 +13,15 @@ type Right uint8
 
 // The rights. Write includes Append, and Admin all others.
 const (
-	Read   Right = iota + 1
-	Append       // add events, stamped by the node
-	Write        // add, overwrite and delete
-	Define       // create, alter and drop keyspaces, tables and types
-	Admin        // use the admin port
+	Read    Right = iota + 1
+	Append        // add events, stamped by the node
+	Write         // add, overwrite and delete
+	Define        // create, alter and drop keyspaces, tables and types
+	Admin         // use the admin port
+	Monitor       // read the metrics
 )
 
-var rightNames = [...]string{Read: "read", Append: "append", Write: "write", Define: "define", Admin: "admin"}
+var rightNames = [...]string{Read: "read", Append: "append", Write: "write", Define: "define", Admin: "admin", Monitor: "monitor"}
 
 // String names the right.
 func (r Right) String() string { return rightNames[r] }
@@ -32,7 +33,7 @@ func (r Right) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 func (r *Right) UnmarshalText(text []byte) error {
 	i := slices.Index(rightNames[:], string(text))
 	if i < 1 {
-		return fmt.Errorf("%q is not a permission: use read, append, write, define or admin", text)
+		return fmt.Errorf("%q is not a permission: use read, append, write, define, monitor or admin", text)
 	}
 	*r = Right(i)
 	return nil
@@ -138,11 +139,17 @@ type Grant struct {
 // Administer is the one grant of Admin: it is on everything.
 func Administer() Grant { return Grant{Admin, Everything()} }
 
+// Monitoring is the one grant of Monitor: the metrics are about everything.
+func Monitoring() Grant { return Grant{Monitor, Everything()} }
+
 // String is the flag of "dunlin user grant". People paste it into shells, and clients choose
 // the names of streams: so it is quoted.
 func (g Grant) String() string {
 	if g.Right == Admin {
 		return "--administrator"
+	}
+	if g.Right == Monitor {
+		return "--monitor"
 	}
 	on := strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {

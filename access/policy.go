@@ -18,7 +18,7 @@ func NewPolicy(users Users, protected bool) *Policy {
 	p := &Policy{Protected: protected, roles: make(map[string]*Role, len(users))}
 	for _, u := range users {
 		role := &Role{User: u}
-		for right := Read; right <= Admin; right++ {
+		for right := Read; right <= Monitor; right++ {
 			role.reach[right] = reachOf(u.Grants, right)
 		}
 		p.roles[u.Name] = role
@@ -35,8 +35,8 @@ func (p *Policy) Role(name string) *Role { return p.roles[name] }
 // Role is a user, ready to be asked.
 type Role struct {
 	User
-	reach [Admin + 1]reach // by right
-	all   []*Role          // whose rights it has: itself first
+	reach [Monitor + 1]reach // by right
+	all   []*Role            // whose rights it has: itself first
 }
 
 // reach is where a user has a right.
@@ -130,8 +130,13 @@ func (r *Role) Deny(g Grant) *DeniedError {
 // Error names the command that helps. People paste it, so it never grants all streams: a request
 // that names no stream or prefix seldom needs them all.
 func (e *DeniedError) Error() string {
-	what := "is not an administrator"
-	if e.Lacks.Right != Admin {
+	var what string
+	switch e.Lacks.Right {
+	case Admin:
+		what = "is not an administrator"
+	case Monitor:
+		what = "may not read the metrics"
+	default:
 		what = "may not " + [...]string{Read: "read ", Append: "append to ", Write: "write to ", Define: "define "}[e.Lacks.Right] + e.Lacks.On.words()
 	}
 	if e.Part != "" {

@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// Permissions are the right's names in CQL. Admin has none: it makes a superuser.
+// Permissions are the right's names in CQL. Admin has none: it makes a superuser. CQL does not know Monitor.
 func (r Right) Permissions() []string {
-	return [Admin + 1][]string{Read: {"SELECT"}, Append: {"APPEND"}, Write: {"MODIFY"}, Define: {"CREATE", "ALTER", "DROP"}}[r]
+	return [Monitor + 1][]string{Read: {"SELECT"}, Append: {"APPEND"}, Write: {"MODIFY"}, Define: {"CREATE", "ALTER", "DROP"}}[r]
 }
 
 // Resource is the scope as system_auth has it: data/keyspace/table, and behind that its streams.

@@ -81,7 +81,7 @@ func (c *Change) validate() error {
 	case !userName.MatchString(c.Name):
 		return fmt.Errorf("%.130q is not a valid user name: use up to 128 letters, digits and _ . @ -", c.Name)
 	case ofGrants && len(c.Grants) == 0:
-		return fmt.Errorf("there is nothing to %s: pass --read, --append, --write, --ddl or --administrator", c.Kind)
+		return fmt.Errorf("there is nothing to %s: pass --read, --append, --write, --ddl, --monitor or --administrator", c.Kind)
 	case !ofGrants && c.Kind != AddUser && len(c.Grants) > 0:
 		return fmt.Errorf("permissions cannot be combined with %q", c.Kind)
 	case c.Kind != SetLimit && c.WriteRate != 0:
@@ -90,6 +90,9 @@ func (c *Change) validate() error {
 	for _, g := range c.Grants {
 		if g.Right == 0 || g.On == (Scope{}) || g.Right == Admin && g != Administer() {
 			return fmt.Errorf("a grant needs a permission and a resource; admin applies only to %s", Everything())
+		}
+		if g.Right == Monitor && g != Monitoring() {
+			return fmt.Errorf("monitor applies only to %s: the metrics cannot be granted in part", Everything())
 		}
 		if g.Right == Define && g.On.Stream != "" {
 			return fmt.Errorf("%.70q is a stream: define applies only to table:KEYSPACE.TABLE or keyspace:KEYSPACE", g.On)

@@ -30,6 +30,7 @@ type audience uint8
 
 const (
 	anybody   audience = iota + 1 // by whatever name they call this node
+	monitors                      // by any name too: anybody in an open cluster or with Env.PublicMetrics, else who has access.Monitor
 	onlookers                     // anybody in an open cluster, else administrators
 	administrators
 	keyHolders // who can read the data directory
@@ -40,6 +41,8 @@ const keyHelps = "run the command on the node's machine, with --data-dir and its
 var (
 	errNoKey    = errors.New("this request needs the node's " + apitypes.KeyFile + ": " + keyHelps + `; or send the key as "Authorization: Bearer KEY"`)
 	errWrongKey = errors.New("the key does not match this node's " + apitypes.KeyFile + ", which changes at each start: " + keyHelps)
+
+	errNoMonitor = fmt.Errorf(`%w. For /metrics, run "dunlin user add prometheus --monitor", and give the scrape job that login and "scheme: https"`, login.ErrMissing)
 )
 
 const noDryRunParameter = `nothing was changed: no route takes dry_run as a parameter. For a dry run, POST the same body to ` +
@@ -142,7 +145,7 @@ func (s *Server) guard(r *http.Request, who audience) (status int, err error) {
 	if err := s.env.Guard.Page(r); err != nil {
 		return http.StatusForbidden, err
 	}
-	if err := s.env.Guard.Host(r); err != nil && who != anybody {
+	if err := s.env.Guard.Host(r); err != nil && who != anybody && who != monitors {
 		return http.StatusServiceUnavailable, err
 	}
 	return 0, nil
@@ -153,8 +156,11 @@ func (s *Server) admit(r *http.Request, rt route) (login.Caller, error) {
 	caller := s.env.Logins.Anonymous(r.RemoteAddr)
 	key, hasKey := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	switch {
-	case rt.who == anybody, rt.who == onlookers && !s.env.Logins.Protected():
+	case s.needsNoLogin(rt.who):
 		return caller, nil
+	case rt.who == monitors && r.Header.Get("Authorization") == "":
+		// Prometheus shows only the status. Without TLS that would be a 403, which does not suggest a login.
+		return caller, caller.Refuse("admin", rt.pattern, errNoMonitor)
 	case hasKey && !certs.Encrypted(r) && !fromThisMachine(r):
 		return caller, caller.Refuse("admin", rt.pattern, login.ErrPlain)
 	case hasKey && (key == "" || subtle.ConstantTimeCompare([]byte(key), []byte(s.env.Key)) != 1):
@@ -165,14 +171,26 @@ func (s *Server) admit(r *http.Request, rt route) (login.Caller, error) {
 	case rt.who == keyHolders:
 		return caller, caller.Refuse("admin", rt.pattern, errNoKey)
 	}
+	needed := access.Administer()
+	if rt.who == monitors {
+		needed = access.Monitoring()
+	}
 	err := caller.Basic(r)
 	if err == nil {
-		err = caller.Check(new(access.Administer()))
+		err = caller.Check(&needed)
 	}
 	if err != nil {
 		return caller, fmt.Errorf("%w (or %s)", err, keyHelps)
 	}
 	return caller, nil
+}
+
+// needsNoLogin reports whether every caller belongs to an audience.
+func (s *Server) needsNoLogin(who audience) bool {
+	if who == anybody || (who == monitors && s.env.PublicMetrics) {
+		return true
+	}
+	return (who == monitors || who == onlookers) && !s.env.Logins.Protected()
 }
 
 // fromThisMachine reports whether a request has crossed no network: only this machine calls

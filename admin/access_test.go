@@ -40,7 +40,8 @@ func (fakeAccess) RotateAuthority(context.Context, time.Duration) (a apitypes.Au
 // TestEveryRouteHasItsAudience. A new route fails here until it is listed.
 func TestEveryRouteHasItsAudience(t *testing.T) {
 	listed := [][]string{
-		anybody: {"GET /{$}", "GET /healthz", "GET /readyz", "GET /metrics"},
+		anybody:  {"GET /{$}", "GET /healthz", "GET /readyz"},
+		monitors: {"GET /metrics"},
 		onlookers: {"GET /v1/status", "GET /v1/layout", "GET /v1/layout/change", "GET /v1/streams/top", "GET /v1/hints", "GET /v1/stream-retention", "GET /v1/repair", "GET /v1/users", "GET /v1/ca",
 			"GET /v1/doctor", "GET /v1/clock", "GET /v1/staleness", "GET /v1/traffic", "GET /v1/queries", "GET /v1/synopses", "GET /v1/doctor/safe-to-stop", "GET /v1/offline-tables"},
 		administrators: {
@@ -60,6 +61,13 @@ func TestEveryRouteHasItsAudience(t *testing.T) {
 	n, no := &fakeNode{layout: &Layout{}}, errors.New("no")
 	open, protected := server(nil), newServer(t, n, nil)
 	root, writer := n.users.Add("root", "admin keyspace:*"), n.users.Add("writer", "read keyspace:*", "write keyspace:*")
+	monitor := n.users.Add("prometheus", "monitor keyspace:*")
+	public := *protected
+	public.env.PublicMetrics = true
+	public.mux = http.NewServeMux()
+	for _, rt := range public.routes() {
+		public.mux.Handle(rt.pattern, public.serve(rt))
+	}
 	for name, c := range map[string]struct {
 		*Server
 		from, header string
@@ -72,11 +80,14 @@ func TestEveryRouteHasItsAudience(t *testing.T) {
 		"a wrong secret":            {protected, "127.0.0.1", kit.Basic("root", "the-key"), anybody},
 		"a wrong key":               {protected, "127.0.0.1", withKey + "s", anybody},
 		"no administrator":          {protected, "127.0.0.1", writer, anybody},
+		"a monitor":                 {protected, "127.0.0.1", monitor, monitors},
+		"a monitor without TLS":     {protected, "10.0.0.6", monitor, anybody},
+		"public metrics":            {&public, "10.0.0.6", "", monitors},
 		"an administrator":          {protected, "::1", root, administrators},
 		"the same without TLS":      {protected, "10.0.0.6", root, anybody},
 		"the key":                   {protected, "::ffff:10.0.0.5", withKey, keyHolders},
 		"the key without TLS":       {protected, "10.0.0.6", withKey, anybody},
-		"another name of this node": {server(refusals{host: no}), "127.0.0.1", withKey, anybody},
+		"another name of this node": {server(refusals{host: no}), "127.0.0.1", withKey, monitors},
 		"a page of another site":    {server(refusals{page: no}), "127.0.0.1", withKey, 0},
 	} {
 		for _, rt := range c.routes() {

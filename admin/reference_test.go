@@ -40,7 +40,7 @@ func readText(t *testing.T, path string) string {
 
 // servedRoutes maps the pattern of each route of the port to its permission.
 func servedRoutes(t *testing.T) map[string]string {
-	permissions := map[audience]string{anybody: "none", onlookers: "view", administrators: "administrator", keyHolders: "node key"}
+	permissions := map[audience]string{anybody: "none", monitors: "monitor", onlookers: "view", administrators: "administrator", keyHolders: "node key"}
 	served := map[string]string{}
 	for _, rt := range new(Server).routes() {
 		served[rt.pattern] = permissions[rt.who]

@@ -13,6 +13,8 @@ No credentials needed:
   GET /healthz            liveness: the process is running
   GET /readyz             readiness: 200, or 503 with the reasons; ?quorum=false needs no quorum,
                           and ?data=true also needs the node to hold its data
+
+For users with --monitor if authentication is on, unless metrics.public is set:
   GET /metrics            Prometheus metrics
 
 JSON, for administrators if authentication is on:

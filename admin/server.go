@@ -65,6 +65,8 @@ type Env struct {
 	Key      string // of those who can read the data directory
 	Gatherer prometheus.Gatherer
 	Guard    Guard // nil lets all pass
+	// PublicMetrics serves /metrics without a login, also in a protected cluster.
+	PublicMetrics bool
 	// Connections bounds how many may be open at once; nil: nothing does.
 	Connections *bounds.Bound
 	// Local answers /readyz?quorum=false. If it is nil, /readyz always needs the quorum.
@@ -164,7 +166,7 @@ func (s *Server) routes() []route {
 		{"GET /{$}", anybody, aboutNode, showRoot},
 		{"GET /healthz", anybody, aboutNode, s.health},
 		{"GET /readyz", anybody, aboutNode, s.ready},
-		{"GET /metrics", anybody, aboutNode, metricsHandler(s.env.Gatherer).ServeHTTP},
+		{"GET /metrics", monitors, aboutNode, metricsHandler(s.env.Gatherer).ServeHTTP},
 		{"GET /v1/status", onlookers, diagnostic, timed(s.status)},
 		{"GET /v1/doctor", onlookers, diagnostic, s.diagnose},
 		{"GET /v1/doctor/safe-to-stop", onlookers, diagnostic, s.safeToStop},

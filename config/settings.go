@@ -218,5 +218,7 @@ func metricsSettings() []setting {
 	return []setting{
 		{key: "metrics.max_tables", kind: kindInt, help: "How many tables get their own series in metrics, oldest first. The rest are summed under \"(other)\".\nUse the same value on all nodes.",
 			field: func(c *Config) any { return &c.Node.MetricsMaxTables }},
+		{key: "metrics.public", kind: kindBool, help: "Serve /metrics without a login, even if authentication is on. Anyone who can reach the admin port can then see\nthe names of users, tables and consumer groups, and the addresses of members. Use the same value on all nodes.",
+			field: func(c *Config) any { return &c.Node.MetricsPublic }},
 	}
 }

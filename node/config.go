@@ -62,6 +62,8 @@ type Config struct {
 
 	// MetricsMaxTables is how many tables get their own series in metrics. The rest share one set.
 	MetricsMaxTables int
+	// MetricsPublic serves the metrics of a protected cluster without a login.
+	MetricsPublic bool
 
 	// FormerZone and FormerDatacenter are what release 0.2 read where the settings file has Zone
 	// and Datacenter; empty: the same. A member that was placed there stays there.

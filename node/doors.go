@@ -65,7 +65,7 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 	}
 	key, _ := access.Generate()
 	ops, err := admin.New(admin.Env{
-		Node: n, Access: n, Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: guard, Connections: connections,
+		Node: n, Access: n, Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: guard, Connections: connections, PublicMetrics: n.cfg.MetricsPublic,
 		Local: n, Data: n, Tables: n, Undo: n, BackupSource: n.backups, Backups: n, Examiner: n, Staleness: n,
 		Restores: n.newRestores(), RestoreMemory: restoreMemory, Retention: n.expirer, Catalog: n.catalog,
 		Console: web, Traffic: n.reporter, Queries: n.reporter, Synopses: n.survey, Clocks: clockplan.New(n.fitness, n.catalog, n.survey), Panics: n.panics,

@@ -19,6 +19,7 @@ func (c Config) sharedSettings() map[string]string {
 		"limits.key_bytes":      units.FormatSize(int64(c.Limits.KeyBytes)),
 		"limits.value_bytes":    units.FormatSize(int64(c.Limits.ValueBytes)),
 		"metrics.max_tables":    strconv.Itoa(c.MetricsMaxTables),
+		"metrics.public":        strconv.FormatBool(c.MetricsPublic),
 		"storage.durability":    c.Storage.Durability,
 		"tables.undo_window":    units.FormatDuration(c.UndoWindow),
 	}

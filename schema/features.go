@@ -101,6 +101,8 @@ const (
 	FeatureErasureTimestamps = FeatureWriteOrder
 	// FeatureRestrictedAppends allows rows with versions that replace nothing. It is the same level.
 	FeatureRestrictedAppends = FeatureWriteOrder
+	// FeatureMonitorPermission lets the catalog's users have the permission to read metrics. It is the same level.
+	FeatureMonitorPermission = FeatureWriteOrder
 )
 
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,

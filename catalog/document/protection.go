@@ -49,6 +49,10 @@ func (d Document) ChangeUser(c *access.Change) (_ Document, err error) {
 	if c.WriteRate != 0 && d.FeatureLevel() < schema.FeatureUserLimits {
 		return d, Conflictf(`a user can be limited only when all members run this release: finish the upgrade ("dunlin status" shows the feature level)`)
 	}
+	if slices.Contains(c.Grants, access.Monitoring()) && d.FeatureLevel() < schema.FeatureMonitorPermission {
+		return d, Conflictf(`--monitor can be granted only when all members run this release: finish the upgrade ("dunlin status" shows the feature level), ` +
+			`and scrape as an administrator until then`)
+	}
 	missing := d.missing()
 	for _, g := range c.Grants {
 		if c.Kind != access.RevokeGrants && missing(g.On) {

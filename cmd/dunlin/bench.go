@@ -121,7 +121,7 @@ func (t *benchTarget) connect(nodes *httpFlag, ports []string, clients int) (err
 		return err
 	}
 	for _, url := range ports {
-		port, err := client.NewAdmin(url, client.Login{CA: t.Login.CA}, "") // metrics are open
+		port, err := client.NewAdmin(url, t.Login, "")
 		if err != nil {
 			return err
 		}
@@ -161,7 +161,7 @@ func (t *benchTarget) CPU(ctx context.Context) (all time.Duration, err error) {
 	for _, port := range t.ports {
 		d, err := port.CPU(ctx)
 		if err != nil {
-			return 0, err
+			return 0, fmt.Errorf("--admin: read a node's CPU time: %w", err)
 		}
 		all += d
 	}

@@ -44,8 +44,9 @@ and take effect at once, also on open connections.`,
 
 // userFlags are those of all changes of a user.
 type userFlags struct {
-	on                             [access.Admin][]string // by right
-	administrator, chosen, dropOld bool
+	on                     [access.Admin][]string // by right
+	administrator, monitor bool
+	chosen, dropOld        bool
 }
 
 func newUserChange(kind access.Kind, short, example string) *cobra.Command {
@@ -59,6 +60,7 @@ func newUserChange(kind access.Kind, short, example string) *cobra.Command {
 		f.StringArrayVar(&flags.on[access.Write], "write", nil, "add, overwrite and delete in `WHAT`")
 		f.StringArrayVar(&flags.on[access.Define], "ddl", nil, "create, alter and drop `WHAT`, and the tables and types in it")
 		f.AddFlag(&pflag.Flag{Name: "define", Value: f.Lookup("ddl").Value, Hidden: true}) // its name in release 0.2
+		f.BoolVar(&flags.monitor, "monitor", false, "read /metrics, as Prometheus does")
 		f.BoolVar(&flags.administrator, "administrator", false, "all permissions on everything, and the admin API")
 	}
 	if kind == access.AddUser || kind == access.AddSecret {
@@ -101,6 +103,9 @@ func (f *userFlags) change(kind access.Kind, name string, in io.Reader) (client.
 			}
 			c.Grants = append(c.Grants, access.Grant{Right: access.Right(right), On: on})
 		}
+	}
+	if f.monitor {
+		c.Grants = append(c.Grants, access.Monitoring())
 	}
 	if f.administrator {
 		c.Grants = append(c.Grants, access.Administer())

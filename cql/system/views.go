@@ -32,7 +32,7 @@ func (q *query) permissions(context.Context) error {
 	for _, u := range q.env.Users() {
 		granted := map[string][]string{}
 		for _, g := range u.Grants {
-			if on := g.On.Resource(); g.Right != access.Admin {
+			if on := g.On.Resource(); g.Right != access.Admin && g.Right != access.Monitor {
 				granted[on] = append(granted[on], g.Right.Permissions()...)
 			}
 		}

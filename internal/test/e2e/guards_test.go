@@ -118,7 +118,7 @@ func TestDoctorNotesZonesAndSettings(t *testing.T) {
 	other := map[string]string{
 		"antientropy.purge_lag": "7m", "clock.max_skew": "6s", "events.max_future": "2d", "hints.enabled": "false",
 		"limits.event_bytes": "4MiB", "limits.key_bytes": "2KiB", "limits.value_bytes": "3MiB",
-		"metrics.max_tables": "9", "storage.durability": "periodic", "tables.undo_window": "3h",
+		"metrics.max_tables": "9", "metrics.public": "true", "storage.durability": "periodic", "tables.undo_window": "3h",
 	}
 	nodes := newNodesIn(t, 136, 11, 3)
 	for i, zone := range []string{"a", "a", "b"} {
