@@ -29,12 +29,18 @@ func TestDamagedLogMarksAreWrittenAgain(t *testing.T) {
 		// The count moves from the file of the row to a file that has only marks.
 		commitSynced(t, e)
 		succeed(t, flush(t.Context(), e.rows))
+		// The excise would cancel the compaction of the row's file, and a later one would merge the marks into it.
+		synctest.Wait()
 		succeed(t, e.rows.Excise(t.Context(), pebble.KeyRange{Start: []byte(keyRowCheckpoint), End: []byte(keyRowStore)}))
 		succeed(t, e.rows.Set(syncCountKey(0), []byte{1}, nil))
 		succeed(t, e.facts.SetAfterRows("fence", []byte{1}))
 		succeed(t, compact())
 		synctest.Wait()
-		damageLogMarks(t, e, fs, map[string]bool{})
+		damaged := map[string]bool{}
+		damageLogMarks(t, e, fs, damaged)
+		if len(damaged) != 1 {
+			t.Fatalf("%d files have only marks, want 1", len(damaged))
+		}
 		if compact() == nil {
 			t.Error("no compaction has met the damage")
 		}
@@ -58,6 +64,7 @@ func TestOverlappingFilesOfLogMarksAreRemovedTogether(t *testing.T) {
 		e := mustOpen(t, testConfig(), fs)
 		defer e.Close()
 		succeed(t, flush(t.Context(), e.rows))
+		synctest.Wait() // so that the excise cancels no compaction
 		succeed(t, e.rows.Excise(t.Context(), pebble.KeyRange{Start: logMarks.Lower, End: logMarks.Upper}))
 		damaged := map[string]bool{}
 		for _, keys := range [][]string{{keyRowCheckpoint, string(syncCountKey(0))}, {syncCountPrefix, keyFlushedLog}} {
