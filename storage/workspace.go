@@ -111,7 +111,7 @@ func (l workspaceLogger) Fatalf(format string, args ...any) {
 
 func (w *Workspace) options(merger *pebble.Merger) *pebble.Options {
 	return &pebble.Options{
-		FS:                pebblefs.ForLinks(),
+		FS:                pebblefs.ForLinks(w.fail),
 		Cache:             w.cache,
 		FileCache:         w.files,
 		Merger:            merger,

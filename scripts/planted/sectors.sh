@@ -13,6 +13,10 @@ plant 'sectors: an excise ignores a read error' \
   --test ./storage TestReadErrorDuringExciseLosesNothing \
   --edit storage/internal/pebblefs/reads.go 's/if excising() {/if false {/'
 
+plant 'sectors: a cut reads its bounds only through the store' \
+  --test ./storage TestCutSeesDamageUnderARangeDeletion \
+  --edit storage/internal/runs/bounds.go 's/return c.checkFiles(span)/return nil/'
+
 plant 'sectors: the rewrite for a filter skips blocks' \
   --test ./storage TestRenewedFilterCostsNoCachedBlock \
   --edit storage/internal/runs/salvage.go 's/, whole: true}/}/'

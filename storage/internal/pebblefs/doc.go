@@ -39,8 +39,9 @@
 // The first test of each shows the fault in Pebble alone. When that test fails, the workaround may be
 // obsolete. The others fail when the workaround has stopped working.
 //
-//   - An excise takes a read error for the end of a file, and loses rows. The node stops first: see excising.
-//     TestPebbleExcisesWhatItCannotRead; TestReadErrorDuringExciseLosesNothing.
+//   - An excise takes a read error or a checksum error for the end of a file, and loses rows. Callers read
+//     its bounds first, and the node stops at a later error: see stopExcise. TestPebbleExcisesWhatItCannotRead;
+//     TestCutSeesDamageUnderARangeDeletion, TestReadErrorDuringExciseLosesNothing, TestWrongReadDuringExciseLosesNothing.
 //   - A power loss within a switch of manifests can leave none: see orderedMarkers.
 //     TestPebbleSwitchesManifestsWithoutOrder; TestManifestSwitchSurvivesAPowerLoss.
 //   - Damage at the end of a log or a manifest passes for a crash: see stopmark, and laststop.go in storage.

@@ -23,8 +23,8 @@ import (
 // which is not checked.
 type checkedReads struct {
 	vfs.FS
-	sectors *sectors.Watch // nil: read errors pass as they are
-	fatal   func(error)    // needed with sectors
+	sectors *sectors.Watch // nil: read errors are neither retried nor classified
+	fatal   func(error)
 }
 
 // Open is vfs.FS's.
@@ -57,32 +57,37 @@ func (f *checkedFile) ReadAt(p []byte, offset int64) (int, error) {
 	if err != nil || !f.isTable || n < block.TrailerLen || hasValidChecksum(p) || !readingBlock() {
 		return n, err
 	}
-	return n, fmt.Errorf("file %s: block %d/%d: checksum mismatch: %w", filepath.Base(f.path), offset, n-block.TrailerLen, pebble.ErrCorruption)
+	err = fmt.Errorf("file %s: block %d/%d: checksum mismatch: %w", filepath.Base(f.path), offset, n-block.TrailerLen, pebble.ErrCorruption)
+	f.stopExcise(err)
+	return n, err
 }
 
 // read tries only twice, because a disk may take seconds to give up on a sector. A repair reads the
 // block again before it drops the block.
 func (f *checkedFile) read(p []byte, offset int64) (int, error) {
 	n, err := f.File.ReadAt(p, offset)
-	if err == nil || f.fs.sectors == nil {
-		return n, err
-	}
-	if errors.Is(err, syscall.EIO) {
+	watched := f.fs.sectors != nil
+	if watched && errors.Is(err, syscall.EIO) {
 		n, err = f.File.ReadAt(p, offset)
 	}
 	if err == nil {
 		return n, nil
 	}
-	// An excise ignores an error of the seeks that find what is left of a file, and would remove the
-	// rest of the file without a trace. Callers read the bounds first, so the error has only just begun.
+	f.stopExcise(err)
+	if !watched || !errors.Is(err, syscall.EIO) {
+		return n, err
+	}
+	return n, f.fs.sectors.Classify(f.path, offset, len(p), err)
+}
+
+// stopExcise does not return if an excise has made the read that has failed. An excise ignores an error of
+// the seeks that find what is left of a file, and would remove the rest of the file without a trace.
+// Callers read the bounds first, so the error has only just begun.
+func (f *checkedFile) stopExcise(err error) {
 	if excising() {
 		f.fs.fatal(fmt.Errorf("storage: cannot read %s while part of it is removed; stopping, so that its other rows stay: %w", f.path, err))
 		runtime.Goexit()
 	}
-	if !errors.Is(err, syscall.EIO) {
-		return n, err
-	}
-	return n, f.fs.sectors.Classify(f.path, offset, len(p), err)
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

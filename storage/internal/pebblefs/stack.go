@@ -66,7 +66,8 @@ func (s *Stack) Close() error {
 	return s.health.Close()
 }
 
-// ForLinks returns the file system for a directory of links to a stopped node's files.
-func ForLinks() vfs.FS {
-	return &logfile.Replay{FS: Links{&checkedReads{FS: vfs.Default}}}
+// ForLinks returns the file system for a directory of links to a stopped node's files. Its log may
+// have an excise, whose failed read is reported to fatal.
+func ForLinks(fatal func(error)) vfs.FS {
+	return &logfile.Replay{FS: Links{&checkedReads{FS: vfs.Default, fatal: fatal}}}
 }

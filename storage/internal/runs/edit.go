@@ -230,7 +230,11 @@ func (s *Store) Cut(span Span) (garbage []PhysicalSpan, err error) {
 		e := edit{store: s, batch: s.db.NewBatch()}
 		defer e.batch.Close()
 		doomed, sources := []PhysicalSpan{span.ordinary()}, s.storing(span)
-		if err := s.checkBounds(span.ordinary(), Ordinary().ordinary()); err != nil {
+		bounds, err := s.newBoundsCheck()
+		if err != nil {
+			return err
+		}
+		if err := bounds.check(span.ordinary(), Ordinary().ordinary()); err != nil {
 			return err
 		}
 		for _, src := range sources {
@@ -242,10 +246,10 @@ func (s *Store) Cut(span Span) (garbage []PhysicalSpan, err error) {
 			}
 			doomed = append(doomed, src.span(span))
 			e.changes = append(e.changes, change{src, span})
-			if err := s.checkBounds(src.span(span), src.rows()); err != nil {
+			if err := bounds.check(src.span(span), src.rows()); err != nil {
 				return err
 			}
-			if err := cmp.Or(e.cutSynopses(src, span), e.rewriteEdges(src, []Span{span})); err != nil {
+			if err := cmp.Or(e.cutSynopses(src, span, bounds), e.rewriteEdges(src, []Span{span})); err != nil {
 				return err
 			}
 		}
@@ -305,17 +309,4 @@ func (s *Store) storing(span Span) (found []*source) {
 		}
 	}
 	return found
-}
-
-// checkBounds reads the keys on both sides of a physical span, within another. An excise would
-// take what it cannot read there for the end of the file.
-func (s *Store) checkBounds(span, within PhysicalSpan) error {
-	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: within.Lower, UpperBound: within.Upper})
-	if err != nil {
-		return err
-	}
-	if iter.SeekLT(span.Lower) || iter.Error() == nil {
-		iter.SeekGE(span.Upper)
-	}
-	return iter.Close() // with the error of the seek
 }

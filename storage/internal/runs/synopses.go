@@ -73,13 +73,13 @@ func (e *edit) deleteSynopses(src *source, packs Span) error {
 // cutSynopses is deleteSynopses for a Cut, which excises them, so that their files go together with those of
 // the packs. Where a bound cannot be read, an excise would take the rest of that file along, which may have
 // the deletions of other synopses. They are then deleted, and the reclaimer frees them.
-func (e *edit) cutSynopses(src *source, packs Span) error {
+func (e *edit) cutSynopses(src *source, packs Span, bounds *boundsCheck) error {
 	s := e.store
 	if src.kind != run || !s.KeepsSynopses() || packs.empty() {
 		return nil
 	}
 	synopses := src.synopses(packs)
-	if src.noSynopses.Load() || s.checkBounds(synopses, src.synopses(Ordinary())) != nil {
+	if src.noSynopses.Load() || bounds.check(synopses, src.synopses(Ordinary())) != nil {
 		return e.deleteSynopses(src, packs)
 	}
 	e.excised = append(e.excised, synopses)
