@@ -208,26 +208,31 @@ func (w *world) harm(m *machine, markers map[string]bool, unnoticed bool) {
 			v.harmed |= 1 << m.index
 		}
 	})
+	w.eachRowOfAnyTable((*row).uncoverIgnored)
 }
 
 // replacedBy returns the values that some others have overwritten. A table file that has a row's
 // newer value may be all that is left of the older ones, so its damage costs those too.
 func (w *world) replacedBy(markers map[string]bool) map[string]bool {
 	replaced := map[string]bool{}
-	visit := func(r *row) {
+	w.eachRowOfAnyTable(func(r *row) {
 		overwritten := false
 		for _, v := range slices.Backward(r.versions) {
 			replaced[v.value] = replaced[v.value] || overwritten
 			overwritten = overwritten || markers[v.value]
 		}
-	}
+	})
+	return replaced
+}
+
+// eachRowOfAnyTable includes the tables that are offline.
+func (w *world) eachRowOfAnyTable(visit func(*row)) {
 	for _, t := range w.tables {
 		t.eachRow(visit)
 	}
 	for _, t := range w.offline {
 		t.eachRow(visit)
 	}
-	return replaced
 }
 
 // acceptLoss runs the command that a node asks for when no replica can read some of its rows.

@@ -29,6 +29,8 @@ type version struct {
 	cutOff  bool  // the tombstone stands for a window that retention may have dropped
 	unnamed bool  // no marker tells which files hold the value, as with a counter's increment
 	merged  bool  // a merge has brought it from the table that was truncated
+	// ignored is what an append without --write has sent, of which this version repeats the stored event.
+	ignored *draft
 }
 
 // promise is what a response has said about a write. The zero value is a timeout.

@@ -3,6 +3,7 @@ package life
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
@@ -32,7 +33,7 @@ func (w *world) appendWithoutWrite() {
 	original := w.newDraft(w.drawStream())
 	original.time = w.now().Truncate(time.Millisecond).UTC()
 	original.id = event.KeyID(original.time, []byte(original.marker)).String()
-	// Only an event on all replicas is sure to outlast each fault, which would leave its id to the other data.
+	// The loss of the event would leave its id to the other data, so all replicas get it.
 	all := w.tables[eventsTable].promiseOf(w.settings.Replicas)
 	r := w.requestOf(user, original, "all")
 	r.needs = w.settings.Replicas
@@ -49,8 +50,29 @@ func (w *world) appendWithoutWrite() {
 	r.needs = w.settings.quorum()
 	got = w.send(r)
 	w.age()
+	row := w.tables[eventsTable].row(original.stream, original.key)
+	repeat := len(row.versions)
 	w.settle(original, got.status, promise{}, got)
+	if repeat < len(row.versions) {
+		row.versions[repeat].ignored = &other
+	}
 	w.happened("append that must replace nothing")
+}
+
+// uncoverIgnored lets reads show the data of an ignored append, once damage may have cost every
+// copy of the stored event. That happens where a row has one replica, and its loss is accepted.
+func (r *row) uncoverIgnored() {
+	i := slices.IndexFunc(r.versions, func(v version) bool { return v.ignored != nil })
+	if i < 0 || r.find(r.versions[i].value).survives() {
+		return
+	}
+	other := r.versions[i].ignored
+	r.versions[i].ignored = nil
+	uncovered := r.versions[i]
+	uncovered.value = other.marker
+	uncovered.payload = other.data
+	uncovered.kind = other.kind
+	r.versions = slices.Insert(r.versions, i+1, uncovered)
 }
 
 func (w *world) requestOf(u limitedUser, d *draft, level string) *request {

@@ -28,3 +28,18 @@ func TestAppendsWithoutWrite(t *testing.T) {
 		t.Errorf("%d rows were judged in a life with %v", report.Judged, report.Happened)
 	}
 }
+
+func TestIgnoredAppendShowsOnlyAfterTheLossOfAllCopies(t *testing.T) {
+	r := &row{versions: []version{
+		{},
+		{value: "stored", promise: promise{acknowledged: true, copies: 2}},
+		{value: "stored", ignored: &draft{marker: "other"}},
+	}}
+	for _, harmed := range []uint8{0b00, 0b01, 0b11} {
+		r.versions[1].harmed = harmed
+		r.uncoverIgnored()
+		if got, want := r.mayShow("other", reader{asked: 2, replicas: 2}), harmed == 0b11; got != want {
+			t.Errorf("with the harmed machines %b, a read may show the other data: %v", harmed, got)
+		}
+	}
+}
