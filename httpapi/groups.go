@@ -76,7 +76,7 @@ func (c *groupCall) create() (any, error) {
 		limited = ""
 	}
 	return c.store.Create(c.r.Context(), c.name, limited, c.timeout, func(row *groupstore.Row, at group.Stamp) (*group.State, any, error) {
-		after, err := groupPosition("from", cmp.Or(given.From, "now"), config.Prefix, cursor.Part{}, c.w.api.env.View().EventSource(), at.Now)
+		after, err := groupPosition("from", cmp.Or(given.From, "start"), config.Prefix, cursor.Part{}, c.w.api.env.View().EventSource(), at.Now)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -1783,7 +1783,7 @@ components:
         prefix: {type: string, description: "of the streams, without a star; empty: all streams"}
         type: {type: string, description: only events of this type}
         parts: {type: integer, minimum: 1, maximum: 64, description: "default: 8"}
-        from: {type: string, writeOnly: true, description: "`start`, `now` (the default), or an ingest time"}
+        from: {type: string, writeOnly: true, description: "`start` (the default), `now`, or an ingest time"}
         r: {enum: [each_quorum, quorum, local_quorum, all], description: "default: each_quorum"}
         lease_seconds: {type: integer, minimum: 15, maximum: 600, description: "default: 30"}
         users: {type: array, maxItems: 32, items: {type: string}, description: users and roles that may use the group}

@@ -22,7 +22,7 @@ func newGroupCommand() *cobra.Command {
 		Long: `A consumer group divides the streams of a prefix into parts. The cluster shares the
 parts among the group's workers, and keeps a cursor for each. Every event is handled
 at least once, and those of one stream in the tail's order.`,
-		Example: "  dunlin group create billing 'orders/*' --from start\n  dunlin group consume billing --exec ./bill.sh\n  dunlin group show billing",
+		Example: "  dunlin group create billing 'orders/*'\n  dunlin group consume billing --exec ./bill.sh\n  dunlin group show billing",
 	}
 	cmd.AddCommand(newGroupCreate(), newGroupConsume(), newGroupShow(), newGroupList(), newGroupSet(), newGroupSeek(),
 		newGroupPause(), newGroupUnpause(), newGroupResume(), newGroupReplay(), newGroupDismiss(), newGroupDrop())
@@ -55,14 +55,15 @@ func newGroupCreate() *cobra.Command {
 		Use:   "create NAME PREFIX*",
 		Short: "Create a consumer group",
 		Long: `Create a group for the streams with a prefix, or with '*' for all streams. Only its users
-and lease can be changed later. If it exists with the same settings, it keeps its cursors.`,
-		Example: "  dunlin group create billing 'orders/*' --parts 16 --from start --user biller",
+and lease can be changed later. If it exists with the same settings, it keeps its cursors.
+A new group gets all stored events, unless --from names a later position.`,
+		Example: "  dunlin group create billing 'orders/*' --parts 16 --user biller\n  dunlin group create alerts 'orders/*' --from now",
 		Args:    cobra.ExactArgs(2),
 	}
 	times.add(cmd)
 	f := cmd.Flags()
 	f.IntVar(&config.Parts, "parts", 8, "number of parts, and so the most workers that share the work: 1 to 64")
-	f.StringVar(&config.From, "from", "now", "`POSITION` to start after: a time, 1h for an hour ago, start or now")
+	f.StringVar(&config.From, "from", "start", "`POSITION` to start after: a time, 1h for an hour ago, start or now")
 	addAlias(cmd, &config.From, "from", "since", "start `POSITION`")
 	f.StringVar(&config.Type, "type", "", "only events of this type")
 	f.StringVar(&config.Level, "r", "each_quorum", "consistency `LEVEL` of the tails: each_quorum, quorum, local_quorum or all")

@@ -23,6 +23,7 @@ const (
 
 func (r *run) createGroup(ctx context.Context) error {
 	cfg := client.GroupConfig{Prefix: r.plan.prefix(), Parts: groupParts, Level: groupLevel.String(), LeaseSeconds: groupLease}
+	cfg.From = "now" // the prefix is new, and a tail from the start would read the whole cluster
 	return r.patiently(ctx, func() error {
 		g, _, err := r.client.CreateGroup(ctx, r.plan.name(), cfg)
 		if err != nil {

@@ -11,7 +11,7 @@ type GroupConfig struct {
 	Type   string `json:"type,omitempty"` // of the events; empty: any
 	// Parts is the most workers that can share the work: 1 to 64, by default 8.
 	Parts int `json:"parts,omitempty"`
-	// From is where the group begins: "start", an RFC 3339 time, or "now", the default.
+	// From is where the group begins: "start", the default, an RFC 3339 time, or "now".
 	From string `json:"from,omitempty"`
 	// Level is that of the workers' tails: each_quorum, the default, quorum, local_quorum or all.
 	Level string `json:"r,omitempty"`

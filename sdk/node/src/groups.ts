@@ -16,7 +16,7 @@ export interface CreateGroupOptions extends CallOptions, WarningOptions {
   type?: string | undefined;
   /** The most workers that can share the work: 1 to 64, by default 8. */
   parts?: number | undefined;
-  /** `"start"`, an ingest time, an age, or `"now"`, which is the default. */
+  /** `"start"`, which is the default, an ingest time, an age, or `"now"`. */
   from?: Time | undefined;
   /** The level of the workers' tails; `each_quorum` by default. */
   r?: "each_quorum" | "quorum" | "local_quorum" | "all" | undefined;

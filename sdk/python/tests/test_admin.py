@@ -11,7 +11,7 @@ SECOND = "1970-01-01T00:00:01.000000000Z"
 async def test_the_calls_of_a_group(cluster, db, caplog):
     responses = [GROUP | {"warnings": ["no such user"]}, GROUP | {"waiting": {"events": 7}}, GROUP, {"parts": [1]}]
     cluster.faults += map(reply, responses)
-    await db.create_group("g", "in/", parts=1, after="start", lease="1m", users=["u"])
+    await db.create_group("g", "in/", parts=1, lease="1m", users=["u"])
     assert "no such user" in caplog.text
     group = await db.show_group("g")
     assert (group.waiting, group.positions) == (7, [GroupPosition(1, None, "start", 2, {"reason": "crashed"})])

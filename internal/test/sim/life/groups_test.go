@@ -317,6 +317,18 @@ func (s *groupStory) want(route, body string, status int, text string) {
 	}
 }
 
+// TestNewGroupGetsTheStoredEvents: a producer may start before anybody has created the group.
+func TestNewGroupGetsTheStoredEvents(t *testing.T) {
+	tellGroupStory(t, 1, func(s *groupStory) {
+		s.want("DELETE /g", "", 200, "")
+		s.append(20)
+		time.Sleep(10 * time.Second)
+		s.want("PUT /g", `{"prefix":"g/","parts":1}`, 200, `"created":true`)
+		s.startWorker("first", 0)
+		s.awaitHandled(40*time.Second, 20, 1)
+	})
+}
+
 func TestGroupRefusesTheBacklogOfAnotherPrefix(t *testing.T) {
 	tellGroupStory(t, 1, func(s *groupStory) {
 		large := client.Event{Stream: "g/large", Data: []byte(strconv.Quote(strings.Repeat("x", 3<<10)))}

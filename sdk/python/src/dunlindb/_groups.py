@@ -74,7 +74,7 @@ class GroupCalls:
         *,
         type: Name | None = None,
         parts: int | None = None,
-        after: Bound = "now",
+        after: Bound = "start",
         lease: Duration | None = None,
         users: Iterable[Name] = (),
         r: str | None = None,
