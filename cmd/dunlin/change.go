@@ -27,7 +27,7 @@ type changeFlags struct {
 	consent consent.Flags
 	wait    bool
 
-	acceptLoss bool // of ranges that have no other replica
+	acceptLoss bool // of ranges that have no other replica, or of writes that a quorum acknowledged
 }
 
 func (f *changeFlags) add(cmd *cobra.Command) {
@@ -51,7 +51,7 @@ func (f *changeFlags) addWait(cmd *cobra.Command) {
 }
 
 func (f *changeFlags) addAcceptLoss(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.acceptLoss, "accept-data-loss", false, "continue even if ranges have no other replica; their rows are lost")
+	cmd.Flags().BoolVar(&f.acceptLoss, "accept-data-loss", false, "continue even if the dead nodes hold a quorum of some ranges, or their only replicas")
 }
 
 // operation is one change that a command asks for.
@@ -131,6 +131,9 @@ func (f *changeFlags) begin(cmd *cobra.Command, c *client.Admin, r client.Change
 		}
 		return f.show(ctx, out, c.Plan, r)
 	}
+	if err := f.refuseQuorumLoss(cmd, c, r); err != nil {
+		return client.LayoutPlan{}, err
+	}
 	needsYes := op.needsYes != nil && !f.consent.Yes
 	previews := op.question != nil && (f.consent.Asks(cmd) || needsYes || r.AcceptDataLoss)
 	if !previews {
@@ -150,6 +153,24 @@ func (f *changeFlags) begin(cmd *cobra.Command, c *client.Admin, r client.Change
 		out = io.Discard
 	}
 	return f.show(ctx, out, c.Change, r)
+}
+
+// refuseQuorumLoss shows the plan, and fails, if a change gives up writes that a quorum has acknowledged.
+// --yes is no consent to that, because scripts give it to every removal.
+func (f *changeFlags) refuseQuorumLoss(cmd *cobra.Command, c *client.Admin, r client.ChangeRequest) error {
+	givesUpNodes := r.Kind == client.KindRemove || r.Kind == client.KindReplace
+	if !givesUpNodes || r.AcceptDataLoss {
+		return nil
+	}
+	plan, err := nodehttp.Decode[client.LayoutPlan](c.Plan(cmd.Context(), r))
+	if err != nil || plan.Started || len(plan.QuorumLosses) == 0 {
+		return err
+	}
+	if err := f.output.print(cmd, plan, func(out io.Writer) error { return moves.PrintPlan(out, plan) }); err != nil {
+		return err
+	}
+	return errors.New("nothing was changed: the dead nodes may have the only copies of writes that a quorum acknowledged: " +
+		"start one of them from its disk, or give up those writes with --accept-data-loss")
 }
 
 // approve shows the plan of a change that deletes data, and returns nil if the command may begin it.
@@ -234,13 +255,10 @@ const lost = `You lose the writes at w=one that reached only this node, and the 
 held for w=any and sloppy writes. If its disk is still readable, start the node again
 and use "dunlin node decommission" instead.
 
-Where the dead nodes hold a quorum of a range, or a local quorum, writes at that level
-may be lost too, also conditional ones. The plan counts those ranges.
-
-If a range has no other replica, as in a keyspace with replication factor 1, the
-command is refused and lists the keyspaces, tables and share of ranges that would be
-lost. --accept-data-loss continues anyway. Those ranges start empty, and all others
-keep their rows. It is still refused if any member can reach the node.
+The command is refused if the dead nodes hold a quorum or a local quorum of a range, or
+its only replicas. It then lists the keyspaces and their ranges. --accept-data-loss
+continues anyway: writes at that level may be lost, also conditional ones, and ranges
+without a replica start empty. It is still refused if any member can reach the node.
 
 On a terminal the command shows the plan and asks first, unless --yes is given.`
 

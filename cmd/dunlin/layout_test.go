@@ -196,15 +196,28 @@ func TestChangeCommands(t *testing.T) {
 	}
 }
 
-func TestRemovalOfAQuorumIsNotConfirmedAsALossAtOne(t *testing.T) {
-	f := newFakeCluster()
-	f.quorumLosses = []client.QuorumLoss{{Keyspace: "dunlin", Ranges: 300}, {Keyspace: "shop", Datacenter: "dc2", Ranges: 1}}
-	out, _, err := f.command(t, "node remove 461")
-	if !strings.Contains(out, "  keyspace dunlin: 300 ranges, at quorum\n  keyspace shop: 1 range, at local quorum of dc2\n") {
-		t.Errorf("the plan:\n%s", out)
-	}
-	if err == nil || !strings.Contains(err.Error(), "a quorum acknowledged") || strings.Contains(err.Error(), "w=one") || len(f.asked) > 0 {
-		t.Errorf("%v; asked for %v", err, f.asked)
+func TestLossOfAQuorumMustBeAccepted(t *testing.T) {
+	for line, begins := range map[string]bool{
+		"node remove 461":                          false,
+		"node remove 461 --yes":                    false,
+		"node replace 461":                         false,
+		"node replace 461 --yes":                   false,
+		"node remove 461 --accept-data-loss":       false,
+		"node remove 461 --accept-data-loss --yes": true,
+		"node replace 461 --accept-data-loss":      true,
+	} {
+		f := newFakeCluster()
+		f.quorumLosses = []client.QuorumLoss{{Keyspace: "dunlin", Ranges: 300}, {Keyspace: "shop", Datacenter: "dc2", Ranges: 1}}
+		out, _, err := f.command(t, line)
+		if strings.Count(out, "  keyspace dunlin: 300 ranges, at quorum\n  keyspace shop: 1 range, at local quorum of dc2\n") != 1 {
+			t.Errorf("%s: the plan:\n%s", line, out)
+		}
+		if begins != (err == nil) || begins != (len(f.asked) == 1) {
+			t.Errorf("%s: %v; asked for %v", line, err, f.asked)
+		}
+		if err != nil && (!strings.Contains(err.Error(), "a quorum acknowledged") || strings.Contains(err.Error(), "w=one")) {
+			t.Errorf("%s: %v", line, err)
+		}
 	}
 }
 
