@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -43,7 +44,7 @@ With --safe-to-stop, check instead that the named nodes can be stopped together:
 keyspace keeps a quorum, also in each datacenter, the catalog keeps its majority, no
 topology change is running, and the other replicas have caught up on their hints. The
 exit code is 0 only if it is safe. Name a node by the start of its id, by its address,
-or as "self" for the node that is asked.`,
+or as "self" for the node that is asked. "self" is refused if DUNLIN_NODE chooses that node.`,
 		Example: `  dunlin doctor
   dunlin doctor --backup-max-age 8d -o json
   dunlin doctor --safe-to-stop 461eee54
@@ -78,15 +79,25 @@ func (f *doctorFlags) check(cmd *cobra.Command) error {
 		return errors.New("--safe-to-stop is empty: give the start of a node's id, its address, or self")
 	case stopping && cmd.Flags().Changed("backup-max-age"):
 		return errors.New("--backup-max-age cannot be combined with --safe-to-stop")
+	case slices.ContainsFunc(f.stop.Nodes, isSelf) && f.usesNodeVariable():
+		// The variable often has one value on all machines, and a script stops the node beside it.
+		return errors.New("--safe-to-stop self is ambiguous, because DUNLIN_NODE may name another machine's node: " +
+			"give the node's id or address instead, or add its --data-dir or --node")
 	case slices.ContainsFunc(f.stop.Nodes, isSelf) && f.namesSeveralNodes():
 		// The verdict would be about the first that responds, and a script would stop another.
-		return errors.New("--safe-to-stop self is ambiguous, because --node or DUNLIN_NODE names several nodes: " +
+		return errors.New("--safe-to-stop self is ambiguous, because --node names several nodes: " +
 			"give the node's id or address instead, or its --data-dir")
 	}
 	return nil
 }
 
 func isSelf(name string) bool { return strings.EqualFold(strings.TrimSpace(name), client.SelfNode) }
+
+// usesNodeVariable reports whether DUNLIN_NODE, and no flag, chooses the node that is asked.
+func (f *doctorFlags) usesNodeVariable() bool {
+	hasFlag := f.port.url != "" || f.port.dir != "" || f.port.node.given("node")
+	return !hasFlag && os.Getenv(client.NodeVariable) != ""
+}
 
 func (f *doctorFlags) namesSeveralNodes() bool {
 	urls, _ := f.port.urls(client.Login{}) // connecting reports the error

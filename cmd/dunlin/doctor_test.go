@@ -15,13 +15,14 @@ func TestSafeToStopSelfNeedsOneNode(t *testing.T) {
 		io.WriteString(w, `{"safe": true, "nodes": ["461eee54"]}`)
 	}))
 	defer node.Close()
-	t.Setenv(client.NodeVariable, node.URL+","+node.URL)
+	t.Setenv(client.NodeVariable, node.URL)
 	for line, want := range map[string]int{
-		"self":                     2,
-		"461eee54,SELF":            2,
-		"461eee54":                 0,
-		"self --node " + node.URL:  0,
-		"self --admin " + node.URL: 0,
+		"self":          2,
+		"461eee54,SELF": 2,
+		"461eee54":      0,
+		"self --node " + node.URL + "," + node.URL: 2,
+		"self --node " + node.URL:                  0,
+		"self --admin " + node.URL:                 0,
 	} {
 		var out strings.Builder
 		if code := run(t.Context(), strings.Fields("doctor --safe-to-stop "+line), &out, &out); code != want {
