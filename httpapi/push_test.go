@@ -123,6 +123,8 @@ func TestPushErrors(t *testing.T) {
 		{pushRoute, sound, "Content-Encoding: br", 503, "use gzip"},
 		{pushRoute, sound, "X-Scope-OrgID: ${TENANT}", 503, "placeholder"},
 		{pushRoute, sound, "X-Scope-OrgID: " + strings.Repeat("t", 151), 503, "at most 150"},
+		{pushRoute, sound, "X-Scope-OrgID: shop|ops", 503, "several tenants"},
+		{"GET " + lokiPath + "query_range?query=%7Bapp%3D%22cart%22%7D", "", "X-Scope-OrgID: shop|ops", 400, "several tenants"},
 		{pushRoute + "?w=9", sound, jsonType, 503, "replicas"},
 		{pushRoute + "?tenant=a", sound, jsonType, 503, "not a parameter"},
 		{"POST /r/one" + pushPath, sound, "Origin: https://other.example", 503, "cross-origin"},

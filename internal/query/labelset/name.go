@@ -60,6 +60,10 @@ func CheckTenant(tenant string) error {
 	if len(tenant) > maxTenant {
 		return fmt.Errorf("has %d bytes: use at most %d", len(tenant), maxTenant)
 	}
+	// Loki reads a|b as two tenants. As one name it would match nothing, and look like an empty result.
+	if strings.Contains(tenant, "|") {
+		return errors.New(`has a "|", which lists several tenants: send one request for each tenant`)
+	}
 	return nil
 }
 
