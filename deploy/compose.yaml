@@ -4,6 +4,7 @@
 # In this directory:
 #
 #   echo DUNLIN_JOIN_TOKEN=$(openssl rand -hex 16) > .env
+#   echo GRAFANA_PASSWORD=$(openssl rand -hex 16) >> .env    # of Grafana's user admin
 #   docker compose up -d
 #   docker compose exec n1 dunlin init
 #   docker compose exec n1 dunlin user secret admin    # to log in at https://localhost:7483/
@@ -84,7 +85,8 @@ services:
   grafana:
     image: grafana/grafana:12.1.0
     environment:
-      GF_AUTH_ANONYMOUS_ENABLED: "true"
+      # Whoever can open Grafana reads all events through its data source.
+      GF_SECURITY_ADMIN_PASSWORD: '${GRAFANA_PASSWORD:?write a random password to .env, as the top of compose.yaml shows}'
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/dashboards/dunlin.json
       # For compose/grafana-datasources.yaml. Both exist only after "dunlin init".
       EVENTS_PASSWORD: ${EVENTS_PASSWORD:-}

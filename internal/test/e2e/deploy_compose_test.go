@@ -26,7 +26,7 @@ func TestDeployCompose(t *testing.T) {
 	image := unpackImage(t)
 	dir := t.TempDir()
 	stdoutOf(t, exec.Command("tar", "-xzf", artifact(t, "dunlin_*_linux_"+runtime.GOARCH+".tar.gz"), "--strip-components=1", "-C", dir))
-	putFile(t, dir+"/deploy/.env", "DUNLIN_JOIN_TOKEN=00112233445566778899aabbccddeeff\n")
+	putFile(t, dir+"/deploy/.env", "DUNLIN_JOIN_TOKEN=00112233445566778899aabbccddeeff\nGRAFANA_PASSWORD=ffeeddcc\n")
 	compose := exec.Command("docker-compose", "config", "--format", "json")
 	compose.Dir = dir + "/deploy"
 	compose.Env = []string{"HOME=" + dir}
@@ -40,6 +40,10 @@ func TestDeployCompose(t *testing.T) {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
+	}
+	grafana := project.Services["grafana"].Environment
+	if grafana["GF_AUTH_ANONYMOUS_ENABLED"] != "" || grafana["GF_SECURITY_ADMIN_PASSWORD"] != "ffeeddcc" {
+		t.Errorf("Grafana shows events without the operator's password: %v", grafana)
 	}
 
 	w := deployNetwork(t, 3)
