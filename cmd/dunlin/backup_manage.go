@@ -132,21 +132,25 @@ func newBackupVerifyCommand() *cobra.Command {
 		Use:   "verify LOCATION",
 		Short: "Check that backups are intact",
 		Long: `Check the manifests and indexes of all backups, and that the files which they name are
-there. With --read, also read, checksum and decode every row. No cluster is needed.
+there. In a directory, also read, checksum and decode every row. An object store checks
+its own bytes, so its rows are read only with --read. No cluster is needed.
 The exit code is 1 if anything is damaged, or in a cold storage class such as Glacier.
 
 ` + locationHelp,
-		Example: `  dunlin backup verify s3://backups/prod --read`,
+		Example: "  dunlin backup verify /mnt/backups\n  dunlin backup verify s3://backups/prod --read",
 		Args:    oneLocation,
 	}
 	location.add(cmd)
 	form.add(cmd, "text", "json")
-	cmd.Flags().BoolVar(&options.Read, "read", false, "read and decode all data")
+	cmd.Flags().BoolVar(&options.Read, "read", false, "read and decode all data (default: true in a directory, false in an object store)")
 	cmd.Flags().StringVar(&options.ID, "backup", "", "check only the backup with this `ID`")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		repo, err := location.open(args[0])
 		if err != nil {
 			return err
+		}
+		if !cmd.Flags().Changed("read") {
+			options.Read = !strings.HasPrefix(repo.String(), "s3://")
 		}
 		progress := showProgress(cmd)
 		options.Report = progress.report
