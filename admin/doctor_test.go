@@ -68,6 +68,7 @@ func TestDoctorRoutes(t *testing.T) {
 		status  int
 		want    string
 	}{
+		{"GET /v1/status?members=all", 200, `{"level":"all","reads":{"failing_ranges":1024},"writes":{"failing_ranges":1024}}`},
 		{"GET /v1/doctor", 200, `"dunlin node replace 03000000 --data-dir /data"`},
 		{"GET /v1/doctor?backup_max_age=8d", 200, `"check":"backup"`},
 		{"GET /v1/doctor?backup_max_age=-1h", 400, `"field":"backup_max_age"`},

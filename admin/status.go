@@ -3,6 +3,7 @@ package admin
 import (
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
@@ -34,6 +35,8 @@ type Status struct {
 	Members  []Member `json:"members"`
 	// Keyspaces is missing from the response of release 0.3.
 	Keyspaces []Keyspace `json:"keyspaces,omitempty"`
+	// Availability is set only with members=all, and only while a member is down, or refuses reads or writes.
+	Availability *doctor.Availability `json:"availability,omitempty"`
 	// Change is the change of the layout on its way.
 	Change *apitypes.ChangeProgress `json:"change,omitempty"`
 	// ReplicationChanges are those that are copying, and then the queue in its order.

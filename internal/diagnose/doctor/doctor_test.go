@@ -26,8 +26,9 @@ import (
 //	cluster nodes=N replicas=R [datacenters=D] [zones=(ZONE,...)] [keyspace=(NAME,R[,DATACENTER])] [idle=N] [unused=N] [loopback]
 //	diagnose [backup-max-age=D] [logged-in] [brief]
 //	stop nodes=(NAME,...) [ignore=(KEYSPACE,...)]
+//	availability
 //
-// Node 1 is asked. Each diagnose and stop starts from the healthy cluster, and its input lists what
+// Node 1 is asked. Each command after cluster starts from the healthy cluster, and its input lists what
 // is different, one fact a line: see applyToNode and applyToCluster.
 func TestFiles(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
@@ -46,8 +47,11 @@ func TestFiles(t *testing.T) {
 					d.Fatalf(t, "unknown fact: %s", line)
 				}
 			}
-			if d.Cmd == "stop" {
+			switch d.Cmd {
+			case "stop":
 				return runStop(t, d, s)
+			case "availability":
+				return printAvailability(s.Availability())
 			}
 			return runDiagnose(t, d, s)
 		})
