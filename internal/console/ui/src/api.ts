@@ -112,7 +112,7 @@ export async function request(path: string, options: Options = {}): Promise<Resp
       cache: "no-store",
     });
   } catch {
-    throw new ApiError(`This node does not respond.${method ? " The request may have been applied." : ""}`, 0);
+    throw new ApiError(`This node does not respond.${method && method !== "HEAD" ? " The request may have been applied." : ""}`, 0);
   } finally {
     clearTimeout(timer);
   }

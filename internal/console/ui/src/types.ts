@@ -10,7 +10,7 @@ export interface Session {
 }
 
 export interface Grant {
-  right: "read" | "append" | "write" | "define" | "admin";
+  right: "read" | "append" | "write" | "define" | "monitor" | "admin";
   on: string;
 }
 
@@ -18,6 +18,7 @@ export interface Status {
   version: string;
   members: Member[] | null;
   keyspaces?: Keyspace[];
+  availability?: Availability;
   tables: Table[] | null;
   change?: Change;
   replication_changes?: ReplicationChange[];
@@ -51,6 +52,28 @@ export interface Keyspace {
   name: string;
   strategy: string;
   replicas: { datacenter: string; min: number; max: number }[];
+}
+
+/** A status has it only while a member is down, or refuses reads or writes. */
+export interface Availability {
+  ranges: number;
+  voters: number;
+  voters_up: number;
+  placements: { keyspaces: string[]; levels: LevelAvailability[] }[];
+}
+
+export interface LevelAvailability {
+  level: string;
+  /** Of the coordinator, for a local level. */
+  datacenter?: string;
+  reads: LevelOutcome;
+  writes: LevelOutcome;
+}
+
+export interface LevelOutcome {
+  failing_ranges: number;
+  /** The ids of the members whose failure alone would make further ranges fail. */
+  needed?: string[];
 }
 
 export interface Table {

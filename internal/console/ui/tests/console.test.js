@@ -206,6 +206,19 @@ browserTest("a tail shows new events and the watermark, and loses none in a paus
   await screenshot(page, "tail");
 });
 
+browserTest("a tail that gets a 503 at its start misses nothing", async (page) => {
+  await cluster.append([{ stream: "harbour/refused", data: "before the tail" }]);
+  await sleep(3000); // a tail includes the last second before its start
+  await page.route("**/v1/stream/tail?*", (route) => route.fulfill({ status: 503, json: { detail: "too few replicas" } }));
+  await open(page, "streams?stream=harbour/refused&mode=live");
+  await see(page.getByRole("alert"), "Too few replicas");
+  await cluster.append([{ stream: "harbour/refused", data: "during the outage" }]);
+  await sleep(3000);
+  await page.unrouteAll();
+  await see(page, "during the outage");
+  assert.equal(await rows(page, "Events").count(), 1);
+});
+
 browserTest("the consistency view times each replica, and shows the advisor", async (page) => {
   await open(page, "consistency?w=all&r=one&percentile=90&stale=1s");
   await page.getByRole("heading", { name: "Never stale" }).waitFor();
@@ -278,19 +291,50 @@ browserTest("the editor asks before a DROP or TRUNCATE", async (page) => {
   await screenshot(page, "undo-open");
 });
 
+browserTest("the editor asks before a DELETE of a partition or a range", async (page) => {
+  await cluster.cql("CREATE KEYSPACE quay WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}");
+  await cluster.cql("CREATE TABLE quay.calls (ship text, day int, PRIMARY KEY (ship, day))");
+  for (const day of [1, 2, 3]) {
+    await cluster.cql(`INSERT INTO quay.calls (ship, day) VALUES ('Ada', ${day})`);
+  }
+  const left = async () => (await cluster.cql("SELECT day FROM quay.calls")).rows.length;
+  const partition = "DELETE FROM calls WHERE ship = 'Ada'";
+  await open(page, "query?keyspace=quay");
+  await runCql(page, `${partition} AND day = 1`);
+  await cluster.until("the deletion of one row", async () => (await left()) === 2);
+  for (const [statement, loss] of [
+    [`${partition} AND day < 9`, "a range of rows of quay.calls"],
+    [`BEGIN BATCH ${partition} AND day = 2; ${partition}; APPLY BATCH`, "all rows of a partition of quay.calls"],
+  ]) {
+    await runCql(page, statement);
+    await see(page.getByRole("dialog"), `this deletes ${loss}.`);
+    await see(page.getByRole("dialog"), "This cannot be undone.");
+    await screenshot(page, "confirm-delete");
+    await button(page, "Cancel").click();
+  }
+  assert.equal(await left(), 2);
+  await runConfirmed(page, partition);
+  await cluster.until("the deletion of the partition", async () => (await left()) === 0);
+});
+
 browserTest("retention rules are listed", async (page) => {
   await open(page, "retention");
   await see(page, "No retention rules");
   await cluster.command("table", "set", "dunlin.events", "--max-disk", "99%", "--min-retention", "5d", "--yes");
   await page.reload();
   await see(page, /over 99% full, it deletes the oldest events early, and spares only the last 5 days/);
-  await see(rows(page, "Retention rules"), "At least 5 days");
+  await see(rows(page, "Retention rules").filter({ hasText: "All streams" }), "Until disks are over 99% full");
   await cluster.command("stream", "retention", "set", "debug/payments/*", "none");
   await cluster.command("stream", "retention", "set", "debug/*", "3d");
   await cluster.command("stream", "retention", "set", "x<b>y*", "2w");
   await page.reload();
-  for (const text of ["Exception", "3 days", "x<b>y*", "14 days", "Unlimited"]) {
-    await see(rows(page, "Retention rules"), text);
+  for (const row of [
+    /^debug\/\*3 daysby the rule3 days/,
+    /^debug\/payments\/\*Until disks are over 99% full.*Exception/,
+    /^x<b>y\*Up to 14 daysby the rule; down to 5 days when disks are over 99% full/,
+    /^All other streams.*Until disks are over 99% full/,
+  ]) {
+    await rows(page, "Retention rules").filter({ hasText: row }).waitFor();
   }
   await screenshot(page, "retention");
   await cluster.command("table", "set", "dunlin.events", "--max-disk", "off");
@@ -397,6 +441,14 @@ browserTest("a killed node shows up, falls behind, and recovers", async (page) =
   await cluster.append([{ stream: "harbour/missed", data: 1 }]);
   await see(nodeRow(page, 3), /\d+ hints?/);
   await page.locator(".health h2.critical").waitFor();
+  const works = (keyspace) => rows(page, "What still works").filter({ hasText: keyspace }).getByRole("cell");
+  await works("dunlin").first().waitFor();
+  const [, reads, writes, next] = await works("dunlin").allTextContents();
+  assert.deepEqual([reads, writes], ["Succeed one, quorumFail all", "Succeed one, quorumFail all"]);
+  assert.match(next, /^quorumif \S+ or \S+ fails$/);
+  assert.ok(next.includes(cluster.host(1)) && next.includes(cluster.host(2)), next);
+  assert.match(await works("quay").nth(1).textContent(), /^Fail one, quorum, allfor 3\d% of the data$/); // it has one replica
+  await see(page, "would lose it with one more voter");
   const row = await nodeRow(page, 3).boundingBox();
   assert.ok(row.y + row.height < page.viewportSize().height, "the dead node is below the fold");
   await screenshot(page, "down");
@@ -427,6 +479,7 @@ browserTest("a killed node shows up, falls behind, and recovers", async (page) =
   await cluster.startNode(3);
   await see(page, "The cluster is healthy: all 3 nodes are up.");
   await nodeRow(page, 3).getByText("Up", { exact: true }).waitFor();
+  await page.getByRole("table", { name: "What still works" }).waitFor({ state: "detached" });
 });
 
 browserTest("when its own node stops, the console says so, and later goes on", async (page) => {

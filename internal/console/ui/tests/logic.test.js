@@ -8,7 +8,7 @@ const { indent, rawMember } = await load("json.ts");
 const { rates, whyNoReadLatency } = await load("overview/rates.ts");
 const { mayList, mayOnStream, mayOnValues } = await load("permissions.ts");
 const { earlierPoints } = await load("overview/history.ts");
-const { destroys, exampleFor, lossOf } = await load("query/statement.ts");
+const { exampleFor, lossOf } = await load("query/statement.ts");
 const { shellLocation, shellWord } = await load("operate/shell-word.ts");
 const format = await load("format.ts");
 
@@ -46,13 +46,21 @@ test("the nodes' earlier readings become points, whatever their uptimes", () => 
   assert.deepEqual(earlierPoints(1000, { withoutHistory: members.withoutHistory }), []);
 });
 
-test("destructive statements are recognized behind comments, in any case", () => {
+const keys = {
+  "shop.orders": { partition: ["region", "customer"], clustering: ["day", "Id"] },
+  "shop.users": { partition: ["id"], clustering: [] },
+};
+const lossIn = (statement) => lossOf(statement, "shop", async (table) => keys[table]);
+
+test("destructive statements are recognized behind comments, in any case", async () => {
   const asks = ["drop table t", "\n\tTrUnCaTe t;", "-- a\rDROP KEYSPACE k", "// select\ntruncate t", "/* select\n-- */DROP/**/ROLE r", "/*/ x */ drop index i", "alter table t\ndrop c"];
   const runs = ["", "SELECT drop FROM t", "/* DROP */ SELECT 1", "-- TRUNCATE t", "INSERT INTO t (a) VALUES ('DROP')", "ALTER TABLE t ADD dropped int"];
-  assert.deepEqual([...asks, ...runs].filter(destroys), asks);
+  for (const statement of [...asks, ...runs]) {
+    assert.equal((await lossIn(statement)) !== undefined, asks.includes(statement), statement);
+  }
 });
 
-test("the question says what a statement deletes", () => {
+test("the question says what a statement deletes", async () => {
   for (const [statement, what, undoable] of [
     ["truncate Orders", "all rows of the table shop.orders", true],
     ['TRUNCATE TABLE a . "Mixed ""case"""', 'all rows of the table a.Mixed "case"', true],
@@ -61,10 +69,45 @@ test("the question says what a statement deletes", () => {
     ["drop role ann", "the role ann"],
     ["alter table t drop (a, b)", "the values of the dropped columns, in all rows of shop.t"],
     ["ALTER TABLE dunlin.events WITH windows = {'retention': '1d'}", "the oldest rows of dunlin.events, if the new retention period is shorter"],
+    ["ALTER TABLE t WITH windows = {$$retention$$: '1d'}", "the oldest rows of shop.t, if the new retention period is shorter"],
     ["ALTER TABLE t WITH comment = 'do not drop'"],
   ]) {
-    const loss = lossOf(statement, "shop");
+    const loss = await lossIn(statement);
     assert.deepEqual([loss?.what, loss?.undoable], [what, undoable], statement);
+  }
+});
+
+test("a DELETE needs a question unless it names one row, also in a batch", async () => {
+  const partition = "DELETE FROM orders WHERE region = 'eu' AND customer = 7";
+  const row = `${partition} AND day = 1 AND "Id" = 2`;
+  const whole = "all rows of a partition of shop.orders";
+  const range = "a range of rows of shop.orders";
+  const batch = (...statements) => `BEGIN UNLOGGED BATCH USING TIMESTAMP 1 ${statements.join(" ")} APPLY BATCH`;
+  for (const [statement, what] of [
+    [row],
+    [`${partition} AND (day, "Id") = (1, 2) IF EXISTS`],
+    ["delete from Users using timestamp 5 where ID = 1"],
+    ["DELETE note FROM orders WHERE region = 'eu' AND customer = 7"],
+    [batch(row, `UPDATE users SET a = '${partition.replaceAll("'", "''")}' WHERE id = 1;`, `/* ${partition} */`)],
+    [partition, whole],
+    [`/* a */ delete/**/from "shop" . orders where region='eu'and customer=7;`, whole],
+    [`${partition} -- AND day = 1 AND "Id" = 2`, whole],
+    [`${partition} IF day = 1 AND "Id" = 2`, whole],
+    [`DELETE FROM orders WHERE customer = 7 AND region = $$ AND day = 1 AND "Id" = 2$$`, whole],
+    ["DELETE FROM orders WHERE region = 'eu' AND customer IN (7, 8)", "all rows of several partitions of shop.orders"],
+    [`${partition} AND day = 1`, range],
+    [`${partition} AND day = 1 AND "Id" >= 2`, range],
+    [`${partition} AND day = 1 AND "Id" != 2`, range],
+    [`${partition} AND day = 1 AND "Id" BETWEEN 2 AND 3`, range],
+    [`${partition} AND (day, "Id") <= (1, 2)`, range],
+    ["DELETE FROM users WHERE id IN (1, 2)", "several rows of shop.users"],
+    ["DELETE FROM other.orders WHERE a = 1", "all matching rows of other.orders"],
+    [batch(partition, `UPDATE orders SET a = 1 WHERE day = 1 AND "Id" = 2`), whole],
+    [batch("INSERT INTO users (id, a) VALUES (1, $$'$$)", partition), whole],
+    [batch(`UPDATE users SET a = 1 WHERE id = 1.5${partition}`), whole],
+    [batch(partition, row, `${partition};`, `${partition} AND day < 3`), `all rows of several partitions of shop.orders and ${range}`],
+  ]) {
+    assert.deepEqual(await lossIn(statement), what && { what }, statement);
   }
 });
 

@@ -7,6 +7,7 @@ const { countQuery, errorOffset, highlighter, logQuery, parseScope } = await loa
 const { isLogQuery } = await load("search/outline.ts");
 const { formatTime, parseTime, resolve } = await load("search/range.ts");
 const { histogram, scale, sum } = await load("search/series.ts");
+const { fitWindows } = await load("search/windows.ts");
 const { listEntries, sorted, streamsPerPage } = await load("streams/folders.ts");
 const { preview } = await load("streams/preview.ts");
 const { levelOfEvent } = await load("streams/level.ts");
@@ -121,4 +122,15 @@ test("a folder's totals are exact, or marked as lower bounds", async () => {
   const first = await listEntries("a/", undefined, flat);
   const second = await listEntries("a/", first.next, flat);
   assert.deepEqual([first.entries.length, first.complete, second.entries.length, second.complete], [8000, false, 1000, false]);
+});
+
+test("only windows that are shorter than the step are widened", () => {
+  const [minute, hour] = [60_000, 3_600_000];
+  const query = (a, b) => `rate({a="[1m]"} |~ \`[1m]\` [ ${a} ] offset 1m) # [1m]\n/ count_over_time({a="b"}[${b}] | json x="y[1]")`;
+  assert.deepEqual(fitWindows(query("1m30s", "500ms"), 2 * hour), { query: query("2h", "2h"), short: [500, 90_000] });
+  assert.deepEqual(fitWindows(query("1m", "1w"), 30 * minute), { query: query("30m", "1w"), short: [minute] });
+  assert.deepEqual(fitWindows(query("1m", "1m"), 14 * 24 * hour), { query: query("14d", "14d"), short: [minute] });
+  for (const window of ["1h", "60m", "1y", "0s", "1.5m", "1s1m", "5", "$__auto"]) {
+    assert.deepEqual(fitWindows(query(window, window), hour), { query: query(window, window), short: [] }, window);
+  }
 });

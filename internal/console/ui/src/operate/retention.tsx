@@ -5,6 +5,7 @@ import { Await, Empty, Notice } from "../components/states";
 import { period, plural, timestamp } from "../format";
 import { useLoad } from "../load";
 import type { SizeLimit } from "../types";
+import { keptFor } from "./kept";
 
 interface Rule {
   streams: string;
@@ -30,12 +31,13 @@ export function Retention() {
   const listing = useLoad([], (signal) => get<Listing>("v1/stream-retention", {}, signal), everyMs);
   return (
     <>
-      <PageHeader title="Retention" note="The longest matching prefix decides how long a stream keeps its events" />
+      <PageHeader title="Retention" note="A stream follows the rule with the longest matching prefix, unless the table keeps less" />
       {listing.data?.table_size_limit && <SizeLimitNotice limit={listing.data.table_size_limit} />}
       <Card>
         <Await loaded={listing}>{(data) => <Rules listing={data} />}</Await>
       </Card>
       <div class="stack tight">
+        <p class="hint">A rule deletes whole days, and the table whole time windows, so events can outlast their period by that much.</p>
         <p class="hint">Rules are changed with a command, which shows what it would delete:</p>
         <Code text="dunlin stream retention set 'debug/*' 3d --dry-run" />
       </div>
@@ -59,8 +61,9 @@ function Rules({ listing }: { listing: Listing }) {
         <thead>
           <tr>
             <th>Streams</th>
+            <th>Kept for</th>
+            <th>Period set</th>
             <th>State</th>
-            <th>Period</th>
             <th>Cutoff (UTC)</th>
           </tr>
         </thead>
@@ -70,62 +73,75 @@ function Rules({ listing }: { listing: Listing }) {
               <td title={rule.streams}>
                 <strong class="clip">{rule.streams}</strong>
               </td>
+              <KeptCell listing={listing} rule={rule} />
+              <td data-label="Period set">{rule.days ? plural(rule.days, "day") : "None"}</td>
               <td>
                 <State rule={rule} />
               </td>
-              <td data-label="Period">{rule.days ? plural(rule.days, "day") : "As the table"}</td>
-              <td data-label="Cutoff">{rule.cutoff?.slice(0, 10) ?? <Missing />}</td>
+              <td data-label="Cutoff">
+                <Cutoff times={[rule.cutoff, listing.table_cutoff]} />
+              </td>
             </tr>
           ))}
-          <tr>
-            <td>
-              All streams
-              <small>table dunlin.events</small>
-            </td>
-            <td>{listing.table_retention_suspended && <Suspended />}</td>
-            <td data-label="Period">{tableSeconds ? period(tableSeconds) : "Unlimited"}</td>
-            <td data-label="Cutoff">
-              <TableCutoff listing={listing} />
-            </td>
-          </tr>
-          {limit && <SizeLimitRow limit={limit} />}
+          <TableRow listing={listing} />
         </tbody>
       </table>
     </div>
   );
 }
 
-function TableCutoff({ listing: { table_cutoff: cutoff, table_retention_seconds: seconds } }: { listing: Listing }) {
-  if (cutoff) {
-    return <>{timestamp(cutoff).slice(0, 16).replace(" 00:00", "")}</>;
-  }
-  return seconds ? <>By whole windows</> : <Missing />;
+/** The row of the streams that no rule matches. */
+function TableRow({ listing }: { listing: Listing }) {
+  const { rules, table_retention_seconds: seconds } = listing;
+  const allHaveRules = rules.some((rule) => rule.streams === "*");
+  const streams = rules.length > 0 ? "All other streams" : "All streams";
+  return (
+    <tr>
+      <td>
+        {allHaveRules ? "The table" : streams}
+        <small>dunlin.events</small>
+      </td>
+      {allHaveRules ? <td class="wide muted">Every stream has a rule</td> : <KeptCell listing={listing} />}
+      <td data-label="Period set">{seconds ? period(seconds) : "None"}</td>
+      <td>{listing.table_retention_suspended && <Suspended />}</td>
+      <td data-label="Cutoff">
+        <Cutoff times={[listing.table_cutoff]} />
+      </td>
+    </tr>
+  );
+}
+
+function KeptCell({ listing, rule }: { listing: Listing; rule?: Rule }) {
+  const { time, cause } = keptFor({
+    rule: rule && rule.days * 86_400,
+    ruleSuspended: rule?.suspended,
+    table: listing.table_retention_seconds,
+    tableSuspended: listing.table_retention_suspended,
+    limit: listing.table_size_limit,
+  });
+  return (
+    <td class="wrap wide" data-label="Kept for">
+      <strong>{time}</strong>
+      <small>{cause}</small>
+    </td>
+  );
+}
+
+/** Of several cutoffs, the latest decides. */
+function Cutoff({ times }: { times: (string | undefined)[] }) {
+  const latest = times.flatMap((time) => (time ? timestamp(time) : [])).sort().at(-1);
+  return latest ? <>{latest.slice(0, 16).replace(" 00:00", "")}</> : <Missing />;
 }
 
 function SizeLimitNotice({ limit }: { limit: SizeLimit }) {
   if (limit.suspended) {
-    return null;
+    return <Notice tone="warning">The size limit of {limit.max_disk_percent}% is suspended until it is set again, so disks can fill.</Notice>;
   }
   return (
     <Notice tone="warning">
       A size limit overrules all periods and exceptions. When disks are over {limit.max_disk_percent}% full, it deletes the oldest events early, and spares only the last{" "}
       {period(limit.min_retention_seconds)}.{limit.obstacle && ` This node's disk is over the limit, but ${limit.obstacle}.`}
     </Notice>
-  );
-}
-
-function SizeLimitRow({ limit }: { limit: SizeLimit }) {
-  const state = limit.kept_seconds ? <Badge tone="warning">Has left {period(limit.kept_seconds)}</Badge> : <Badge tone="info">In force</Badge>;
-  return (
-    <tr>
-      <td>
-        Size limit
-        <small>all streams, over {limit.max_disk_percent}% of a disk</small>
-      </td>
-      <td>{limit.suspended ? <Suspended /> : state}</td>
-      <td data-label="Period">At least {period(limit.min_retention_seconds)}</td>
-      <td data-label="Cutoff">As disks fill</td>
-    </tr>
   );
 }
 

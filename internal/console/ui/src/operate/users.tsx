@@ -20,7 +20,7 @@ interface User {
 }
 
 const everyMs = 10_000;
-const rights = ["read", "append", "write", "define"] as const;
+const rights = ["read", "append", "write", "define", "monitor"] as const;
 
 export function Users({ params }: { params: Params }) {
   const session = useSession();

@@ -5,6 +5,7 @@ import { bytes, capitalize, compact, count, duration, percent, plural, since } f
 import type { Loaded } from "../load";
 import { href, type Params } from "../router";
 import type { Change, Status } from "../types";
+import { WhatWorks } from "./availability";
 import { useCluster } from "./cluster";
 import { consoleUrl, type Node } from "./condition";
 import { Health } from "./health";
@@ -32,6 +33,7 @@ export function Overview({ params, traffic }: { params: Params; traffic: Loaded<
     );
   }
   const charts = <TrafficCharts key="charts" traffic={traffic} />;
+  const figures = <Figures key="figures" status={data.status} nodes={data.nodes} failed={traffic.data?.points.at(-1)?.cluster.failed} />;
   const topology = (
     <div key="topology" class="columns topology">
       <Nodes nodes={data.nodes} filter={params.node} />
@@ -43,12 +45,12 @@ export function Overview({ params, traffic }: { params: Params; traffic: Loaded<
       {header}
       {error ? <Outdated error={error} at={data.at} nodes={data.nodes} /> : <Health diagnosis={data.diagnosis} nodes={data.nodes} />}
       <div class={error ? "stack outdated" : "stack"}>
+        {!error && data.status.availability && <WhatWorks availability={data.status.availability} nodes={data.nodes} />}
         {data.status.change && <Progress change={data.status.change} />}
         <ReplicationChanges changes={data.status.replication_changes ?? []} />
-        <Figures status={data.status} nodes={data.nodes} failed={traffic.data?.points.at(-1)?.cluster.failed} />
         {!error && <ErrorNotice error={traffic.error} />}
-        {/* In an outage, the nodes matter more than the charts. */}
-        {data.nodes.some((n) => !n.alive) ? [topology, charts] : [charts, topology]}
+        {/* In an outage, the nodes matter more than the figures and the charts. */}
+        {data.nodes.some((n) => !n.alive) ? [topology, figures, charts] : [figures, charts, topology]}
         <Keyspaces keyspaces={data.status.keyspaces ?? []} />
       </div>
     </>

@@ -9,8 +9,8 @@ import { type Params, update, useDraft } from "../router";
 import type { Status } from "../types";
 import { ConfirmStatement } from "./confirm";
 import { type Page, Results } from "./results";
-import { listTables, TableSchema, TableTree } from "./schema";
-import { destroys, exampleFor } from "./statement";
+import { listTables, primaryKey, TableSchema, TableTree } from "./schema";
+import { exampleFor, type Loss, lossOf } from "./statement";
 
 const levels = ["one", "local_one", "quorum", "local_quorum", "each_quorum", "all"];
 
@@ -20,7 +20,7 @@ const linkable = (text: string) => !/password/i.test(text) && text.length <= 800
 export function QueryView({ params, status }: { params: Params; status: Loaded<Status> }) {
   const { table, keyspace, consistency = "quorum" } = params;
   const example = exampleFor(useSession());
-  const [unconfirmed, setUnconfirmed] = useState<string>();
+  const [unconfirmed, setUnconfirmed] = useState<{ request: Statement; loss: Loss }>();
   const [text, setText] = useDraft(params.q);
   const editor = useRef<HTMLTextAreaElement>(null);
   // Choosing a table shows its schema, until a statement is run.
@@ -52,20 +52,25 @@ export function QueryView({ params, status }: { params: Params; status: Loaded<S
       update({ q: statement }, "replace");
     }
   };
-  const execute = (statement: string) => {
+  const execute = (request: Statement) => {
     setUnconfirmed(undefined);
     setResultOver(table);
-    void execution.run({ statement, keyspace, consistency }, []);
+    void execution.run(request, []);
   };
+  // The request is fixed before the check, so that what runs is what was checked.
+  const check = useAction(async (request: Statement) => {
+    const loss = await lossOf(request.statement, request.keyspace, primaryKey);
+    if (loss) {
+      setUnconfirmed({ request, loss });
+    } else {
+      execute(request);
+    }
+  });
   const run = (typed: string) => {
     const statement = typed.trim() === "" ? example : typed;
     setText(statement);
     keepInUrl(statement);
-    if (destroys(statement)) {
-      setUnconfirmed(statement);
-    } else {
-      execute(statement);
-    }
+    void check.run({ statement, keyspace, consistency });
   };
   const runOnCtrlEnter = (event: KeyboardEvent) => {
     if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) {
@@ -82,7 +87,7 @@ export function QueryView({ params, status }: { params: Params; status: Loaded<S
   return (
     <>
       <PageHeader title="CQL" />
-      {unconfirmed && <ConfirmStatement statement={unconfirmed} keyspace={keyspace} onRun={() => execute(unconfirmed)} onClose={() => setUnconfirmed(undefined)} />}
+      {unconfirmed && <ConfirmStatement {...unconfirmed.request} loss={unconfirmed.loss} onRun={() => execute(unconfirmed.request)} onClose={() => setUnconfirmed(undefined)} />}
       <div class="columns browser">
         <TableTree tables={tables} sizes={sizes} params={params} onChoose={() => setResultOver(undefined)} />
         <div class="stack" ref={panes}>
@@ -106,7 +111,7 @@ export function QueryView({ params, status }: { params: Params; status: Loaded<S
                 <span class="hint grow end">
                   <kbd>{/Mac/.test(navigator.userAgent) ? "⌘" : "Ctrl"}</kbd> <kbd>Enter</kbd>
                 </span>
-                <button class="primary" aria-busy={execution.busy}>
+                <button class="primary" aria-busy={check.busy || execution.busy}>
                   <Icon name="play" />
                   Run
                 </button>

@@ -6,15 +6,17 @@ import { Badge, Card } from "../components/layout";
 import { Await, Empty } from "../components/states";
 import { bytes, duration } from "../format";
 import { type Loaded, useLoad } from "../load";
+import { keptFor } from "../operate/kept";
 import { href, type Params, update } from "../router";
-import type { SizeLimit, Table } from "../types";
+import type { Table } from "../types";
+import type { PrimaryKey } from "./deletes";
 import { quoteText } from "./statement";
 
 const quoteName = (name: string) => `"${name.replaceAll('"', '""')}"`;
 const isSystem = (keyspace: string) => /^system(_(auth|schema|views|virtual_schema|distributed|traces))?$/.test(keyspace);
 
 /** Reads all pages of a statement on the schema, which every user may see. */
-async function selectAll(statement: string, signal: AbortSignal): Promise<Record<string, string>[]> {
+async function selectAll(statement: string, signal?: AbortSignal): Promise<Record<string, string>[]> {
   const all: Record<string, string>[] = [];
   let cursor: string | undefined;
   do {
@@ -91,13 +93,22 @@ export function TableTree({ tables, sizes, params, onChoose }: TreeProps) {
 
 const kinds = ["partition_key", "clustering", "static", "regular"];
 
+function columnsOf(name: string, signal?: AbortSignal) {
+  const [keyspace = "", table = ""] = name.split(".");
+  return selectAll(`SELECT * FROM system_schema.columns WHERE keyspace_name = ${quoteText(keyspace)} AND table_name = ${quoteText(table)}`, signal);
+}
+
+/** Returns undefined if there is no such table, or the node does not tell. The editor then asks. */
+export async function primaryKey(name: string): Promise<PrimaryKey | undefined> {
+  const columns = await columnsOf(name).catch(() => []);
+  const named = (kind: string) => columns.filter((column) => column.kind === kind).map((column) => column.column_name!);
+  return columns.length > 0 ? { partition: named("partition_key"), clustering: named("clustering") } : undefined;
+}
+
 async function describe(name: string, signal: AbortSignal) {
   const [keyspace = "", table = ""] = name.split(".");
   const quoted = `${quoteName(keyspace)}.${quoteName(table)}`;
-  const [columns, described] = await Promise.all([
-    selectAll(`SELECT * FROM system_schema.columns WHERE keyspace_name = ${quoteText(keyspace)} AND table_name = ${quoteText(table)}`, signal),
-    selectAll(`DESCRIBE TABLE ${quoted}`, signal),
-  ]);
+  const [columns, described] = await Promise.all([columnsOf(name, signal), selectAll(`DESCRIBE TABLE ${quoted}`, signal)]);
   columns.sort((a, b) => kinds.indexOf(a.kind!) - kinds.indexOf(b.kind!) || Number(a.position) - Number(b.position));
   const definition = described.map((row) => row.create_statement).join("\n\n");
   // The node knows which names need quotes.
@@ -105,12 +116,9 @@ async function describe(name: string, signal: AbortSignal) {
   return { columns, definition, select: `SELECT * FROM ${spelled}` };
 }
 
-function sizeLimitFact(limit: SizeLimit): string {
-  const fact = `size limit ${limit.max_disk_percent}%`;
-  if (limit.suspended) {
-    return `${fact} suspended until set again`;
-  }
-  return limit.kept_seconds ? `${fact}, which has left ${duration(limit.kept_seconds)}` : `${fact}, which may leave only ${duration(limit.min_retention_seconds)}`;
+function keptFact({ retention_seconds: table, retention_suspended: tableSuspended, size_limit: limit }: Table): string {
+  const { time, cause } = keptFor({ table, tableSuspended, limit });
+  return `rows are kept: ${time.toLowerCase()} (${cause})`;
 }
 
 interface SchemaProps {
@@ -126,9 +134,9 @@ export function TableSchema({ name, size, tabs, run }: SchemaProps) {
   const facts = size && [
     `${bytes(size.bytes)} on this node`,
     size.window_seconds && `windows of ${duration(size.window_seconds)}`,
-    size.retention_seconds && `kept for ${duration(size.retention_seconds)}`,
+    (size.retention_seconds || size.size_limit) && keptFact(size),
     size.retention_suspended && "retention suspended until set again",
-    size.size_limit && sizeLimitFact(size.size_limit),
+    size.size_limit?.suspended && "size limit suspended until set again",
   ];
   const actions = (
     <>

@@ -2,24 +2,10 @@
 
 import { streamScopes } from "../permissions";
 import type { Session } from "../types";
+import { deletedRows, type KeyLookup } from "./deletes";
+import { nameAt, qualified, tokensOf } from "./tokens";
 
 export const quoteText = (text: string) => `'${text.replaceAll("'", "''")}'`;
-
-const comments = String.raw`/\*.*?\*/|(?:--|//)[^\r\n]*`;
-const quoted = String.raw`'(?:[^']|'')*'|"(?:[^"]|"")*"`;
-
-/** Returns the words, quoted texts and signs of a statement. Comments are skipped as cql/parse skips them. */
-function tokensOf(statement: string): string[] {
-  const token = new RegExp(String.raw`${comments}|(${quoted}|\w+|\S)`, "gs");
-  return [...statement.matchAll(token)].flatMap(([, text]) => text ?? []);
-}
-
-/** Reads the name after some keywords, such as DROP TABLE IF EXISTS. A quoted name keeps its case. */
-function nameAt(tokens: string[], at: number): string {
-  const start = tokens.slice(at, at + 2).join(" ").toUpperCase() === "IF EXISTS" ? at + 2 : at;
-  const parts = tokens[start + 1] === "." ? [tokens[start], tokens[start + 2]] : [tokens[start]];
-  return parts.map((part = "") => (part.startsWith('"') ? part.slice(1, -1).replaceAll('""', '"') : part.toLowerCase())).join(".");
-}
 
 export interface Loss {
   /** Completes "This deletes". */
@@ -28,14 +14,17 @@ export interface Loss {
   undoable?: boolean;
 }
 
-/** Says what a statement deletes, if that is a whole object, a column, or the oldest rows. The keyspace is that of unqualified names. */
-export function lossOf(statement: string, keyspace?: string): Loss | undefined {
+/**
+ * Says what a statement deletes, if that is a whole object, a column, or more than one row. The editor then has to ask first.
+ * The keyspace is that of unqualified names.
+ */
+export async function lossOf(statement: string, keyspace: string | undefined, keyOf: KeyLookup): Promise<Loss | undefined> {
   const tokens = tokensOf(statement);
   const words = tokens.map((token) => token.toUpperCase());
   const [verb, kind = ""] = words;
   const isTable = kind === "TABLE" || kind === "COLUMNFAMILY";
   const name = nameAt(tokens, verb === "TRUNCATE" && !isTable ? 1 : 2);
-  const table = keyspace && !name.includes(".") ? `${keyspace}.${name}` : name;
+  const table = qualified(name, keyspace);
   if (verb === "TRUNCATE") {
     return { what: `all rows of the table ${table}`, undoable: true };
   }
@@ -51,14 +40,12 @@ export function lossOf(statement: string, keyspace?: string): Loss | undefined {
   if (verb === "ALTER" && words.includes("DROP")) {
     return { what: `the values of the dropped columns, in all rows of ${table}` };
   }
-  if (verb === "ALTER" && isTable && words.includes("'RETENTION'")) {
+  if (verb === "ALTER" && isTable && (words.includes("'RETENTION'") || words.includes("$$RETENTION$$"))) {
     return { what: `the oldest rows of ${table}, if the new retention period is shorter` };
   }
-  return undefined;
+  const what = verb === "DELETE" || verb === "BEGIN" ? await deletedRows(tokens, keyspace, keyOf) : undefined;
+  return what ? { what } : undefined;
 }
-
-/** Reports whether the editor has to ask first. */
-export const destroys = (statement: string) => lossOf(statement) !== undefined;
 
 /** Returns a statement that the user may run. An empty editor shows and runs it. */
 export function exampleFor(session: Session): string {

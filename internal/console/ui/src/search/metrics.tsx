@@ -2,7 +2,9 @@
 
 import { Icon } from "../components/icon";
 import { Missing } from "../components/layout";
-import type { Params } from "../router";
+import { Notice } from "../components/states";
+import { percent } from "../format";
+import { type Params, update } from "../router";
 import { save } from "./download";
 import { logQuery, parseScope } from "./logql";
 import { allTime, bucketStart, type Range, rounded } from "./range";
@@ -11,12 +13,14 @@ import { finite, metricLines, type Plotted, sum } from "./series";
 import { NothingFound, Outcome, useTask } from "./states";
 import { formatValue, TimeChart } from "./time-chart";
 import { Warnings } from "./warnings";
+import { durationText } from "./windows";
 import { RangeNote, zoomTo } from "./zoom";
 
 /** More lines cannot be told apart. The table has all series. */
 const maxLines = 24;
 
 export function Metrics({ search, range: asked, params }: { search: Search; range: Range; params: Params }) {
+  const exact = params.windows === "exact";
   const result = useTask(true, async (signal) => {
     let range = asked;
     if (params.from === allTime && !params.to) {
@@ -24,12 +28,13 @@ export function Metrics({ search, range: asked, params }: { search: Search; rang
       const oldest = await oldestTime({ ...search, query: logQuery({ scope: parseScope("") }) }, signal);
       range = rounded(Math.min(oldest ?? now, now - 60_000), now);
     }
-    const read = await readSeries(search, range, signal);
+    const read = await readSeries(search, range, exact, signal);
     return { ...read, lines: metricLines(read.series) };
   });
   return (
     <section class="card results">
       <Warnings warnings={result.data?.warnings ?? []} />
+      {result.data && <WindowNotice short={result.data.shortWindows} step={result.data.range.step} exact={exact} />}
       <Outcome task={result} doing="Counting" query={params.q}>
         {({ range, series, lines }) =>
           lines.length === 0 ? (
@@ -51,6 +56,28 @@ export function Metrics({ search, range: asked, params }: { search: Search; rang
         }
       </Outcome>
     </section>
+  );
+}
+
+/** Says that the chart has wider windows than the query, or else that it skips time. */
+function WindowNotice({ short, step, exact }: { short: number[]; step: number; exact: boolean }) {
+  const [shortest] = short;
+  if (!shortest) {
+    return null;
+  }
+  const written = short.map((length) => `[${durationText(length)}]`).join(" and ");
+  const fitted = durationText(step);
+  return (
+    <div class="warnings">
+      <Notice tone={exact ? "warning" : "info"}>
+        {exact
+          ? `This chart skips time: its points are ${fitted} apart, and [${durationText(shortest)}] covers only ${percent(shortest / step)} of that. A burst between two points is invisible. `
+          : `The points are ${fitted} apart, so the chart uses [${fitted}] in place of ${written}, and skips no event. Counts, sums and thresholds apply to that window. `}
+        <button type="button" class="link" onClick={() => update({ windows: exact ? undefined : "exact" })}>
+          {exact ? `Use [${fitted}]` : `Keep ${written}`}
+        </button>
+      </Notice>
+    </div>
   );
 }
 

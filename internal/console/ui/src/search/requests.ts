@@ -5,6 +5,7 @@ import { lines, ndjson, parseEvent, type StoredEvent, warningsOf } from "../stre
 import { countQuery, typeLabel } from "./logql";
 import { makesFields } from "./outline";
 import { bucketCount, endOfTime, type Range } from "./range";
+import { fitWindows } from "./windows";
 
 export interface Search {
   query: string;
@@ -128,11 +129,27 @@ export async function countByType(search: Search, range: Range, signal: AbortSig
   return all;
 }
 
-/** The last point is at the range's end, or now: a point in the future would show a drop that did not happen. */
-export async function readSeries(search: Search, asked: Range, signal: AbortSignal) {
+/** Evaluates a rewritten query. An error points into the text that the user has written. */
+async function evaluateAs(query: string, search: Search, range: Range, signal: AbortSignal) {
+  try {
+    return await evaluate({ ...search, query }, range, signal);
+  } catch (thrown) {
+    if (query !== search.query && thrown instanceof ApiError && thrown.position?.column) {
+      await evaluate(search, range, signal); // fails at once, with the right column
+    }
+    throw thrown;
+  }
+}
+
+/**
+ * The last point is at the range's end, or now: a point in the future would show a drop that did not happen.
+ * Windows that are shorter than the step are widened to it, unless exactWindows is set.
+ */
+export async function readSeries(search: Search, asked: Range, exactWindows: boolean, signal: AbortSignal) {
   const { step } = asked;
   const now = Math.ceil(Date.now() / 1000) * 1000;
   const to = asked.to - now < step ? Math.min(asked.to, now) : asked.to;
   const range = { from: to - Math.min(bucketCount(asked), Math.floor(to / step)) * step, to, step };
-  return { range, ...(await evaluate(search, range, signal)) };
+  const fitted = fitWindows(search.query, step);
+  return { range, shortWindows: fitted.short, ...(await evaluateAs(exactWindows ? search.query : fitted.query, search, range, signal)) };
 }

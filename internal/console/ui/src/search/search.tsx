@@ -15,9 +15,9 @@ import type { Search } from "./requests";
 
 export function SearchView({ params }: { params: Params }) {
   const [run, setRun] = useState(0);
-  const { from = defaultFrom, to, order, mode } = params;
+  const { from = defaultFrom, to, order, mode, windows } = params;
   const { value: search, error: unreadable } = attempt(() => searchOf(params));
-  const key = JSON.stringify([search, from, to, order, mode, run]);
+  const key = JSON.stringify([search, from, to, order, mode, windows, run]);
   // "Now" is fixed once for each search, so that its pages, its chart and its download agree.
   // eslint-disable-next-line react-hooks/exhaustive-deps -- the key includes from and to
   const { value: range, error } = useMemo(() => attempt(() => resolve(from, to, Date.now())), [key]);

@@ -113,6 +113,7 @@ export function TimeChart({ label, kind, range, series, onZoom }: Props) {
         <svg viewBox="0 0 1 1" preserveAspectRatio="none" aria-hidden="true">
           {/* The first series is drawn last, so that no other covers it. */}
           {series.map((one, i) => <path key={i} class={one.color} d={kind === "bars" ? barPath(series, i, edge, y) : linePath(one, edge, y)} />).reverse()}
+          {kind === "lines" && series.map((one, i) => <path key={`dots ${i}`} class={`dots ${one.color}`} d={dotPath(one, edge, y)} />).reverse()}
         </svg>
         {cursor && (
           <div class="tip card" role="status" style={edge(first) + edge(end) < 1 ? { left: percent(Math.min(edge(end), 0.5)) } : { right: percent(Math.min(1 - edge(first), 0.5)) }}>
@@ -138,10 +139,16 @@ function barPath(series: Plotted[], index: number, edge: Position, y: Position):
   return bars.join("");
 }
 
-/** The line breaks where a point is missing. "h0" draws a point between two gaps as a dot. */
+/** The line breaks where a point is missing. */
 function linePath({ values }: Plotted, edge: Position, y: Position): string {
   const has = (i: number) => Number.isFinite(values[i]);
-  return values.map((value, i) => (has(i) ? `${has(i - 1) ? "L" : "M"}${edge(i + 1)} ${y(value!)}h0` : "")).join("");
+  return values.map((value, i) => (has(i) ? `${has(i - 1) ? "L" : "M"}${edge(i + 1)} ${y(value!)}` : "")).join("");
+}
+
+/** A point between two gaps, such as a short burst, has no line. It gets a dot that is large enough to notice. */
+function dotPath({ values }: Plotted, edge: Position, y: Position): string {
+  const has = (i: number) => Number.isFinite(values[i]);
+  return values.map((value, i) => (has(i) && !has(i - 1) && !has(i + 1) ? `M${edge(i + 1)} ${y(value!)}h0` : "")).join("");
 }
 
 const maxValues = 8;

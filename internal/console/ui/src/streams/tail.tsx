@@ -1,65 +1,20 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { ApiError, asError } from "../api";
 import { Icon } from "../components/icon";
 import { Badge, Card } from "../components/layout";
 import { Empty, ErrorNotice, Notice } from "../components/states";
 import { plural, shortId, timestamp } from "../format";
-import { pause, useVisible } from "../load";
-import type { Watermark } from "../types";
+import { useVisible } from "../load";
 import { EventTable, type Presentation } from "./event-table";
-import { keyOf, type Source, type StoredEvent, tail } from "./events";
+import type { Source } from "./events";
+import { type Feed, follow, isFinal, maxEvents, newFeed } from "./feed";
 
-const maxEvents = 200;
 const renderEveryMs = 250;
-const reconnectMs = 2000;
-
-interface Feed {
-  source: Source;
-  /** By key, oldest first. After a reconnect, events since the last watermark come again. */
-  events: Map<string, StoredEvent>;
-  watermark?: Watermark;
-  connected: boolean;
-  error?: Error;
-  changed: boolean;
-}
-
-const isFinal = (error?: Error) => error instanceof ApiError && error.status >= 400 && error.status < 500 && error.status !== 429;
-
-/** Tails into feed, and resumes from its last watermark whenever the response ends. */
-async function follow(feed: Feed, signal: AbortSignal) {
-  while (!signal.aborted) {
-    let error: Error | undefined;
-    try {
-      for await (const item of tail(feed.source, feed.watermark?.after, signal)) {
-        if ("id" in item) {
-          feed.events.set(keyOf(item), item);
-        } else {
-          feed.watermark = item;
-        }
-        if (feed.events.size > maxEvents) {
-          feed.events.delete(feed.events.keys().next().value!);
-        }
-        Object.assign(feed, { connected: true, error: undefined, changed: true });
-      }
-    } catch (thrown) {
-      error = thrown instanceof TypeError ? new Error("The connection to this node was lost.") : asError(thrown);
-    }
-    if (signal.aborted) {
-      return;
-    }
-    Object.assign(feed, { connected: false, error, changed: true });
-    if (isFinal(error)) {
-      return;
-    }
-    await pause(reconnectMs, signal);
-  }
-}
 
 /** A busy stream has more events than can be rendered, so rendering follows a timer. */
 function useFeed(source: Source, active: boolean): Feed {
   // eslint-disable-next-line react-hooks/exhaustive-deps -- another selection starts an empty feed
-  const feed = useMemo((): Feed => ({ source, events: new Map(), connected: false, changed: false }), [JSON.stringify(source)]);
+  const feed = useMemo(() => newFeed(source, active), [JSON.stringify(source)]);
   const [, setRenders] = useState(0);
   useEffect(() => {
     if (!active) {
