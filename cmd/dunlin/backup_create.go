@@ -53,6 +53,10 @@ Each backup stores only the rows that the previous one lacks, and skips reading 
 the replicas show to be unchanged. After an interruption, run the same command again: it
 keeps what was stored. Nodes slow their reads down when clients' latency rises.
 
+In a directory, each backup also reads a seventh of the earlier ones, and repairs damaged
+files from the cluster. If it cannot, the new backup is complete and the exit code is 5.
+The command creates a missing directory, but not the directories above it.
+
 The command needs an administrator. With DUNLIN_USER and DUNLIN_PASSWORD it uses all nodes
 that it can reach, and survives the failure of any. An admin.key (--data-dir) is valid on
 its own node only. If the user or the password is refused, the exit code is 2.
@@ -131,10 +135,15 @@ func (c *backupCreate) run(cmd *cobra.Command, location string) error {
 
 // repeatBackups starts a backup at each interval, until ctx ends. An error of the first one ends
 // it, since that is likely a mistake in the command. Later errors are logged, and retried soon.
+// Damage in earlier backups is only logged: the new one is complete.
 func repeatBackups(ctx context.Context, interval time.Duration, log io.Writer, create func() error) error {
 	for first := true; ; first = false {
 		next := time.Now().Add(interval)
 		err := create()
+		if errors.As(err, new(unrepairedError)) {
+			fmt.Fprintln(log, "dunlin:", err)
+			err = nil
+		}
 		if err != nil && (first || ctx.Err() != nil) {
 			return err
 		}
@@ -230,6 +239,13 @@ func (c *backupCreate) create(cmd *cobra.Command, source create.Source, repo *ba
 }
 
 func (c *backupCreate) show(cmd *cobra.Command, repo *backup.Repository, result *create.Result) error {
+	if err := c.print(cmd, repo, result); err != nil {
+		return err
+	}
+	return reportRepairs(cmd.ErrOrStderr(), repo.String(), result.Scrubbed)
+}
+
+func (c *backupCreate) print(cmd *cobra.Command, repo *backup.Repository, result *create.Result) error {
 	summary := result.Summary()
 	for _, warning := range summary.Warnings {
 		fmt.Fprintln(cmd.ErrOrStderr(), "Warning:", warning)
@@ -241,12 +257,13 @@ func (c *backupCreate) show(cmd *cobra.Command, repo *backup.Repository, result 
 	if c.form.json() {
 		return printJSON(cmd.OutOrStdout(), struct {
 			backup.Summary
+			backup.Scrubbed
 			Location     string `json:"location"`
 			Level        string `json:"level"`
 			ReusedBytes  int64  `json:"reused_bytes"`
 			SkippedRows  int64  `json:"skipped_rows"`
 			SkippedBytes int64  `json:"skipped_bytes"`
-		}{summary, repo.String(), result.Level, result.ReusedBytes, result.SkippedRows, result.SkippedBytes})
+		}{summary, result.Scrubbed, repo.String(), result.Level, result.ReusedBytes, result.SkippedRows, result.SkippedBytes})
 	}
 	_, err := fmt.Fprintf(cmd.OutOrStdout(), "Backup %s is complete in %s: %s, %s, %s.\nIt stored %s and reused %s, in %s.\n",
 		summary.ID, repo, text.Count(summary.Tables, "table", "tables"), text.Count(int(summary.Rows), "row", "rows"), text.Bytes(uint64(summary.Bytes)),

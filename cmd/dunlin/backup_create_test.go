@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/backup"
 )
 
 func TestRepeatBackups(t *testing.T) {
@@ -36,6 +38,20 @@ func TestRepeatBackups(t *testing.T) {
 		want := []time.Duration{0, 24 * time.Hour, 24*time.Hour + retryInterval, 48*time.Hour + retryInterval}
 		if err != nil || !slices.Equal(starts, want) || !strings.Contains(log.String(), failure.Error()) {
 			t.Errorf("backups began at %v: %v\n%s", starts, err, &log)
+		}
+	})
+}
+
+func TestDamageEndsNoSchedule(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Hour)
+		defer cancel()
+		var log strings.Builder
+		err := repeatBackups(ctx, 24*time.Hour, &log, func() error {
+			return reportRepairs(&log, "backups", backup.Scrubbed{Unrepaired: []string{"a pack is damaged"}})
+		})
+		if err != nil || strings.Count(log.String(), "a pack is damaged") != 3 {
+			t.Errorf("%v\n%s", err, &log)
 		}
 	})
 }

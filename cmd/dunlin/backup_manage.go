@@ -99,11 +99,11 @@ func printBackups(out io.Writer, all []backup.Summary) error {
 	return nil
 }
 
-// checkBackups fails if a backup is damaged, or the newest is older than maxAge, unless that is 0.
+// checkBackups fails if a backup is damaged or cold, or the newest is older than maxAge, unless that is 0.
 func checkBackups(all []backup.Summary, maxAge time.Duration, now time.Time) error {
 	var problems []error
 	for _, b := range all {
-		if b.State == backup.Damaged {
+		if b.State.Unreadable() {
 			problems = append(problems, errors.New(b.Damage))
 		}
 	}
@@ -216,8 +216,9 @@ func checkVerified(results []backup.Verified) error {
 	}
 	var problems []error
 	if backups > 0 {
-		problems = append(problems, fmt.Errorf(`%s damaged: run "dunlin backup create --full", so that later backups do not build on damaged files. `+
-			"That does not repair events which the cluster no longer has: for those, put intact copies of the files back, or read the rest with --allow-gaps",
+		problems = append(problems, fmt.Errorf(`%s damaged: run "dunlin backup create --full", for an intact backup at once. `+
+			"In a directory, the next seven backups also repair the earlier ones, as far as the cluster still has their rows. "+
+			"Otherwise put intact copies of the files back, or read the rest with --allow-gaps",
 			text.Count(backups, "backup is", "backups are")))
 	}
 	if extracts > 0 {

@@ -91,6 +91,9 @@ func run(ctx context.Context, args []string, out, loud io.Writer) int {
 	if errors.As(err, new(noVerdictError)) {
 		code = exitNoVerdict
 	}
+	if errors.As(err, new(unrepairedError)) {
+		code = exitUnrepaired
+	}
 	if text := advice(cmd, err); text != "" {
 		fmt.Fprintln(loud, text)
 	}

@@ -34,6 +34,8 @@
 // there is no chain of increments, and any backup can be pruned. Checksums reach from the
 // manifest through the index to each chunk.
 //
+// In a directory, each backup scrubs a share of the earlier ones, and repairs their chunks in place (scrub.go).
+//
 // An index file is written after the packs that it names. An interrupted backup is therefore a
 // valid beginning of one, and the next backup builds on it as it does on a finished one.
 //

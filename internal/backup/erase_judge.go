@@ -65,6 +65,8 @@ func (e *Erasure) findUses(ctx context.Context, found map[string]*packFinding) (
 	err := e.repo.Each(ctx, len(all), func(ctx context.Context, i int) (err error) {
 		b := &all[i]
 		switch {
+		case b.State == Cold:
+			uses[i].unknown = &ColdError{Files: []string{b.ID + "/" + manifestFile}}
 		case b.State == Damaged:
 			uses[i].unknown = errors.New(b.Damage)
 		case b.isOrphan(all):
@@ -109,6 +111,8 @@ func (e *Erasure) obstacle(pack string, uses []packUses) error {
 	for i := range uses {
 		u, b := &uses[i], &e.state.all[i]
 		switch {
+		case isCold(u.unknown) && e.mayName(b, pack):
+			return fmt.Errorf("%s may have a match, and the backup %s may need it, but %w", pack, b.ID, u.unknown)
 		case u.unknown != nil && e.mayName(b, pack):
 			return fmt.Errorf("%s may have a match, and the backup %s may need it, but %w. Put an intact copy of that file back. "+
 				`Or give up the backup with all events that only it has: save what "dunlin backup export --allow-gaps" can read, and delete its %s and %s`,

@@ -22,7 +22,7 @@ func Coverage(all []Summary) *coverage.Map {
 		switch {
 		case b.EventsDamage(all) != "":
 			damaged := b.identity()
-			damaged.Damaged, damaged.Orphan = true, b.State != Damaged
+			damaged.Damaged, damaged.Orphan = true, !b.State.Unreadable()
 			backups = append(backups, damaged)
 		case b.State.Readable() && b.events != nil:
 			backups = append(backups, *b.events)
@@ -56,7 +56,7 @@ func (t *Table) allExpiries() expiry.Records {
 // EventsDamage says why the events of one of a location's backups are unknown, or returns "".
 func (s *Summary) EventsDamage(all []Summary) string {
 	switch {
-	case s.State == Damaged && s.MayHaveEvents():
+	case s.State.Unreadable() && s.MayHaveEvents():
 		return s.Damage
 	case s.isOrphan(all):
 		return fmt.Sprintf("%s/%s is missing: put that file back, or delete its folder to give the events up", s.ID, manifestFile)

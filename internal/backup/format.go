@@ -84,6 +84,8 @@ type Contents struct {
 	Level    string    `json:"level,omitempty"` // the consistency level of the reads
 	// Warnings say where the backup promises less than usual. A restore shows them.
 	Warnings []string `json:"warnings,omitempty"`
+	// ScrubbedShare is the share of the location that the backup has read, from 1; 0: none. Commit sets it.
+	ScrubbedShare int `json:"scrubbed_share,omitempty"`
 
 	Keyspaces []schema.Keyspace `json:"keyspaces"`
 	Types     []*types.Type     `json:"types,omitempty"`

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -13,14 +12,24 @@ import (
 // packSizes remembers which packs exist. It lists the packs of a backup when one is first asked for.
 // It is not safe for concurrent use.
 type packSizes struct {
-	store    objstore.Store
+	repo     *Repository
 	entries  map[string]objstore.Entry // by the pack's full name
 	listings map[string]int            // how often each folder was listed
-	cold     map[string]bool           // the results of isCold
+	tiered   map[string][]string       // by folder, the packs that may be cold
+	probes   map[string]probe          // of those
+}
+
+// probe is what the store has said of a pack that may be cold.
+type probe struct {
+	cold bool
+	err  error // a *DamageError
 }
 
 func (r *Repository) newPackSizes() *packSizes {
-	return &packSizes{store: r.store, entries: map[string]objstore.Entry{}, listings: map[string]int{}, cold: map[string]bool{}}
+	return &packSizes{
+		repo: r, entries: map[string]objstore.Entry{}, listings: map[string]int{},
+		tiered: map[string][]string{}, probes: map[string]probe{},
+	}
 }
 
 // size returns the size of a pack, or -1 if two listings lack it.
@@ -33,31 +42,64 @@ func (p *packSizes) size(ctx context.Context, pack string) (int64, error) {
 		if p.listings[folder] == 2 {
 			return -1, nil
 		}
-		entries, err := p.store.List(ctx, folder)
+		entries, err := p.repo.store.List(ctx, folder)
 		if err != nil {
 			return 0, err
 		}
 		p.listings[folder]++
 		for _, e := range entries {
-			p.entries[folder+"/"+e.Name] = e
+			name := folder + "/" + e.Name
+			if e.Tier != objstore.Warm && p.entries[name].Tier == objstore.Warm {
+				p.tiered[folder] = append(p.tiered[folder], name)
+			}
+			p.entries[name] = e
 		}
 	}
 }
 
-// isCold reports whether a listed pack cannot be read now. A listing does not show that S3 has restored an
-// object, so a read of one byte decides.
+// isCold reports whether a listed pack cannot be read now. A listing shows neither that S3 has restored an
+// object, nor that it has archived one of an automatic class.
 func (p *packSizes) isCold(ctx context.Context, pack string) (bool, error) {
-	cold, known := p.cold[pack]
-	if known || p.entries[pack].Tier == objstore.Warm {
-		return cold, nil
+	tier := p.entries[pack].Tier
+	store, isTiered := p.repo.store.(objstore.Tiered)
+	if tier == objstore.Warm || !isTiered {
+		return tier == objstore.Cold, nil
 	}
-	_, err := p.store.GetRange(ctx, pack, 0, 1)
-	cold = errors.Is(err, objstore.ErrCold)
-	if err != nil && !cold {
-		return false, asDamage(pack, err)
+	if _, known := p.probes[pack]; !known {
+		if err := p.probeFolder(ctx, store, pack); err != nil {
+			return false, err
+		}
 	}
-	p.cold[pack] = cold
-	return cold, nil
+	return p.probes[pack].cold, p.probes[pack].err
+}
+
+// probeFolder asks about a pack and the others in its folder together, to hide the store's latency.
+func (p *packSizes) probeFolder(ctx context.Context, store objstore.Tiered, pack string) error {
+	folder, _ := splitName(pack)
+	packs := slices.DeleteFunc(slices.Clone(p.tiered[folder]), func(name string) bool {
+		_, known := p.probes[name]
+		return known
+	})
+	probes := make([]probe, len(packs))
+	err := p.repo.Each(ctx, len(packs), func(ctx context.Context, i int) error {
+		if err := p.repo.probing.Acquire(ctx, 1); err != nil {
+			return err
+		}
+		defer p.repo.probing.Release(1)
+		cold, err := store.IsCold(ctx, packs[i])
+		probes[i] = probe{cold, asDamage(packs[i], err)}
+		if isDamage(probes[i].err) { // which matters only if somebody asks for that pack
+			return nil
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for i, name := range packs {
+		p.probes[name] = probes[i]
+	}
+	return nil
 }
 
 // staysWarm reports whether a new backup may build on a listed pack. A restored object turns cold again within days.

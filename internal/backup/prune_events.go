@@ -135,9 +135,12 @@ func (a *archiver) extractExpired(ctx context.Context, all []Summary) ([]Summary
 // checkManifests refuses to judge an archive without a manifest. That manifest may be the only one that
 // has some window, or that shows a loss.
 func (a *archiver) checkManifests(all []Summary) error {
-	i := slices.IndexFunc(all, func(b Summary) bool { return b.State == Damaged && b.MayHaveEvents() })
+	i := slices.IndexFunc(all, func(b Summary) bool { return b.State.Unreadable() && b.MayHaveEvents() })
 	if i < 0 || a.period == 0 {
 		return nil
+	}
+	if all[i].State == Cold {
+		return fmt.Errorf("nothing was deleted, because %s", all[i].Damage)
 	}
 	return fmt.Errorf("nothing was deleted, because %s. Put an intact copy of that file back, or give up the events that only this backup has: delete its %s and %s",
 		all[i].Damage, manifestFile, startedFile)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/dunlindb/dunlin/internal/backup/coverage"
 	"github.com/dunlindb/dunlin/internal/backup/expiry"
@@ -23,13 +24,14 @@ import (
 type Repository struct {
 	store     objstore.Store
 	manifests manifestCache
+	probing   *semaphore.Weighted // limits the probes of cold packs, which parallel checks start in parallel
 	// OnList gets the progress of reading the manifests, on any goroutine. It may be nil.
 	OnList func(Progress)
 }
 
 // Open returns the repository in a store. It reads and writes nothing.
 func Open(store objstore.Store) *Repository {
-	return &Repository{store: store, manifests: manifestCache{files: map[string][]byte{}}}
+	return &Repository{store: store, manifests: manifestCache{files: map[string][]byte{}}, probing: semaphore.NewWeighted(objstore.S3Concurrency)}
 }
 
 // Reopen returns the repository for another command.
@@ -73,18 +75,22 @@ const (
 	Finished   State = "finished"
 	Archived   State = "archived"   // it is a finished extract
 	Unfinished State = "unfinished" // it is running, or was interrupted
-	Damaged    State = "damaged"    // its manifest cannot be read
+	Damaged    State = "damaged"    // its manifest is not what was written
+	Cold       State = "cold"       // its manifest is in a cold storage class
 	leftover   State = "leftover"   // only packs remain, which later backups may name
 )
 
 // Readable reports whether the backup has an intact manifest.
 func (s State) Readable() bool { return s == Finished || s == Archived }
 
+// Unreadable reports whether the backup may have finished, but has no manifest that can be read.
+func (s State) Unreadable() bool { return s == Damaged || s == Cold }
+
 // Summary is what List tells about a backup.
 type Summary struct {
 	Header
 	State       State     `json:"state"`
-	Damage      string    `json:"damage,omitempty"`
+	Damage      string    `json:"damage,omitempty"` // why its state is unreadable
 	Finished    time.Time `json:"finished,omitzero"`
 	Tables      int       `json:"tables"`
 	Rows        int64     `json:"rows"`
@@ -96,6 +102,7 @@ type Summary struct {
 	continuity  Continuity
 	expiries    expiry.Records
 	recordsTTLs bool
+	scrubbed    int  // see Contents.ScrubbedShare
 	cold        bool // its started file is, so its sequence number is unknown
 }
 
@@ -103,6 +110,7 @@ type Summary struct {
 func (m *Manifest) Summary() Summary {
 	s := Summary{Header: m.Header, State: Finished, Finished: m.Finished, Tables: len(m.Tables), StoredBytes: m.StoredBytes, Warnings: m.Warnings}
 	s.Rows, s.Bytes = m.Totals()
+	s.scrubbed = m.ScrubbedShare
 	s.events = m.describeEvents()
 	if s.events != nil {
 		s.continuity = m.Table(EventsTable).Continuity
@@ -197,18 +205,25 @@ func (r *Repository) readSummary(ctx context.Context, id string) (_ Summary, abs
 	}
 	switch {
 	case isUnreadable(manifestErr):
-		s.State, s.Damage = Damaged, manifestErr.Error()
+		s.setUnreadable(manifestErr)
 	case isUnreadable(headerErr):
-		s.State, s.Damage = Damaged, headerErr.Error()
+		s.setUnreadable(headerErr)
 	case headerErr != nil:
 		s.State = leftover
 	}
 	return s, absent, nil
 }
 
+func (s *Summary) setUnreadable(cause error) {
+	s.State, s.Damage = Damaged, cause.Error()
+	if isCold(cause) {
+		s.State = Cold
+	}
+}
+
 // Find returns the manifest of the backup with an id, or with an id that starts so. Without an
 // id it takes the newest backup that has the tables, or without tables the newest one of the
-// whole cluster. It never passes over a damaged backup in silence.
+// whole cluster. It never passes over a damaged or cold backup in silence.
 func (r *Repository) Find(ctx context.Context, id string, tables []string) (*Manifest, error) {
 	all, err := r.List(ctx)
 	switch {
@@ -253,11 +268,11 @@ func (r *Repository) NewerThan(ctx context.Context, m *Manifest) ([]Summary, err
 	return all[i+1:], err
 }
 
-// damagedAfter returns a damaged backup that is b, or may be newer than b. One whose header is
-// lost too has no sequence number, so its time counts.
+// damagedAfter returns a damaged or cold backup that is b, or may be newer than b. One whose header is
+// unreadable too has no sequence number, so its time counts.
 func damagedAfter(all []Summary, b *Summary) *Summary {
 	for i, other := range all {
-		if other.State == Damaged && (other.ID == b.ID || other.Sequence == 0 && !other.Started.Before(b.Started.Truncate(time.Second))) {
+		if other.State.Unreadable() && (other.ID == b.ID || (other.Sequence == 0 && !other.Started.Before(b.Started.Truncate(time.Second)))) {
 			return &all[i]
 		}
 	}
@@ -271,7 +286,7 @@ func (r *Repository) findByID(ctx context.Context, all []Summary, id string) (*M
 		return nil, err
 	case b.State == Unfinished:
 		return nil, fmt.Errorf(`the backup %s has not finished: choose another ("dunlin backup list" shows them)`, b.ID)
-	case b.State == Damaged:
+	case b.State.Unreadable():
 		return nil, fmt.Errorf(`%s: choose another backup ("dunlin backup list" shows them)`, b.Damage)
 	}
 	return r.Manifest(ctx, b.ID)

@@ -17,6 +17,7 @@ const (
 	KeptRecent  Reason = "recent"
 	KeptRunning Reason = "may still finish"
 	KeptDamaged Reason = "damaged, but recent"
+	KeptCold    Reason = "in a cold storage class, but recent"
 	KeptBase    Reason = "an unfinished backup builds on it"
 
 	KeptEvents   Reason = "archived events"
@@ -47,10 +48,7 @@ func retain(all []Summary, keep time.Duration, now time.Time) map[string]Reason 
 				kept[b.ID] = KeptRunning
 			}
 		case b.State != Finished && age <= abandonedAfter:
-			kept[b.ID] = KeptRunning
-			if b.State == Damaged {
-				kept[b.ID] = KeptDamaged
-			}
+			kept[b.ID] = keptWithoutManifest(b.State)
 			bases = append(bases, b.BuildsOn...)
 		case b.State == Unfinished:
 		case newest.ID == b.ID:
@@ -67,6 +65,16 @@ func retain(all []Summary, keep time.Duration, now time.Time) map[string]Reason 
 	return kept
 }
 
+func keptWithoutManifest(state State) Reason {
+	switch state {
+	case Damaged:
+		return KeptDamaged
+	case Cold:
+		return KeptCold
+	}
+	return KeptRunning
+}
+
 // startTimes returns the times from which the ages of backups count.
 //
 // A backup's own date is the word of one clock, which may have been behind. The sequence is the
@@ -80,7 +88,7 @@ func startTimes(all []Summary, now time.Time) []time.Time {
 	for i, b := range all {
 		times[i] = b.Started
 		switch {
-		case b.State == leftover, b.State == Damaged && b.Sequence == 0: // its place is unknown
+		case b.State == leftover, b.State.Unreadable() && b.Sequence == 0: // its place is unknown
 		case b.Started.After(now): // a clock that was ahead is no witness
 		case b.Started.Before(latest.Add(-overlap)):
 			times[i] = now

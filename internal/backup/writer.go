@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/backup/expiry"
+	"github.com/dunlindb/dunlin/internal/backup/objstore"
 )
 
 const (
@@ -35,6 +36,10 @@ type Writer struct {
 	ttlsKnown bool            // expiries has the TTLs of all sources
 	coldPacks map[string]bool // that Reuse has refused
 
+	earlier  []Summary      // the location's backups when this one began
+	scrubbed int            // see Contents.ScrubbedShare
+	lost     map[Chunk]bool // that Scrub could not repair
+
 	pack      []byte // not stored yet
 	packCount int    // stored
 	lines     []byte // of the index, not stored yet
@@ -55,6 +60,7 @@ func (r *Repository) newWriter(ctx context.Context, h Header, all []Summary) (*W
 	w := &Writer{repo: r, header: h, used: packUse{}, sizes: r.newPackSizes(), lineages: map[string]*lineage{}, ends: map[string]int64{}}
 	w.follows = lastRecorded(all)
 	w.coldPacks = map[string]bool{}
+	w.earlier, w.lost = all, map[Chunk]bool{}
 	w.ttlsKnown = true
 	for _, b := range slices.Backward(all) {
 		if b.State == Finished {
@@ -100,13 +106,13 @@ func (w *Writer) Store(ctx context.Context, data []byte, rows int64) (Chunk, err
 
 // Reuse returns where this backup has a chunk of a previous segment. That is usually where it
 // was. A chunk in a pack that is mostly garbage is copied, so that prune, which deletes only
-// whole packs, can free it. If ok is false, the chunk is lost or cold, and its rows must be read again.
+// whole packs, can free it. If ok is false, the chunk's rows must be read from the source again.
 //
 // retires says that the chunk's table drops its old windows. The pack then empties by itself, and copies
 // would cost as much as the new rows: only the last eighth is worth one.
 func (w *Writer) Reuse(ctx context.Context, c Chunk, retires bool) (_ Chunk, ok bool, err error) {
 	size, err := w.sizes.size(ctx, c.Pack)
-	if err != nil || size < c.Offset+c.Length {
+	if err != nil || size < c.Offset+c.Length || w.lost[c] {
 		return Chunk{}, false, err
 	}
 	warm, err := w.sizes.staysWarm(ctx, c.Pack)
@@ -124,13 +130,14 @@ func (w *Writer) Reuse(ctx context.Context, c Chunk, retires bool) (_ Chunk, ok 
 	if share*w.used[c.Pack] >= size {
 		return c, true, nil
 	}
+	if _, isTiered := w.repo.store.(objstore.Tiered); isTiered {
+		return Chunk{}, false, nil // the cluster has the same rows, and charges nothing for a read
+	}
 	data, err := w.repo.ReadChunk(ctx, c)
-	if isUnreadable(err) {
-		return Chunk{}, false, nil
+	if err != nil {
+		return Chunk{}, false, ctx.Err() // a bad sector must not stop every later backup
 	}
-	if err == nil {
-		c, err = w.Store(ctx, data, c.Rows)
-	}
+	c, err = w.Store(ctx, data, c.Rows)
 	return c, err == nil, err
 }
 
@@ -220,6 +227,7 @@ func (w *Writer) Commit(ctx context.Context, contents Contents) (*Manifest, erro
 	}
 	m := &Manifest{Header: w.header, Contents: contents, StoredBytes: w.stored, Index: w.index}
 	m.Finished = m.Finished.UTC()
+	m.ScrubbedShare = cmp.Or(w.scrubbed, m.ScrubbedShare) // a replacement keeps that of its original
 	m.Tables = slices.Clone(m.Tables)
 	for i := range m.Tables {
 		t := &m.Tables[i]

@@ -9,6 +9,14 @@ plant 'prune: a writer does not check its base' \
   --test ./internal/backup TestPruneIsSafeBesideWriters \
   --edit internal/backup/begin.go 's/if baseOf(all, o) != base {/if false {/'
 
+plant 'scrub: every backup reads the same share' \
+  --test ./internal/backup/create TestAllBackupsAreWholeAfterSevenRuns \
+  --edit internal/backup/scrub.go 's/return b.scrubbed%scrubShares + 1/return b.scrubbed/'
+
+plant 'scrub: other rows are written into an old pack' \
+  --test ./internal/backup/create TestChangedRowsAreNotWrittenIntoOldBackups \
+  --edit internal/backup/scrub_repair.go 's/if sha256.Sum256(data) == c.SHA256 {/if sha256.Sum256(data) != (Sum{}) {/'
+
 plant 'witness: one listing decides' \
   --test ./internal/backup TestOneWrongResponseMakesPruneDeleteNothingMore \
   --edit internal/backup/witness.go 's/both := slices.Concat(first, second)/both := slices.Concat(first, second[:0])/'

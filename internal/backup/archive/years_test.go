@@ -55,7 +55,7 @@ func TestNoCommandReadsAManifestTwice(t *testing.T) {
 }
 
 // distantStore is a directory that responds as late as a bucket, and lists 1,000 entries at a time.
-type distantStore struct{ objstore.Dir }
+type distantStore struct{ objstore.Store }
 
 const latency = 30 * time.Millisecond
 
@@ -63,16 +63,16 @@ func (distantStore) Concurrency() int { return objstore.S3Concurrency }
 
 func (d distantStore) Get(ctx context.Context, name string) ([]byte, error) {
 	_ = conc.Sleep(ctx, latency)
-	return d.Dir.Get(ctx, name)
+	return d.Store.Get(ctx, name)
 }
 
 func (d distantStore) GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
 	_ = conc.Sleep(ctx, latency)
-	return d.Dir.GetRange(ctx, name, offset, length)
+	return d.Store.GetRange(ctx, name, offset, length)
 }
 
 func (d distantStore) List(ctx context.Context, folder string) ([]objstore.Entry, error) {
-	entries, err := d.Dir.List(ctx, folder)
+	entries, err := d.Store.List(ctx, folder)
 	_ = conc.Sleep(ctx, time.Duration(1+len(entries)/1000)*latency)
 	return entries, err
 }

@@ -59,6 +59,8 @@ type Result struct {
 	SkippedRows, SkippedBytes int64
 	// ColdPacks is how many packs of earlier backups were in a cold storage class. Their rows were stored again.
 	ColdPacks int
+	// Scrubbed is the check of earlier backups. Damage that stays in those is no error of Create.
+	Scrubbed backup.Scrubbed
 }
 
 const (
@@ -85,6 +87,7 @@ type job struct {
 	lossBefore map[uint32]schema.Version
 	continuity backup.Continuity
 	ttls       ttlWatch
+	scrubbed   backup.Scrubbed
 
 	began          time.Time
 	nextCheckpoint time.Time
@@ -116,7 +119,11 @@ func Create(ctx context.Context, source Source, repo *backup.Repository, opts Op
 	}
 	j.ttls.repo = repo
 	j.ttls.found, j.ttls.complete = writer.Expiries()
-	j.nextCheckpoint = j.began.Add(minCheckpointInterval)
+	if j.scrubbed, err = writer.Scrub(ctx, j.rebuild, opts.Progress); err != nil {
+		writer.Abandon(ctx)
+		return nil, err
+	}
+	j.nextCheckpoint = time.Now().Add(minCheckpointInterval)
 	if err := j.copyTables(ctx, names); err != nil {
 		j.salvage(ctx, err)
 		writer.Abandon(ctx)
@@ -299,7 +306,10 @@ func (j *job) commit(ctx context.Context, names []string) (*Result, error) {
 		return nil, err
 	}
 	p := &j.progress
-	return &Result{Manifest: manifest, ReusedBytes: p.reused, SkippedRows: p.skippedRows, SkippedBytes: p.skippedBytes, ColdPacks: j.writer.ColdPacks()}, nil
+	return &Result{
+		Manifest: manifest, ReusedBytes: p.reused, SkippedRows: p.skippedRows, SkippedBytes: p.skippedBytes,
+		ColdPacks: j.writer.ColdPacks(), Scrubbed: j.scrubbed,
+	}, nil
 }
 
 // contents returns the manifest's contents without the tables.

@@ -7,6 +7,8 @@
 // Increments and resuming are therefore the same mechanism. The request also has the sums that were
 // recorded of the segment's token ranges, by which the node skips the windows that have not changed.
 //
+// Before the tables, it scrubs a share of a directory, and rebuilds the damaged chunks (rebuild.go).
+//
 // Invariants:
 //   - Every key of a table is in exactly one span that was read at the requested consistency
 //     level after the backup began, or shown at that level to be unchanged. A span that cannot be
@@ -15,7 +17,7 @@
 //     table that has another id in that version is read again.
 //   - Memory does not depend on the size of the data: a fixed number of requests is in flight,
 //     and a fixed number of segments waits for its turn in the index. The descriptions of a
-//     token range's segments are held together, up to a limit.
+//     token range's segments are held together, up to a limit. So are those of damaged chunks, without one.
 //
 // The Source of a running cluster is a remote.Cluster.
 //

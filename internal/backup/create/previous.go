@@ -53,19 +53,26 @@ func (p *planner) lookUp(ctx context.Context) (*task, error) {
 	return t, nil
 }
 
-// taskOf returns the task that checks a stored segment, or nil if its state is not this package's.
-func taskOf(stored *backup.Segment, cut bool) *task {
+// stateOf returns the span and the layers of a stored segment. ok is false if its state is not this package's.
+func stateOf(stored *backup.Segment) (_ segment.Span, _ []segment.Layer, ok bool) {
 	after, err := hex.DecodeString(stored.Key)
 	var s segment.State
 	if err != nil || indexKey(after) != stored.Key || json.Unmarshal(stored.State, &s) != nil {
+		return segment.Span{}, nil, false
+	}
+	span := segment.Span{After: after, Until: s.Until}
+	return span, s.Layers, span.Check() == nil && segment.CheckLayers(s.Layers) == nil && len(s.Layers) == len(stored.Chunks)
+}
+
+// taskOf returns the task that checks a stored segment, or nil if its state is not this package's.
+func taskOf(stored *backup.Segment, cut bool) *task {
+	span, layers, ok := stateOf(stored)
+	if !ok {
 		return nil
 	}
-	t := &task{span: segment.Span{After: after, Until: s.Until}}
-	if t.span.Check() != nil || segment.CheckLayers(s.Layers) != nil || len(s.Layers) != len(stored.Chunks) {
-		return nil
-	}
-	merged := layersToMerge(s.Layers, stored.Chunks, cut)
-	for i, l := range s.Layers {
+	t := &task{span: span}
+	merged := layersToMerge(layers, stored.Chunks, cut)
+	for i, l := range layers {
 		if slices.Contains(merged, i) {
 			t.merged = append(t.merged, l)
 			continue

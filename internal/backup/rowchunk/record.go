@@ -36,6 +36,15 @@ type Cell struct {
 	Ingested int64
 }
 
+// Newest returns the latest timestamp of the record.
+func (r *Record) Newest() int64 {
+	newest := r.base().Timestamp
+	for i := range r.Cells {
+		newest = max(newest, r.Cells[i].Timestamp)
+	}
+	return newest
+}
+
 // base is the stamp that a record's encoding names once, and that its cells usually share.
 func (r *Record) base() Stamp {
 	if r.HasMarker || len(r.Cells) == 0 {

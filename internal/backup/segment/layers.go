@@ -9,6 +9,8 @@ import (
 	"maps"
 	"math"
 	"slices"
+
+	"github.com/dunlindb/dunlin/record"
 )
 
 // This file decides which layer gets which row.
@@ -87,6 +89,19 @@ func (b *Builder) firstLayer(r *row, byWindow func(uint32) []int, among func(lay
 		}
 	}
 	return noLayer
+}
+
+// LayerFinder returns a function that gives the stored layer to which a row belongs, or -1.
+func LayerFinder(layers []Layer, shape *record.Shape) func(static bool, suffix []byte, newest int64) int {
+	b := &Builder{opts: Options{Previous: layers, Shape: shape}}
+	byWindow := b.layersByWindow()
+	return func(static bool, suffix []byte, newest int64) int {
+		r := row{newest: newest, window: staticWindow}
+		if !static {
+			r.window, _ = shape.WindowOf(suffix) // 0 in a table without windows
+		}
+		return int(b.firstLayer(&r, byWindow, func(int) bool { return true }))
+	}
 }
 
 // unchanged reports whether a part has the rows of the previous layer to which they belong.

@@ -45,6 +45,11 @@ spec:
     spec:
       # An interrupted backup resumes.
       backoffLimit: 3
+      # Exit code 5 is damage in earlier backups, which a repeat would hide: it checks other files.
+      podFailurePolicy:
+        rules:
+          - action: FailJob
+            onExitCodes: {containerName: create, operator: In, values: [5]}
       template:
         metadata:
           labels:
