@@ -258,9 +258,9 @@ recipes:
 
 .PHONY: s3
 s3: export PATH := $(CURDIR)/bin/deploy:$(PATH)
-s3: ## back up to a real S3 server on loopback (SeaweedFS, from conda-forge), restore from it, and search it
+s3: ## back up, restore, search and erase in a real S3 server on loopback (SeaweedFS, from conda-forge)
 	scripts/dist/tools.sh weed
-	$(GOTEST) ./internal/test/e2e -run 'TestS3$$' -v -timeout 20m -args -seaweedfs "$$(command -v weed)"
+	$(GOTEST) ./internal/test/e2e -run '^TestS3($$|Erasure)' -v -timeout 20m -args -seaweedfs "$$(command -v weed)"
 
 .PHONY: monitoring
 monitoring: ## test the alert rules and the dashboard, with promtool and a real Prometheus

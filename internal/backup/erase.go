@@ -36,6 +36,8 @@ type EraseOptions struct {
 // Erased is what an Erasure has done, or would do.
 type Erased struct {
 	SearchedBytes int64 `json:"searched_bytes"`
+	// ChargedBytes are the searched bytes in storage classes with an objstore.ReadFee, by class.
+	ChargedBytes map[string]int64 `json:"charged_bytes,omitempty"`
 	// Packs is the number of files with a match, and Backups that of the backups and extracts that name one.
 	Packs   int `json:"files"`
 	Backups int `json:"backups"`
@@ -49,6 +51,10 @@ type Erased struct {
 	Unreached []string `json:"unreached,omitempty"`
 	// Versioned says that the bucket keeps deleted files as old versions.
 	Versioned bool `json:"versioned,omitempty"`
+	// Versions is the number of old versions that are removed. Search does not count those that Packs will leave.
+	Versions int `json:"old_versions,omitempty"`
+	// KeptVersions are the old versions that Unreached sums up.
+	KeptVersions []KeptVersion `json:"kept_versions,omitempty"`
 	// Borrowing says that a replacement is an extract which release 0.6 refuses.
 	Borrowing bool `json:"needs_format_3,omitempty"`
 	// Cluster is that of the newest backup that names one.
@@ -64,19 +70,22 @@ type Erased struct {
 //  1. For each backup that names a pack with a match, write a replacement, and read it back. Then delete
 //     the manifests of those backups.
 //  2. Delete the packs with a match, which no backup names any more.
+//  3. In a versioned bucket, remove the old versions that have a match: see versionErasure.
 //
-// The last pass finds neither. So the state lies in the files alone, and an erasure may stop anywhere.
+// The last pass finds no work. So the state lies in the files alone, and an erasure may stop anywhere.
 //
 // It needs no lock. No step is taken while some backup is unfinished, since its writer may name a doomed
 // pack or hold a match in memory. A writer that starts after that look builds on a backup that the look has
 // seen, or on a later one. In step 2, none of those names a doomed pack. After step 1, the next pass sees
 // the writer.
 type Erasure struct {
-	repo    *Repository
-	options EraseOptions
-	search  *packSearch
-	state   erasureState // of the last look
-	result  Erased
+	repo     *Repository
+	options  EraseOptions
+	search   *packSearch
+	versions *versionErasure
+	state    erasureState // of the last look
+	deleted  []string     // packs
+	result   Erased
 }
 
 // erasureState is what one look at the location has found.
@@ -95,8 +104,8 @@ type erasureState struct {
 	settled bool
 }
 
-// erasurePassesMax allows for the three passes of a quiet location, and for backups that finish meanwhile.
-const erasurePassesMax = 9
+// erasurePassesMax allows for the four passes of a quiet location, and for backups that finish meanwhile.
+const erasurePassesMax = 10
 
 // UnfinishedError says that a running command may have copied a match.
 type UnfinishedError struct{ IDs []string }
@@ -108,7 +117,8 @@ func (e *UnfinishedError) Error() string {
 
 // NewErasure returns an erasure that has read nothing yet.
 func (r *Repository) NewErasure(o EraseOptions) *Erasure {
-	return &Erasure{repo: r, options: o, search: newPackSearch(r, o)}
+	search := newPackSearch(r, o)
+	return &Erasure{repo: r, options: o, search: search, versions: newVersionErasure(search)}
 }
 
 // CheckIdle returns an *UnfinishedError if Run would. It reads no pack.
@@ -120,12 +130,16 @@ func (e *Erasure) CheckIdle(ctx context.Context) error {
 	return unfinishedError(e.findUnfinished(all))
 }
 
-// Search reads all packs, and says what Run would do. It changes nothing.
+// Search reads all packs with their old versions, and says what Run would do. It changes nothing.
 func (e *Erasure) Search(ctx context.Context) (Erased, error) {
 	if err := e.look(ctx); err != nil {
 		return Erased{}, err
 	}
+	if err := e.lookAtVersions(ctx); err != nil {
+		return Erased{}, err
+	}
 	planned := e.describe()
+	planned.Versions = len(e.versions.doomed)
 	planned.Packs, planned.Backups = len(e.state.doomed), len(e.state.named)
 	planned.Losing = e.state.losing
 	planned.Borrowing = len(e.state.borrowing) > 0
@@ -151,10 +165,13 @@ func (e *Erasure) Run(ctx context.Context) (Erased, error) {
 		case len(e.state.doomed) > 0:
 			err = e.deleteDoomed(ctx)
 		default:
-			result := e.describe()
-			bucket, isBucket := e.repo.store.(objstore.Bucket)
-			result.Versioned = isBucket && bucket.Versioned(ctx)
-			return result, nil
+			if err := e.lookAtVersions(ctx); err != nil {
+				return Erased{}, err
+			}
+			if len(e.versions.doomed) == 0 {
+				return e.describe(), nil
+			}
+			err = e.versions.removeDoomed(ctx, e.options.Report)
 		}
 		if err != nil {
 			return Erased{}, err
@@ -166,7 +183,9 @@ func (e *Erasure) Run(ctx context.Context) (Erased, error) {
 func (e *Erasure) describe() Erased {
 	result := e.result
 	result.SearchedBytes = e.search.progress.Bytes
+	result.ChargedBytes = maps.Clone(e.search.charged)
 	result.Unreached = e.state.unreached
+	e.versions.describe(&result, e.deleted)
 	for _, b := range e.state.unfinished {
 		result.Unfinished = append(result.Unfinished, b.ID)
 	}
@@ -278,6 +297,7 @@ func (e *Erasure) deleteDoomed(ctx context.Context) error {
 	var files []objstore.Entry
 	for _, pack := range slices.Sorted(maps.Keys(e.state.doomed)) {
 		files = append(files, objstore.Entry{Name: pack})
+		e.deleted = append(e.deleted, pack)
 	}
 	e.result.Packs += len(files)
 	return e.repo.deleteFiles(ctx, files, e.options.Report)

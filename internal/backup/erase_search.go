@@ -34,13 +34,15 @@ type packSearch struct {
 	mu       sync.Mutex              // guards the fields below
 	foreign  map[string]spans        // by pack: the chunks of other tables, whose rows may look like events
 	searched map[string]*packFinding // by pack; nil: it is clean
+	clean    map[string]int64        // by pack: the size of its longest version that is clean
+	charged  map[string]int64        // see Erased.ChargedBytes
 	progress Progress
 }
 
 func newPackSearch(r *Repository, o EraseOptions) *packSearch {
 	return &packSearch{
 		repo: r, options: o, lacking: map[string]map[string]int64{}, foreign: map[string]spans{}, searched: map[string]*packFinding{},
-		progress: Progress{Step: "searching"},
+		clean: map[string]int64{}, charged: map[string]int64{}, progress: Progress{Step: "searching"},
 	}
 }
 
@@ -64,8 +66,7 @@ func (s *packSearch) run(ctx context.Context, all []Summary) (found map[string]*
 	if err := s.readIndexes(ctx, all, sizes); err != nil {
 		return nil, false, err
 	}
-	readers := min(runtime.GOMAXPROCS(0)+2, packReadersMax, s.repo.store.Concurrency())
-	err = inParallel(ctx, len(due), readers, func(ctx context.Context, i int) error { return s.read(ctx, due[i]) })
+	err = inParallel(ctx, len(due), s.readers(), func(ctx context.Context, i int) error { return s.read(ctx, due[i]) })
 	if err != nil {
 		return nil, false, err
 	}
@@ -80,6 +81,10 @@ func (s *packSearch) run(ctx context.Context, all []Summary) (found map[string]*
 	}
 	s.addLacking(found, all, sizes)
 	return found, complete, nil
+}
+
+func (s *packSearch) readers() int {
+	return min(runtime.GOMAXPROCS(0)+2, packReadersMax, s.repo.store.Concurrency())
 }
 
 // addLacking adds the bytes that a backup names and that are not there. They may have a match, and somebody
@@ -121,7 +126,7 @@ func (s *packSearch) list(ctx context.Context, all []Summary) ([]objstore.Entry,
 		entries, err := listTwice(ctx, s.repo.store, folder)
 		for _, e := range entries {
 			if !e.Folder {
-				packs[i] = append(packs[i], objstore.Entry{Name: folder + "/" + e.Name, Size: e.Size})
+				packs[i] = append(packs[i], objstore.Entry{Name: folder + "/" + e.Name, Size: e.Size, Class: e.Class})
 			}
 		}
 		return err
@@ -208,14 +213,27 @@ func (s *packSearch) read(ctx context.Context, listed objstore.Entry) error {
 	}
 	s.mu.Lock()
 	s.searched[pack] = f
-	s.progress.Done += size
-	s.progress.Bytes += size
+	s.mu.Unlock()
+	s.count(objstore.Entry{Name: pack, Size: size, Class: listed.Class}, f == nil)
+	return nil
+}
+
+// count notes that a pack, or an old version of it, has been read.
+func (s *packSearch) count(pack objstore.Entry, isClean bool) {
+	s.mu.Lock()
+	if isClean {
+		s.clean[pack.Name] = max(s.clean[pack.Name], pack.Size)
+	}
+	if pack.Class != "" {
+		s.charged[pack.Class] += pack.Size
+	}
+	s.progress.Done += pack.Size
+	s.progress.Bytes += pack.Size
 	progress := s.progress
 	s.mu.Unlock()
 	if s.options.Report != nil {
 		s.options.Report(progress)
 	}
-	return nil
 }
 
 func (s *packSearch) readOnce(ctx context.Context, pack string) (_ *packFinding, size int64, _ error) {

@@ -69,6 +69,14 @@ plant 'archive: an erasure does not read back' \
   --test ./internal/backup/archive TestOneBadWriteCostsNoEvent \
   --edit internal/backup/erase_replace.go 's/if err := c.readBack(ctx); err != nil {/if err := ctx.Err(); err != nil {/'
 
+plant 'archive: an erasure leaves old versions' \
+  --test ./internal/backup/archive TestErasureRemovesOnlyTheVersionsWithAMatch \
+  --edit internal/backup/erase.go 's/if len(e.versions.doomed) == 0 {/if true {/'
+
+plant 'archive: an erasure removes old versions of a damaged replacement' \
+  --test ./internal/backup/archive TestErasureKeepsVersionsUntilTheirReplacementIsIntact \
+  --edit internal/backup/erase_versions.go 's/case len(e.state.unreached) > 0:/case false:/'
+
 plant 'archive: a backup trusts a chunk that an erasure has changed' \
   --test ./internal/backup/archive TestBackupAfterAnErasureIsComplete \
   --edit internal/backup/erase_replace.go 's/l.Sum = nil/l.Newest += 0/'

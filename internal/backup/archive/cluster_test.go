@@ -247,7 +247,7 @@ func (c *cluster) expectAll() {
 // fork returns the cluster with a copy of its location.
 func (c *cluster) fork() *cluster {
 	forked := *c
-	forked.store = &memStore{files: maps.Clone(c.store.files), cold: maps.Clone(c.store.cold)}
+	forked.store = &memStore{files: maps.Clone(c.store.files), cold: maps.Clone(c.store.cold), old: maps.Clone(c.store.old)}
 	forked.rows, forked.saved = maps.Clone(c.rows), slices.Clone(c.saved)
 	return &forked
 }

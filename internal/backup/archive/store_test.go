@@ -24,8 +24,9 @@ type memStore struct {
 	cold      map[string]bool
 	emptyOnce string // the next read of this file has no bytes
 	lastPut   string
-	lastPutAt int64          // its operation
-	reads     map[string]int // by name; nil: they are not counted
+	lastPutAt int64                           // its operation
+	reads     map[string]int                  // by name; nil: they are not counted
+	old       map[objstore.Version]oldVersion // nil: it has no versioning
 }
 
 func (m *memStore) String() string { return "memory" }
@@ -55,7 +56,12 @@ func (m *memStore) Put(_ context.Context, name string, data []byte) error {
 }
 
 func (m *memStore) Delete(_ context.Context, name string) error {
-	return m.do(func() { delete(m.files, name) })
+	return m.do(func() {
+		if m.old != nil && m.files[name] != nil {
+			m.keepVersion(name, oldVersion{data: m.files[name]})
+		}
+		delete(m.files, name)
+	})
 }
 
 func (m *memStore) Get(_ context.Context, name string) (data []byte, err error) {

@@ -46,6 +46,7 @@ type Entry struct {
 	Size   int64
 	Folder bool
 	Tier   Tier
+	Class  string // the storage class, if it has a ReadFee
 }
 
 // Tier says whether an object's storage class allows a read at once.

@@ -118,20 +118,24 @@ func (s *s3Store) GetRange(ctx context.Context, name string, offset, length int6
 }
 
 func (s *s3Store) get(ctx context.Context, name string, options minio.GetObjectOptions) (data []byte, err error) {
-	err = s.retry(ctx, "read", name, func(ctx context.Context) error {
-		body, info, _, err := s.client.GetObject(ctx, s.bucket, s.prefix+name, options)
-		if err != nil {
-			return err
-		}
-		defer body.Close()
-		buffer := bytes.NewBuffer(make([]byte, 0, min(max(info.Size, 0), 64<<20)+bytes.MinRead))
-		if _, err := io.Copy(buffer, body); err != nil {
-			return err
-		}
-		data = buffer.Bytes()
-		return nil
+	err = s.retry(ctx, "read", name, func(ctx context.Context) (err error) {
+		data, err = s.getOnce(ctx, name, options)
+		return err
 	})
 	return data, err
+}
+
+func (s *s3Store) getOnce(ctx context.Context, name string, options minio.GetObjectOptions) ([]byte, error) {
+	body, info, _, err := s.client.GetObject(ctx, s.bucket, s.prefix+name, options)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	buffer := bytes.NewBuffer(make([]byte, 0, min(max(info.Size, 0), 64<<20)+bytes.MinRead))
+	if _, err := io.Copy(buffer, body); err != nil {
+		return nil, err
+	}
+	return buffer.Bytes(), nil
 }
 
 // S3Concurrency reads 9,000 manifests in 4 s, at 30 ms each. S3 takes 5,500 reads a second for a prefix.
@@ -162,7 +166,7 @@ func (s *s3Store) list(ctx context.Context, folder string) ([]Entry, error) {
 		}
 		name, isFolder := strings.CutSuffix(strings.TrimPrefix(object.Key, prefix), "/")
 		if name != "" { // some tools make an object for the folder itself
-			entries = append(entries, Entry{Name: name, Size: object.Size, Folder: isFolder, Tier: tiers[object.StorageClass]})
+			entries = append(entries, Entry{Name: name, Size: object.Size, Folder: isFolder, Tier: tiers[object.StorageClass], Class: chargedClass(object.StorageClass)})
 		}
 	}
 	// The iterator ends without an error when the context does. A partial listing must never

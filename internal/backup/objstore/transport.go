@@ -142,6 +142,8 @@ func isGenuine(request *http.Request, response *http.Response, start []byte) boo
 	case query.Has("list-type"):
 		root := rootElement(start)
 		return strings.HasPrefix(root, "ListBucket") || strings.HasPrefix(root, "ListObjects")
+	case query.Has("versions"):
+		return strings.HasPrefix(rootElement(start), "List")
 	case query.Has("location"), query.Has("versioning"): // servers name these elements in various ways
 		root := rootElement(start)
 		return root != "" && root != "Error" && !strings.EqualFold(root, "html")

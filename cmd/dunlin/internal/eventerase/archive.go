@@ -20,7 +20,7 @@ import (
 )
 
 const notCoveredInArchive = `The cluster keeps its copies, and the next backup stores them again: run "dunlin event erase" without --archive too. ` +
-	"Also not erased: old versions in a bucket, copies of the location, exports, other tables, and the names of streams with their labels. " +
+	"Also not erased: copies of the location, such as a replica of its bucket, exports, other tables, and the names of streams with their labels. " +
 	"Dead letters and dunlin/refused stay, unless the selector matches their streams."
 
 // sampleTime limits all reads that explain the result of a search.
@@ -119,6 +119,7 @@ func (e *ArchiveErasure) search(ctx context.Context, erasure *archive.Erasure, p
 func (e *ArchiveErasure) remarksOn(planned *backup.Erased) []string {
 	remarks := []string{fmt.Sprintf("Searched %s. The erasure replaces %s, which %s.",
 		text.Bytes(uint64(planned.SearchedBytes)), text.Count(planned.Packs, "file", "files"), text.Count(planned.Backups, "backup needs", "backups need"))}
+	remarks = append(remarks, bucketRemarks(planned)...)
 	unfinished := strings.Join(planned.Unfinished, ", ")
 	switch {
 	case unfinished == "":
@@ -215,8 +216,8 @@ func (r *Result) archiveOutcome() string {
 	if done.Borrowing {
 		b.WriteString("\nRelease 0.6 refuses this location from now on, because its prune would delete files that an extract needs.")
 	}
-	if done.Versioned {
-		b.WriteString("\nWARNING: the bucket is versioned. The erased events stay in old versions, until a lifecycle rule with NoncurrentVersionExpiration removes them.")
+	if done.Versions > 0 {
+		fmt.Fprintf(&b, "\nRemoved %s from the bucket.", oldVersions(done.Versions))
 	}
 	return b.String()
 }
@@ -226,5 +227,6 @@ func (r *Result) Incomplete() error {
 	if r.DryRun || r.Archive == nil || len(r.Archive.Unreached) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the erasure is incomplete. Repeat the command after you have dealt with these files:\n%s", strings.Join(r.Archive.Unreached, "\n"))
+	return fmt.Errorf("the erasure is incomplete. Repeat the command after you have dealt with these files:\n%s%s",
+		strings.Join(r.Archive.Unreached, "\n"), listKept(r.Archive.KeptVersions))
 }

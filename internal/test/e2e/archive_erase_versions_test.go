@@ -1,0 +1,173 @@
+package e2e
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/johannesboyne/gofakes3"
+	"github.com/johannesboyne/gofakes3/backend/s3mem"
+	"github.com/klauspost/compress/zstd"
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+)
+
+// versionedBucket is a location with two packs that have an address: a current one, and one of a pruned backup.
+type versionedBucket struct {
+	locationUser
+	client *minio.Client
+	name   string
+}
+
+func (b versionedBucket) location() string { return "s3://" + b.name + "/prod" }
+
+func newVersionedBucket(t *testing.T, endpoint string, options minio.MakeBucketOptions) versionedBucket {
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
+			t.Setenv(name, "")
+		}
+	}
+	for name, value := range map[string]string{
+		"HOME": t.TempDir(), "AWS_EC2_METADATA_DISABLED": "true", "AWS_ENDPOINT_URL": endpoint,
+		"AWS_ACCESS_KEY_ID": "WRITER", "AWS_SECRET_ACCESS_KEY": "secret", "AWS_REGION": "us-east-1",
+	} {
+		t.Setenv(name, value)
+	}
+	client, err := minio.New(strings.TrimPrefix(endpoint, "http://"), &minio.Options{Creds: credentials.NewStaticV4("WRITER", "secret", ""), Region: "us-east-1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := versionedBucket{locationUser{t, startAll(newNodesIn(t, 92, 2, 1))[0]}, client, "versioned"}
+	b.must(client.MakeBucket(t.Context(), b.name, options))
+	b.must(client.EnableVersioning(t.Context(), b.name))
+	b.load(20)
+	b.backUp(b.location())
+	for _, stream := range []string{"pruned", "current"} {
+		b.expect(0, "", "cql", "-e", "TRUNCATE dunlin.events", "--node", b.node.host)
+		b.load(20)
+		b.expect(0, "", "event", "load", "-f", writeFile(t, `{"stream":"`+stream+`","data":"ada@example.com"}`))
+		b.backUp(b.location(), "--full")
+	}
+	b.expect(0, "Removed 2 backups", "backup", "prune", b.location(), "--keep", "0")
+	return b
+}
+
+func (b versionedBucket) must(err error) {
+	b.t.Helper()
+	if err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// packs returns all versions of packs, current or not, by whether they have the address.
+func (b versionedBucket) packs() (with, without []minio.ObjectInfo) {
+	unzip, _ := zstd.NewReader(nil)
+	defer unzip.Close()
+	for v := range b.client.ListObjectsIter(b.t.Context(), b.name, minio.ListObjectsOptions{Recursive: true, WithVersions: true}) {
+		b.must(v.Err)
+		if v.IsDeleteMarker || !strings.Contains(v.Key, "/packs/") {
+			continue
+		}
+		object, err := b.client.GetObject(b.t.Context(), b.name, v.Key, minio.GetObjectOptions{VersionID: v.VersionID})
+		b.must(err)
+		data, err := io.ReadAll(object)
+		b.must(err)
+		b.must(object.Close())
+		data, err = unzip.DecodeAll(data, nil)
+		b.must(err)
+		if bytes.Contains(data, []byte("ada@example.com")) {
+			with = append(with, v)
+		} else {
+			without = append(without, v)
+		}
+	}
+	return with, without
+}
+
+// erase requires an exit code and some texts, and that only a success claims an erasure.
+func (b versionedBucket) erase(code int, flags string, texts ...string) {
+	b.t.Helper()
+	args := []string{"event", "erase", "--archive", b.location(), `{stream=~".+"} |= "ada@example.com"`}
+	got, out := cli(b.t, append(args, strings.Fields(flags)...)...)
+	lacks := slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(out, text) })
+	if claims := regexp.MustCompile(`Erased|"erased": ?true`).MatchString(out); got != code || lacks || (claims && code != 0) {
+		b.t.Fatalf("%s: exit code %d, want %d and %q:\n%s", flags, got, code, texts, out)
+	}
+}
+
+// expectErased requires that the pruned pack without the address has stayed, beside the replacement.
+func (b versionedBucket) expectErased() {
+	b.t.Helper()
+	if with, without := b.packs(); len(with) != 0 || len(without) != 2 {
+		b.t.Errorf("%d versions of packs have the address, and %d do not", len(with), len(without))
+	}
+	b.expect(0, "ok: 20 rows", "backup", "verify", b.location(), "--read")
+}
+
+func TestErasureFromAVersionedBucket(t *testing.T) {
+	var denied atomic.Pointer[regexp.Regexp] // matches a request's method and query
+	fake := gofakes3.New(s3mem.New()).Server()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if rule := denied.Load(); rule != nil && rule.MatchString(r.Method+" "+r.URL.RawQuery) {
+			w.WriteHeader(http.StatusForbidden)
+			fmt.Fprint(w, "<Error><Code>AccessDenied</Code><Message>Access Denied</Message></Error>")
+			return
+		}
+		if !r.URL.Query().Has("list-type") {
+			fake.ServeHTTP(w, r)
+			return
+		}
+		listing := httptest.NewRecorder()
+		fake.ServeHTTP(listing, r)
+		classless := regexp.MustCompile(`<StorageClass>\w*</StorageClass>`).ReplaceAllString(listing.Body.String(), "")
+		fmt.Fprint(w, strings.ReplaceAll(classless, "</Contents>", "<StorageClass>GLACIER_IR</StorageClass></Contents>"))
+	}))
+	defer server.Close()
+	b := newVersionedBucket(t, server.URL, minio.MakeBucketOptions{})
+	holders, _ := b.packs()
+	if len(holders) != 2 {
+		t.Fatalf("%d versions of packs have the address", len(holders))
+	}
+	b.erase(0, "--dry-run", "Found 2 events", "The bucket is versioned", "also removes 1 old version,", "GLACIER_IR, for which Amazon charges")
+
+	denied.Store(regexp.MustCompile(`GET .*version(ing|s)=`))
+	b.erase(1, "--yes", "s3:ListBucketVersions", strings.TrimPrefix(holders[1].Key, "prod/"))
+	denied.Store(regexp.MustCompile(`GET .*versionId=`))
+	b.erase(1, "--yes", "s3:GetObjectVersion", holders[0].VersionID, holders[1].VersionID)
+	denied.Store(regexp.MustCompile(`DELETE .*versionId=`))
+	b.erase(1, "--yes -o json", "s3:DeleteObjectVersion", "kept_versions", holders[0].VersionID, holders[1].VersionID)
+
+	denied.Store(nil)
+	b.must(b.client.SuspendVersioning(t.Context(), b.name))
+	b.erase(0, "--yes", "Erased 2 events", "Removed 2 old versions")
+	b.expectErased()
+}
+
+func TestS3ErasureUnderObjectLock(t *testing.T) {
+	if *seaweed == "" {
+		t.Skip("make s3 runs it")
+	}
+	_, endpoint := seaweedFS(t)
+	b := newVersionedBucket(t, endpoint, minio.MakeBucketOptions{ObjectLocking: true})
+	holders, _ := b.packs()
+	if len(holders) != 2 {
+		t.Fatalf("%d versions of packs have the address", len(holders))
+	}
+	locked := holders[0]
+	hold := func(status minio.LegalHoldStatus) {
+		b.must(b.client.PutObjectLegalHold(t.Context(), b.name, locked.Key, minio.PutObjectLegalHoldOptions{VersionID: locked.VersionID, Status: &status}))
+	}
+	hold(minio.LegalHoldEnabled)
+	b.erase(1, "--yes", "Object Lock", locked.VersionID, "Removed 1 old version ")
+	hold(minio.LegalHoldDisabled)
+	b.erase(0, "--yes", "Erased 1 event", "Removed 1 old version ")
+	b.expectErased()
+}
