@@ -249,7 +249,10 @@ func (s *Store) Cut(span Span) (garbage []PhysicalSpan, err error) {
 			if err := bounds.check(src.span(span), src.rows()); err != nil {
 				return err
 			}
-			if err := cmp.Or(e.cutSynopses(src, span, bounds), e.rewriteEdges(src, []Span{span})); err != nil {
+			if err := e.cutSynopses(src, span, bounds); err != nil {
+				return err
+			}
+			if err := e.rewriteEdges(src, []Span{span}); err != nil {
 				return err
 			}
 		}
