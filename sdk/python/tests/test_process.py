@@ -6,6 +6,9 @@ import signal
 import pytest
 from programs import finish, outcome, start, stored
 
+# A shell has its background jobs ignore SIGINT.
+INTERRUPTIBLE = "signal.signal(signal.SIGINT, signal.default_int_handler)\n"
+
 
 def test_an_exit_flushes_producers_and_log_handlers(node):
     node.closes = True  # so each request resolves the host's name, while the interpreter exits
@@ -104,6 +107,70 @@ def test_sigterm_flushes_and_still_ends_the_process(node, sender):
     program = f"record = logging.makeLogRecord(dict(name='shop'))\n{sender}\nsignal.raise_signal(signal.SIGTERM)"
     assert outcome(start(node, program)) == (-signal.SIGTERM, "")
     assert len(stored(node)) == 1
+
+
+ASYNC_PROGRAM = """
+async def main():
+    producer = dunlindb.connect_async(timeout=600).producer()
+    for n in range(600):
+        await producer.send("s", n)
+    {end}
+asyncio.run(main())
+"""
+
+
+@pytest.mark.parametrize(
+    ("end", "code"),
+    [
+        ("pass", 0),
+        ("sys.exit(3)", 3),
+        ("signal.raise_signal(signal.SIGTERM)", -signal.SIGTERM),
+        ("signal.raise_signal(signal.SIGINT); await asyncio.sleep(600)", -signal.SIGINT),
+        ("signal.raise_signal(signal.SIGINT); await producer.close()", -signal.SIGINT),
+        ("signal.signal(signal.SIGTERM, lambda *_: sys.exit(4)); signal.raise_signal(signal.SIGTERM)", 4),
+        (
+            "\n    while not producer._outbox._in_flight: await asyncio.sleep(0)\n    os.kill(os.getpid(), 15)",
+            -signal.SIGTERM,
+        ),
+    ],
+)
+def test_an_asyncio_producer_is_flushed_without_its_loop(node, end, code):
+    got, errors = outcome(start(node, INTERRUPTIBLE + ASYNC_PROGRAM.format(end=end)))
+    assert (got, stored(node)) == (code, list(range(600))), errors
+    assert "not acknowledged" not in errors
+
+
+def test_events_that_outlast_their_loop_are_reported_if_they_fail(node):
+    node.status = 503
+    program = "dunlindb._exits.EXIT_SECONDS = 0.1" + ASYNC_PROGRAM.format(end="pass")
+    assert "600 buffered events were not acknowledged" in outcome(start(node, program))[1]
+
+
+@pytest.mark.parametrize(
+    "program",
+    [
+        "db.producer().send('s', 1); signal.raise_signal(signal.SIGINT)",
+        "dunlindb.LogHandler('s').handle(logging.makeLogRecord(dict(name='a'))); signal.raise_signal(signal.SIGINT)",
+        "p = db.producer(); signal.signal(signal.SIGINT, signal.SIG_DFL); p.send('s', 1); signal.raise_signal(2)",
+        """
+producer = db.producer()
+producer.send("s", 1)
+outbox = producer._outbox.get()
+async def interrupt(_):
+    while not outbox.closed:
+        await asyncio.sleep(0.01)
+    await asyncio.sleep(0.1)
+    signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
+    await asyncio.sleep(600)
+outbox._write = interrupt
+db.close()
+""",
+    ],
+    ids=["producer", "log handler", "default action", "during close"],
+)
+def test_sigint_flushes_and_still_ends_the_process(node, program):
+    code, errors = outcome(start(node, INTERRUPTIBLE + program))
+    assert (code, len(stored(node))) == (-signal.SIGINT, 1), errors
 
 
 def test_sigterm_in_the_middle_of_a_send_flushes(node):

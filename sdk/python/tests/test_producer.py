@@ -4,7 +4,7 @@ import fake
 import pytest
 from fake import hang, problem, unreachable
 
-from dunlindb import BufferFull, DunlinError, EventsFailed, Unavailable, connect_async
+from dunlindb import BufferFull, DunlinError, EventsFailed, Unavailable
 
 
 async def test_events_outlast_an_outage_in_order(cluster, db, caplog):
@@ -56,15 +56,6 @@ async def test_close_hands_back_what_it_could_not_store(cluster, db):
     cluster.always = fake.healthy
     await db.append_many(failure.event for failure in failures)
     assert [id for _, id in cluster.events] == ids
-
-
-def test_events_that_the_end_of_the_loop_drops_are_reported(cluster, caplog):
-    async def main():
-        await connect_async(fake.NODES).producer().send("s", 1)
-
-    cluster.always = hang
-    asyncio.run(main())
-    assert "1 events of a producer were not acknowledged" in caplog.text
 
 
 async def test_a_producer_outlasts_an_unexpected_error(cluster, db):

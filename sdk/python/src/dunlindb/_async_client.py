@@ -446,7 +446,7 @@ class AsyncClient(GroupCalls):
     def producer(
         self, *, w: Level | None = None, buffer_bytes: int = BUFFER_BYTES, max_wait: Duration = 30
     ) -> AsyncProducer:
-        """Returns a producer, as `Client.producer` describes. Close it, or the client, before the event loop ends."""
+        """Returns a producer, as `Client.producer` describes. Close it, or the client, to learn of failed events."""
         self._session.check_usable()
         _exits.guard()
         return AsyncProducer(self._outbox(asyncio.get_running_loop(), producer_options(w, buffer_bytes, max_wait)))

@@ -10,9 +10,11 @@ import logging
 import multiprocessing
 import multiprocessing.util
 import os
+import sys
 import threading
 import time
 import weakref
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from . import _background, _sigterm
@@ -83,7 +85,7 @@ def note_event() -> None:
         guard()
     is_after_last_flush = _process.exiting and _process.exiting is threading.current_thread()  # in a later atexit
     if is_after_last_flush:
-        _wait_and_give_up([outbox for outbox in _outboxes() if _can_send(outbox)])
+        _wait_and_give_up(_can_send)
     elif sigterm.is_too_late():
         _wait_before_signal()
 
@@ -103,8 +105,15 @@ def _can_send(outbox: Outbox) -> bool:
     return outbox.loop.is_running()
 
 
+def _hand_over() -> None:
+    """Saves the events of asyncio producers whose loop has stopped, or waits for this thread."""
+    for outbox in _outboxes():
+        if not _background.current().runs(outbox.loop) and not _can_send(outbox):
+            outbox.hand_over()
+
+
 def _wait(seconds: float) -> None:
-    """Polls, because a signal handler must take no lock."""
+    """Polls, because a signal handler must wait for no lock that its own thread may hold."""
     end = time.monotonic() + seconds
     for _ in range(2):  # a producer may report a refused event to a log handler
         for outbox, target in [(outbox, outbox.accepted) for outbox in _outboxes()]:
@@ -114,7 +123,7 @@ def _wait(seconds: float) -> None:
 
 def _report(outboxes: list[Outbox]) -> None:
     for outbox in outboxes:
-        if left := outbox.accepted - outbox.settled:
+        if left := outbox.accepted - max(outbox.settled, outbox.handed_over):
             why = outbox.why_slow() if _can_send(outbox) else "their event loop has stopped: close the client first"
             say(f"the process is ending, and {left} buffered events were not acknowledged: {why}")
 
@@ -140,6 +149,7 @@ def _sigterm_seconds_left() -> float:
 
 def _at_sigterm() -> None:
     try:
+        _hand_over()
         _wait(_sigterm_seconds_left())
     finally:
         _report(_outboxes())
@@ -147,18 +157,20 @@ def _at_sigterm() -> None:
 
 def _wait_before_signal() -> None:
     """Follows an event after which no flush will come. Other threads report their own later events."""
+    _hand_over()
     targets = [(outbox, outbox.accepted) for outbox in _outboxes() if _can_send(outbox)]
     _wait(_sigterm_seconds_left())
     _report([outbox for outbox, target in targets if outbox.settled < target])
 
 
-def _wait_and_give_up(outboxes: list[Outbox]) -> None:
+def _wait_and_give_up(includes: Callable[[Outbox], bool]) -> None:
     """Leaves a healthy producer open, since later functions of atexit may still use it."""
-    targets = [(outbox, outbox.accepted) for outbox in outboxes]
+    _hand_over()
+    targets = [(outbox, outbox.accepted) for outbox in filter(includes, _outboxes())]
     try:
         _wait(EXIT_SECONDS)
     finally:
-        _report(outboxes)
+        _report(list(filter(includes, _outboxes())))  # an interrupted `close` may have made a successor meanwhile
     background = _background.current()
     for outbox, target in targets:
         if outbox.settled < target and background.runs(outbox.loop):
@@ -168,7 +180,19 @@ def _wait_and_give_up(outboxes: list[Outbox]) -> None:
 
 def _at_exit() -> None:
     _process.exiting = threading.current_thread()
-    _wait_and_give_up(_outboxes())
+    _wait_and_give_up(lambda _: True)
+    _keep_status_of_interrupt()
+
+
+def _keep_status_of_interrupt() -> None:
+    """Lets an unhandled KeyboardInterrupt end the process by SIGINT, and not with the exit code 1.
+
+    CPython goes by the last string that it has executed, and the imports of a first request execute some.
+    """
+    is_interactive = hasattr(sys, "ps1")
+    if getattr(sys, "last_type", None) is KeyboardInterrupt and not is_interactive:
+        with contextlib.suppress(KeyboardInterrupt):
+            exec("raise KeyboardInterrupt")  # noqa: S102 - only a string has that effect
 
 
 def _at_end_of_child() -> None:

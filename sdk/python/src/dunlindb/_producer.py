@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import copy
 import math
 import threading
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from dataclasses import dataclass
 from typing import Any
 from uuid import UUID
 
-from . import _codec, _exits, _times
+from . import _background, _codec, _exits, _times
 from ._codec import Line
 from ._errors import BufferFull, DunlinError, EventsFailed, Failure, InvalidRequest, Unavailable, events_failed
 from ._model import Level
@@ -55,6 +56,7 @@ class Outbox:
         self._queue: deque[Line] = deque()
         self._bytes = 0  # of the queue and of the events in flight
         self.accepted = 0
+        self.handed_over = 0  # of the accepted events: the first so many no longer depend on this outbox
         self._sending = False
         self.closed = False
 
@@ -65,6 +67,7 @@ class Outbox:
         self.settled = 0  # events that are stored or have failed
         self._outage: BaseException | None = None  # why the events in flight are being retried
         self._retries = 0
+        self._gives_up = False  # `close` has waited for its whole time
         self._unreported = _Tally()
         self._last_raised: EventsFailed | None = None
         _exits.track(self)
@@ -80,14 +83,47 @@ class Outbox:
                 raise DunlinError("the producer is closed")
             if not force and self._bytes and self._bytes + len(line.text) > self._options.buffer_bytes:
                 return False
+            self._accept(line)
+        _exits.note_event()
+        return True
+
+    def _accept(self, line: Line) -> None:
+        with self._lock:
             self._bytes += len(line.text)
             self.accepted += 1
             self._queue.append(line)
             if not self._sending:
                 self.loop.call_soon_threadsafe(self._start)
                 self._sending = True
-        _exits.note_event()
-        return True
+
+    def hand_over(self) -> None:
+        """Lets the background thread send the events of a task that is cancelled, or whose loop does not run.
+
+        The events stay here too, since the loop may run again. They have their ids, so they are stored once.
+        """
+        with self._lock:
+            accepted = self.accepted
+            unsettled = [None if event.result.done() else event.line for event in self._in_flight] + list(self._queue)
+        earlier = max(len(unsettled) - (accepted - self.handed_over), 0)
+        lines = [line for line in unsettled[earlier:] if line]
+        if not lines:
+            return
+        try:
+            loop = _background.current().loop
+        except RuntimeError:  # some releases of Python start no thread during an exit
+            return
+        successor = Outbox(Session(self._session.config), loop, self._options)
+        for line in lines:
+            successor._accept(line)
+        asyncio.run_coroutine_threadsafe(successor._close_with_session(), loop)
+        self.handed_over = accepted
+
+    async def _close_with_session(self) -> None:
+        try:
+            with contextlib.suppress(EventsFailed):  # they have been reported
+                await self.close(CLOSE_SECONDS)
+        finally:
+            await self._session.close()
 
     async def put(self, line: Line) -> None:
         if not await self._changed.until(lambda: self.offer(line), self._options.max_wait):
@@ -111,6 +147,7 @@ class Outbox:
         self._changed.notify()
         try:
             await self._changed.until(lambda: self.settled >= self.accepted, timeout)
+            self._gives_up = True
         finally:
             if self._task:
                 await cancel_and_wait(self._task)
@@ -127,8 +164,7 @@ class Outbox:
 
     async def _drain(self) -> None:
         await asyncio.sleep(_LINGER_SECONDS)
-        while lines := self._next_chunk():
-            self._in_flight = [Pending(line) for line in lines]
+        while self._take_chunk():
             await self._write(self._in_flight)
             self._outage = None
             self._settle(keep_all=False)
@@ -150,20 +186,22 @@ class Outbox:
             _exits.say(message)
 
     def _drain_ended(self, task: asyncio.Task[None]) -> None:
-        """Reports the events that the task has left. An ending loop can cancel a task before its first line."""
+        """Sees to the events that the task has left. An ending loop can cancel a task before its first line."""
         if task.cancelled():
             self._abandon()
         elif error := task.exception():
             self._outage = error
+            self._gives_up = True
             self._abandon()
 
-    def _next_chunk(self) -> list[Line]:
+    def _take_chunk(self) -> bool:
         chunk = Chunk()
         with self._lock:
             while self._queue and chunk.add(self._queue[0]):
                 self._queue.popleft()
+            self._in_flight = [Pending(line) for line in chunk.lines]
             self._sending = bool(chunk.lines)
-        return chunk.lines
+        return bool(chunk.lines)
 
     def _retry(self, error: DunlinError) -> bool:
         self._outage = error
@@ -173,17 +211,24 @@ class Outbox:
         return True
 
     def _abandon(self) -> None:
-        error = Unavailable(f"the producer has ended before the event was acknowledged: {self.why_slow()}")
         with self._lock:
             self.closed = True
+        if not self._gives_up:
+            self.hand_over()
+        goes_on = self.handed_over == self.accepted
+        why = "the background thread goes on sending it" if goes_on else self.why_slow()
+        error = Unavailable(f"the producer has ended before the event was acknowledged: {why}")
+        with self._lock:
             self._in_flight += [Pending(line) for line in self._queue]
             self._queue.clear()
-        for event in self._in_flight:
+        undecided = [event for event in self._in_flight if not event.result.done()]
+        for event in undecided:
+            event.in_doubt = event.in_doubt or goes_on
             event.fail(error)
-        self._settle(keep_all=True)
+        self._settle(keep_all=True, handed_over={event.line.id for event in undecided} if goes_on else ())
 
-    def _settle(self, *, keep_all: bool) -> None:
-        """Accounts for the events in flight, which all have their results."""
+    def _settle(self, *, keep_all: bool, handed_over: Container[str] = ()) -> None:
+        """Accounts for the events in flight, which all have their results. A successor reports those handed over."""
         events, self._in_flight = self._in_flight, []
         tally = self._unreported
         self._retries = 0
@@ -193,7 +238,8 @@ class Outbox:
             if error is None:
                 tally.stored += 1
                 continue
-            errors.append(error)
+            if event.line.id not in handed_over:
+                errors.append(error)
             tally.failed += 1
             if keep_all or tally.bytes < self._options.buffer_bytes:
                 tally.failures.append(Failure(index, _codec.to_new_event(event.line), error))
@@ -262,6 +308,8 @@ class AsyncProducer:
 
     async def close(self, timeout: _times.Duration = CLOSE_SECONDS) -> None:
         """Flushes the buffer and ends the producer.
+
+        If the call is cancelled or interrupted, the background thread sends the rest, for up to 30 s.
 
         Raises:
             EventsFailed: Nodes have refused events, or the time is over. The error has those events.

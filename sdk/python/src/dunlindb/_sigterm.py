@@ -1,4 +1,8 @@
-"""Runs a function before SIGTERM ends the process. A signal that the application handles is left alone."""
+"""Runs a function before SIGTERM ends the process. A signal that the application handles is left alone.
+
+SIGINT normally raises KeyboardInterrupt, after which `atexit` runs. It is guarded too if the application has given it
+the system's default action.
+"""
 
 from __future__ import annotations
 
@@ -33,6 +37,7 @@ class Guard:
         self._terminating = False
         self._signalled_at: float | None = None
         self._known_handler: object = None  # as the last `install` has left it
+        self._known_interrupt: object = None  # the same for SIGINT
         self._server: Any = None
         self._awaits_shutdown = False  # of the server, whose flush is still to come
         self._wakeup: tuple[socket.socket, socket.socket] | None = None
@@ -40,12 +45,15 @@ class Guard:
         if hasattr(os, "register_at_fork"):
             os.register_at_fork(before=self._before_fork, after_in_parent=self._unblock, after_in_child=self._in_child)
 
-    def is_installed(self) -> bool:
-        return signal.getsignal(signal.SIGTERM) is self
+    def is_installed(self, number: int = signal.SIGTERM) -> bool:
+        return signal.getsignal(number) is self
 
     def was_replaced(self) -> bool:
         """Returns whether somebody has set another handler since `install`, as a server does in each worker."""
-        return _raw_handler(signal.SIGTERM) is not self._known_handler
+        return (
+            _raw_handler(signal.SIGTERM) is not self._known_handler
+            or _raw_handler(signal.SIGINT) is not self._known_interrupt
+        )
 
     def is_too_late(self) -> bool:
         """Returns whether uvicorn is about to raise the signal again, with no flush before that."""
@@ -55,34 +63,34 @@ class Guard:
     def install(self) -> bool:
         """Returns false if the signal needs a handler, which this thread may not install."""
         try:
-            return self._install()
+            self._follow_uvicorn(getattr(signal.getsignal(signal.SIGTERM), "__self__", None))
+            return self._install(signal.SIGTERM) and self._install(signal.SIGINT)
         finally:
             self._known_handler = _raw_handler(signal.SIGTERM)
+            self._known_interrupt = _raw_handler(signal.SIGINT)
 
-    def _install(self) -> bool:
-        handler = signal.getsignal(signal.SIGTERM)
-        if handler != signal.SIG_DFL or _is_caught_in_c():
-            self._follow_uvicorn(getattr(handler, "__self__", None))
+    def _install(self, number: int) -> bool:
+        if signal.getsignal(number) != signal.SIG_DFL or _is_caught_in_c(number):
             return True
         try:
-            signal.signal(signal.SIGTERM, self)
+            signal.signal(number, self)
         except ValueError:
             return False
         return True
 
-    def __call__(self, _number: int, _frame: FrameType | None) -> None:
+    def __call__(self, number: int, _frame: FrameType | None) -> None:
         # An application's handler may call its predecessor, and the end of the process is then not ours to decide.
-        if self._terminating or not self.is_installed():
+        if self._terminating or not self.is_installed(number):
             return
         if self._should_postpone():
-            threading.Timer(_POSTPONE_SECONDS, os.kill, (os.getpid(), signal.SIGTERM)).start()
+            threading.Timer(_POSTPONE_SECONDS, os.kill, (os.getpid(), number)).start()
             return
         self._terminating = True
         try:
             self._flush()
         finally:
-            signal.signal(signal.SIGTERM, signal.SIG_DFL)
-            os.kill(os.getpid(), signal.SIGTERM)
+            signal.signal(number, signal.SIG_DFL)
+            os.kill(os.getpid(), number)
 
     def _should_postpone(self) -> bool:
         """Lets the interrupted code go on while it blocks the background thread, as a fork does."""
@@ -156,8 +164,9 @@ class Guard:
         """A child has no buffer yet, and its signals must not reach the parent's watcher."""
         self._terminating = False
         self._signalled_at = None
-        if self.is_installed():
-            signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        for number in (signal.SIGTERM, signal.SIGINT):
+            if self.is_installed(number):
+                signal.signal(number, signal.SIG_DFL)
         if self._wakeup:
             current = signal.set_wakeup_fd(-1)
             if current != self._wakeup[1].fileno():
@@ -173,10 +182,10 @@ def _was_terminated(server: Any) -> bool:
     return signal.SIGTERM in getattr(server, "_captured_signals", ())
 
 
-def _is_caught_in_c() -> bool:
+def _is_caught_in_c(number: int) -> bool:
     """Asks Linux, since `signal.getsignal` does not see the handlers of a server that embeds Python."""
     try:
         caught = re.search(rb"^SigCgt:\s*(\w+)", Path("/proc/self/status").read_bytes(), re.MULTILINE)
     except OSError:
         return False
-    return bool(caught and int(caught[1], 16) & (1 << (signal.SIGTERM - 1)))
+    return bool(caught and int(caught[1], 16) & (1 << (number - 1)))
