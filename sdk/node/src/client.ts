@@ -290,7 +290,7 @@ export class Client {
 
   #producerHost(): ProducerHost {
     this.#checkOpen();
-    return { sender: this.#sender, encoder: this.#encoder, lifetime: this.#lifetime, open: this.#producers };
+    return { config: this.#cluster.config, sender: this.#sender, encoder: this.#encoder, lifetime: this.#lifetime, open: this.#producers };
   }
 
   #scope(options: CallOptions | undefined): Scope {

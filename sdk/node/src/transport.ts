@@ -1,11 +1,12 @@
 // The package as a transport, which pino runs in a worker thread.
-import { writeSync } from "node:fs";
 import { Writable } from "node:stream";
 import { connect } from "./client.js";
 import { checkOptions } from "./core/input.js";
 import { connectOptionNames, type ConnectOptions } from "./net/config.js";
 import { LineSplitter } from "./net/lines.js";
+import { writeStderr } from "./write/exit.js";
 import { lingerMs, type LogOptions } from "./write/logs.js";
+import { forEver } from "./write/producer.js";
 
 export interface TransportOptions extends ConnectOptions, Omit<LogOptions, "fallback"> {
   /** The stream of all lines; `"logs"` by default. */
@@ -14,14 +15,13 @@ export interface TransportOptions extends ConnectOptions, Omit<LogOptions, "fall
 
 /** pino adds these options to the user's. */
 const pinoOption = /^(\$.*|pino.*|dedupe|levels)$/;
-const fullPipePauseMs = 10;
 
 /** Serves `pino({transport: {target: "dunlindb", options: {stream: "logs/shop"}}})`. Lines that cannot be stored go to stderr. */
 export function transport(options: TransportOptions = {}): NodeJS.WritableStream {
   const given: TransportOptions = Object.fromEntries(Object.entries(options).filter(([name]) => !pinoOption.test(name)));
   checkOptions(given, ["stream", "type", "w", "bufferBytes", "retryFor", ...connectOptionNames]);
   // With retryFor, the destination does not take an idle thread for the end of the program.
-  const { stream = "logs", type, w, bufferBytes, retryFor = "1m", ...connection } = given;
+  const { stream = "logs", type, w, bufferBytes, retryFor = forEver, ...connection } = given;
   const db = connect(connection);
   const destination = db.logDestination(stream, { type, w, bufferBytes, retryFor, fallback: { write: writeStderr } });
   const splitter = new LineSplitter(); // pino's chunks may end within a line
@@ -39,18 +39,4 @@ export function transport(options: TransportOptions = {}): NodeJS.WritableStream
   });
   // An error of a flush would end pino's thread, and stderr has the failed lines.
   return Object.assign(writable, { flush: (done: () => void) => destination.flush(() => done()) });
-}
-
-/** A thread's process.stderr needs the main thread, which is blocked while the program exits. */
-function writeStderr(text: string): void {
-  for (let rest = Buffer.from(text); rest.length > 0; ) {
-    try {
-      rest = rest.subarray(writeSync(2, rest));
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "EAGAIN") {
-        throw error;
-      }
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, fullPipePauseMs);
-    }
-  }
 }

@@ -126,6 +126,13 @@ export function runNode(args, options) {
   });
 }
 
+/** As runNode, for a program that may fail. It returns the exit code or the signal, and the output. */
+export function outcomeOfNode(args, options) {
+  return new Promise((resolve) => {
+    execFile(process.execPath, args, { env: {}, ...options }, (error, stdout, stderr) => resolve([error?.signal ?? error?.code ?? 0, stdout + stderr]));
+  });
+}
+
 export async function collect(iterable) {
   const items = [];
   for await (const item of iterable) {

@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import * as esm from "dunlindb";
 import { wishOf } from "../dist/consume/verdict.js";
-import { cluster, problem, range, runNode } from "./mock.js";
+import { cluster, outcomeOfNode, problem, range, runNode } from "./mock.js";
 
 const require = createRequire(import.meta.url);
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -62,6 +62,25 @@ test("pino's transport stores all lines before the program ends, also at process
     const { urls, calls } = await cluster(t, (call) => call.acknowledge());
     assert.equal(await runLogger(t, urls[0], transport, `for (let i = 0; i < 50; i++) log.info({ i }); ${ending}`), "");
     assert.deepEqual(sent(calls).map((event) => [event.stream, event.data.i]), range(50).map((i) => [stream, i]));
+  }
+});
+
+test("pino's transport stores all lines at a signal, which still ends the program", async (t) => {
+  for (const signal of ["SIGTERM", "SIGINT"]) {
+    const { urls, calls } = await cluster(t, (call, i) => (i < 2 ? call.refuse(503) : call.acknowledge()));
+    const code = `
+      const log = require("pino")({ transport: { target: "dunlindb" } });
+      const waiting = setInterval(() => {
+        if (process.listenerCount("${signal}") > 0) {
+          clearInterval(waiting);
+          for (let i = 0; i < 500; i++) log.info({ i });
+          process.kill(process.pid, "${signal}");
+          setInterval(() => {}, 1000);
+        }
+      }, 10);`;
+    const cwd = project(t, { "main.cjs": code });
+    assert.deepEqual(await outcomeOfNode(["main.cjs"], { cwd, env: { DUNLIN_NODE: urls[0] } }), [signal, ""]);
+    assert.deepEqual(sent(calls.slice(2)).map(({ data }) => data.i), range(500));
   }
 });
 

@@ -121,8 +121,8 @@ test("a program ends by itself, after its buffered events", async (t) => {
   assert.equal(sent(calls).at(-1).data, "last");
 });
 
-test("process.exit reports buffered events, and prints buffered log lines", async (t) => {
-  const { urls } = await cluster(t, refuseBad);
+test("process.exit reports the events that it cannot store, and prints such log lines", async (t) => {
+  const { urls } = await cluster(t, (call) => call.refuse(503));
   const code = `
     const destination = db.logDestination("logs");
     process.on("exit", () => destination.write("bye\\n"));

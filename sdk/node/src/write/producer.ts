@@ -3,10 +3,11 @@ import { type CallOptions, checkCallback, checkInteger, checkOptions, levelText,
 import { Scope } from "../core/scope.js";
 import { type Duration, durationMs } from "../core/time.js";
 import { clearTimeout, performance, setTimeout } from "../core/timers.js";
+import type { Config } from "../net/config.js";
 import { isRateLimit } from "../net/retry.js";
 import { orderedLimits } from "./batcher.js";
 import { type Encoded, type Encoder, eventOptionNames, type EventOptions } from "./encode.js";
-import { type Holder, holders, isExiting, watchExit } from "./exit.js";
+import { type Holder, holders, isExiting, watchExit, writeStderr } from "./exit.js";
 import { Outbox } from "./outbox.js";
 import type { Sender } from "./sender.js";
 import { failureBytesMax, Tally } from "./tally.js";
@@ -15,7 +16,7 @@ export interface ProducerOptions {
   w?: WriteOptions["w"];
   /** The limit on events that are not acknowledged yet, as JSON; 16 MiB by default. */
   bufferBytes?: number | undefined;
-  /** How long the cluster may acknowledge nothing before the producer gives up on events that every node has failed; one minute by default. */
+  /** How long the cluster may acknowledge nothing before the producer gives up on events that every node has failed; no limit by default. */
   retryFor?: Duration | undefined;
   /** Gets each event that the producer gives up on. The default is a process warning, at most every ten seconds. */
   onError?: ((failure: Failure) => unknown) | undefined;
@@ -23,6 +24,7 @@ export interface ProducerOptions {
 
 /** @internal What a producer needs of its client. */
 export interface ProducerHost {
+  config: Config;
   sender: Sender;
   encoder: Encoder;
   lifetime: Scope;
@@ -38,13 +40,15 @@ interface Ending {
 }
 
 const warnEveryMs = 10_000;
+/** @internal A `retryFor` without a limit. */
+export const forEver = Number.MAX_SAFE_INTEGER;
 
 /**
  * Appends events in the background, in order, one batch at a time.
  *
- * Buffered events keep the program running until they have a result. `process.exit()` and an uncaught exception
- * do not wait: the number of events that may be lost then goes to stderr. A signal without a handler allows no
- * report, so call `close` on SIGTERM.
+ * Buffered events keep the program running until they have a result, also through an outage. `process.exit()`, an
+ * uncaught exception, and a SIGINT or SIGTERM without a handler wait up to five seconds for them. The number of
+ * events that are left then goes to stderr.
  */
 export class Producer {
   readonly #host: ProducerHost;
@@ -62,6 +66,7 @@ export class Producer {
   /** When the cluster last showed that it works, or the buffer last was empty. */
   #progressMs = 0;
   #warnedMs = -Infinity;
+  #toldOfOutage = false;
   #lastError: DunlinError | undefined;
   #lingering: NodeJS.Timeout | undefined;
 
@@ -70,13 +75,18 @@ export class Producer {
     checkOptions(options, ["w", "bufferBytes", "retryFor", "onError"]);
     checkCallback("onError", options.onError);
     const w = levelText("w", options.w);
-    const retryForMs = durationMs("retryFor", options.retryFor ?? "1m");
+    const retryForMs = durationMs("retryFor", options.retryFor ?? forEver);
     const persist = (error: DunlinError) => {
       this.#lastError = error;
       if (isRateLimit(error)) {
         this.#progressMs = performance.now();
       }
-      return performance.now() - this.#progressMs < retryForMs;
+      const outageMs = performance.now() - this.#progressMs;
+      if (outageMs >= warnEveryMs && outageMs < retryForMs && !this.#toldOfOutage) {
+        this.#toldOfOutage = true;
+        process.emitWarning(`a producer cannot send its events, and keeps trying: ${error.message}`, "DunlinWarning");
+      }
+      return outageMs < retryForMs;
     };
     this.#host = host;
     this.#bufferBytes = checkInteger("bufferBytes", options.bufferBytes ?? 16 << 20, 1);
@@ -87,7 +97,9 @@ export class Producer {
     this.#outbox = new Outbox(orderedLimits, (events) => host.sender.send(host.lifetime, events, { w, patience }));
     this.#holder = {
       onIdle: () => lingerMs !== undefined && this.#linger(lingerMs),
-      onExit: () => report([...this.#outbox.unsettled.values()].map(({ event }) => event)),
+      backlog: () => ({ config: host.config, w, events: [...this.#outbox.unsettled.values()].map(({ event }) => event) }),
+      settled: (scope) => this.#outbox.settledBelow(this.#sent, scope),
+      report,
     };
     host.open.add(this);
     watchExit();
@@ -190,6 +202,7 @@ export class Producer {
     }
     if (failure === undefined) {
       this.#progressMs = performance.now();
+      this.#toldOfOutage = false;
     } else {
       notify(this.#onError, failure);
     }
@@ -204,5 +217,5 @@ export class Producer {
 }
 
 function reportLoss(events: Encoded[]): void {
-  process.stderr.write(`dunlindb: the program exits before ${events.length} events were acknowledged, so they may be lost: await close() first\n`);
+  writeStderr(`dunlindb: the program exits before ${events.length} events were acknowledged, so they may be lost\n`);
 }
