@@ -101,6 +101,8 @@ func (e *Erasure) whyKept(f versionFinding, uses []packUses) string {
 	}
 	for i := range uses {
 		switch b := &e.state.all[i]; {
+		case isCold(uses[i].unknown) && e.mayName(b, f.Name):
+			return fmt.Sprintf("the backup %s may need the file, but %v", b.ID, uses[i].unknown)
 		case uses[i].unknown != nil && e.mayName(b, f.Name):
 			return fmt.Sprintf("the backup %s may need the file, and cannot be read (%v). Repair that backup, or delete its %s and %s", b.ID, uses[i].unknown, manifestFile, startedFile)
 		case slices.Contains(uses[i].packs, f.Name) && !e.state.doomed[f.Name]:
