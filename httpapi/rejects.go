@@ -14,7 +14,6 @@ import (
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/internal/diagnose/rejects"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
-	"github.com/dunlindb/dunlin/internal/query/logql"
 )
 
 // This file reports what shippers will not send again.
@@ -88,12 +87,12 @@ func (a *API) reject(r *http.Request, x rejects.Rejection) {
 	a.env.Rejects.Add(x)
 }
 
-// rejectionWarnings explains an empty result of a query on pushed labels. A rejection may concern any
+// rejectionWarnings explains why a selector on pushed labels has not matched. A rejection may concern any
 // of the tenant's namespaces, so only a user who may read the whole tenant is told.
 func (s *search) rejectionWarnings(ctx context.Context) []string {
 	source := s.api.env.Rejections
 	hasTime := s.Timeout-time.Since(s.began) >= 2*causeSampleTime
-	if source == nil || !hasTime || !slices.ContainsFunc(s.Programs, (*logql.Program).OnLabels) {
+	if source == nil || !hasTime {
 		return nil
 	}
 	wholeTenant := readGrant(access.Streams(labelset.Prefix(s.Tenant)))

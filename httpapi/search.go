@@ -123,6 +123,11 @@ func (s *search) prepare() error {
 	if err := s.api.searches.admit(s.r.Context(), s.w.holder); err != nil {
 		return err
 	}
+	if s.isScrape() {
+		if err := s.confineScrape(form); err != nil {
+			return err
+		}
+	}
 	tenant := s.w.tenant.Name()
 	if s.Request, err = loki.Parse(s.route, form, tenant, s.api.env.Physical(), engine.RulesAt(s.api.env.View())); err != nil {
 		return err

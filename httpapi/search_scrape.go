@@ -4,17 +4,21 @@ import (
 	"bufio"
 	"errors"
 	"net/http"
+	"net/url"
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/httpapi/internal/scrape"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/query/logql/causes"
 	"github.com/dunlindb/dunlin/internal/query/loki"
 	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/internal/query/tenancy"
 )
 
 // This file has what sets a scrape apart from another instant query. Nobody reads a scrape's warnings,
-// and a number that is too low silences an alert. So a scrape fails if it cannot read all events of its range.
+// and a number that is too low silences an alert. So a scrape fails if it cannot read all events of its range,
+// or if its query has an evident mistake.
 
 const scrapeRoute = "GET /v1/query/metrics"
 
@@ -28,6 +32,15 @@ func (a *API) getQueryMetrics(w *answer, r *http.Request) error {
 
 func (s *search) isScrape() bool { return s.r.Pattern == scrapeRoute }
 
+// confineScrape applies the parameter tenant, which is for the versions of Prometheus that send no header.
+func (s *search) confineScrape(form url.Values) error {
+	tenant, err := scrape.Tenant(form, s.w.tenant.Name())
+	if err == nil {
+		s.w.tenant = tenancy.Named(tenant)
+	}
+	return err
+}
+
 // prepareScrape follows prepare and warnOfCutoff.
 func (s *search) prepareScrape() (err error) {
 	if s.gauge, err = scrape.Name(s.form); err != nil {
@@ -35,6 +48,9 @@ func (s *search) prepareScrape() (err error) {
 	}
 	if s.Timeout, err = scrape.Timeout(s.r.Header.Get(scrape.TimeoutHeader), s.form, s.Timeout); err != nil {
 		return err
+	}
+	if mistake := causes.Mistake(s.Texts[0], s.Rules, s.Tenant); mistake != "" {
+		return problem.BadInput("query", "has a mistake, which would make its alerts wrong. "+mistake)
 	}
 	if len(s.cutoff) > 0 {
 		return problem.BadInput("query", "would count too few events: shorten its range. "+s.cutoff[0])

@@ -23,12 +23,27 @@ func (s *search) warnings(ctx context.Context, events []engine.Event, series []l
 	if s.Page.After != nil { // the first page had them, and a later page may be empty without a cause
 		return nil
 	}
-	if len(events) == 0 && len(series) == 0 {
-		warnings = s.rejectionWarnings(ctx)
-	}
 	sample := func(selector string) []causes.Event { return firstEvents(s.sample(ctx, selector)) }
 	hasPushed := func(label string) bool { return s.hasPushed(ctx, label) }
 	result := causes.Result{Events: firstEvents(events), Series: series, Sample: sample, Tenant: s.Tenant, HasPushed: hasPushed}
+	if s.isScrape() { // nobody looks at its result, so an empty one does not speak for itself
+		result.SelectsNothing = func(selector string) bool {
+			events, known := s.newest(ctx, selector, 1)
+			return known && len(events) == 0
+		}
+	}
+	lacksPushed := false
+	for i, program := range s.Programs {
+		matched := len(events) > 0
+		if s.Metric != nil {
+			matched = s.options.Progress.Matched(i)
+			result.Matched = append(result.Matched, matched)
+		}
+		lacksPushed = lacksPushed || (!matched && program.OnLabels())
+	}
+	if lacksPushed {
+		warnings = s.rejectionWarnings(ctx)
+	}
 	for _, text := range s.Texts {
 		warnings = append(warnings, causes.Warnings(text, s.Rules, result)...)
 	}
@@ -42,27 +57,36 @@ func firstEvents(events []engine.Event) (first []causes.Event) {
 	return first
 }
 
-// sample returns the newest events of a selector in the query's times, with the caller's rights.
-// The query already has its result, so a sample that fails or is slow costs only a warning.
+// sample returns some events by which to judge the fields of a query.
 func (s *search) sample(ctx context.Context, selector string) []engine.Event {
-	query, err := s.Rules.ParseFor(s.Tenant, selector)
-	if err != nil || s.options.Progress.Examined() == 0 || s.Timeout-time.Since(s.began) < 2*causeSampleTime {
+	if s.options.Progress.Examined() == 0 {
 		return nil
+	}
+	events, _ := s.newest(ctx, selector, causes.SampleEvents)
+	return events
+}
+
+// newest returns the newest events of a selector in the query's times, with the caller's rights.
+// The query already has its result, so a read that fails or is slow costs only a warning.
+func (s *search) newest(ctx context.Context, selector string, limit int) (_ []engine.Event, known bool) {
+	query, err := s.Rules.ParseFor(s.Tenant, selector)
+	if err != nil || s.Timeout-time.Since(s.began) < 2*causeSampleTime {
+		return nil, false
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer time.AfterFunc(causeSampleTime, cancel).Stop() // a deadline would count as a timeout of replicas
 
-	request := engine.LogsRequest{Options: s.options, Program: query.Programs()[0], Backward: true, Limit: causes.SampleEvents, MaxBytes: causeSampleBytes}
+	request := engine.LogsRequest{Options: s.options, Program: query.Programs()[0], Backward: true, Limit: limit, MaxBytes: causeSampleBytes}
 	request.From, request.To = s.EventTimes()
 	request.Progress = nil // the response tells what the query itself has examined
 	request.Hold = func(bytes int) error { return s.hold(ctx, bytes) }
 	request.Program.InterruptOn(ctx.Done())
 	page, err := s.api.env.Queries.Logs(ctx, &request)
 	if err != nil {
-		return nil
+		return nil, false
 	}
-	return page.Events
+	return page.Events, ctx.Err() == nil // an interrupted program has no valid result
 }
 
 // hasPushed has the limits of a sample, and is true if it cannot tell.

@@ -35,7 +35,7 @@ func TestPrometheusReadsEveryLabel(t *testing.T) {
 		out.Flush()
 		parser := expfmt.NewTextParser(model.LegacyValidation)
 		families, err := parser.TextToMetricFamilies(bytes.NewReader(text.Bytes()))
-		if err != nil || len(families) != 1 {
+		if err != nil || len(families) != 2 || families[warningsGauge].GetMetric()[0].GetGauge().GetValue() != 1 {
 			t.Fatalf("%v: %d metrics in %.500s", err, len(families), &text)
 		}
 		distinct := map[string]bool{}
@@ -53,6 +53,29 @@ func TestPrometheusReadsEveryLabel(t *testing.T) {
 			t.Fatalf("%d series have become %d", len(values), len(distinct))
 		}
 	})
+}
+
+// The language gives labels only letters, digits and underscores, and no digit first.
+func TestDifferentNamesStayDifferent(t *testing.T) {
+	seen := map[string]string{}
+	var extend func(name string, more int)
+	extend = func(name string, more int) {
+		written := labelName(name)
+		if other, taken := seen[written]; taken && other != name {
+			t.Fatalf("%s and %s both become %s", other, name, written)
+		}
+		seen[written] = name
+		for _, part := range []string{"_", "x", "78_", "5f5f_", "name"} {
+			if more > 0 {
+				extend(name+part, more-1)
+			}
+		}
+	}
+	extend("_", 5)
+	extend("x", 5)
+	if seen["x5f5f_name"] != "__name" || seen["x78_name"] != "x78_name" {
+		t.Error("names change otherwise than documented")
+	}
 }
 
 func TestTimeoutEndsBeforeTheScrapes(t *testing.T) {

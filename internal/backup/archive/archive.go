@@ -59,6 +59,8 @@ type Options struct {
 	Planned func(Plan)
 	// Progress is called after each chunk, never concurrently. It may be nil.
 	Progress func(backup.Progress)
+	// Matched is called for each program of a metric, in order, with whether an event has passed it. It may be nil.
+	Matched func(bool)
 }
 
 // Skipped is a file that a search could not read, whole or in part.

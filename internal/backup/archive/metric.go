@@ -32,6 +32,9 @@ func (a *Archive) Metric(ctx context.Context, q *logql.Query, grid logql.Grid, o
 			}
 		}
 		textLines = max(textLines, cells[i].TextLines())
+		if o.Matched != nil {
+			o.Matched(cells[i].HasSamples())
+		}
 	}
 	series, err := q.Evaluate(grid, cells, func(int) error { return ctx.Err() })
 	return series, textLines, err

@@ -39,7 +39,8 @@ func TestMonitoringEvents(t *testing.T) {
 			t.Fatalf("a push has failed: %v, %v", response, err)
 		}
 	}
-	p := startPrometheusWith(t, "127.0.77.198:9090", blocks[1][1], strings.NewReplacer(shorter...).Replace(blocks[0][1]))
+	rules := strings.Replace(blocks[1][1], "for: 1h", "for: 20m", 1) // which becomes 20 s
+	p := startPrometheusWith(t, "127.0.77.198:9090", rules, strings.NewReplacer(shorter...).Replace(blocks[0][1]))
 	await(t, readyDeadline, "a service that logs to raise no alert", func() bool {
 		push(1, "all is well")
 		return p.values("sum(up)") == "6" && p.values("min(checkout_lines > 0)") != "" && len(p.firing()) == 0
@@ -50,8 +51,32 @@ func TestMonitoringEvents(t *testing.T) {
 	push(11, "error: no stock")
 	p.awaitAlerts("TooManyErrors : checkout has logged 11 errors")
 	p.awaitAlerts("CheckoutIsSilent")
+	p.awaitAlerts("CheckoutIsSilent", "EventQueryWarns", "EventQueryWarns") // neither selector matches a line
 
 	// Without a quorum, the last node must not report silence.
 	nodes[1].kill()
 	p.awaitAlerts("EventQueryFails", "EventQueryFails")
+}
+
+// TestMonitoringOfTenantsAndMistakes: a job names its tenant without a header, and a mistaken query shows in up.
+func TestMonitoringOfTenantsAndMistakes(t *testing.T) {
+	if *prometheusDir == "" {
+		t.Skip("run it with make monitoring")
+	}
+	nodes := startNodes(t, 194, 1)
+	awaitNewestFeatures(t, nodes)
+	line := fmt.Sprintf(`{"streams":[{"stream":{"app":"cart"},"values":[["%d","paid"]]}]}`, time.Now().UnixNano())
+	pushAsShop(t, nodes[0], nodes[0].host, line, http.StatusNoContent)
+	jobs := "scrape_configs:\n"
+	for name, selector := range map[string]string{"right": `{app="cart"}`, "misspelt": `{app="crat"}`, "pattern": `{app="ca*"}`} {
+		jobs += fmt.Sprintf("  - {job_name: %s, metrics_path: /v1/query/metrics, static_configs: [{targets: ['%s:7480']}], "+
+			"params: {name: [lines], tenant: [shop], query: ['sum(count_over_time(%s [1h])) or vector(0)']}}\n", name, nodes[0].host, selector)
+	}
+	p := startPrometheusWith(t, "127.0.77.198:9090", "groups: []", jobs)
+	for query, want := range map[string]string{
+		`lines{job="right"}`: "1", `lines{job="misspelt"}`: "0", `up{job="pattern"}`: "0",
+		`dunlin_scrape_warnings{job="misspelt"}`: "1", `count(dunlin_scrape_warnings)`: "1",
+	} {
+		await(t, readyDeadline, query+" to be "+want, func() bool { return p.values(query) == want })
+	}
 }

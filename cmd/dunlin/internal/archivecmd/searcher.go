@@ -165,11 +165,14 @@ func (s *Searcher) QueryMetric(ctx context.Context, text string, o client.QueryO
 	if err := grid.ValidateRequest(logql.NewestRules); err != nil {
 		return nil, err
 	}
-	series, textLines, err := s.Archive.Metric(ctx, q, grid, s.options(&o))
+	var matched []bool
+	options := s.options(&o)
+	options.Matched = func(has bool) { matched = append(matched, has) }
+	series, textLines, err := s.Archive.Metric(ctx, q, grid, options)
 	if err != nil {
 		return nil, ExplainGap(err)
 	}
-	warn(text, &o, causes.Result{Series: series})
+	warn(text, &o, causes.Result{Series: series, Matched: matched})
 	if textLines > 0 {
 		o.Warning(causes.TextLines(textLines))
 	}

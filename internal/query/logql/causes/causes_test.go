@@ -79,6 +79,9 @@ func run(text string, rules logql.Rules, tenant string, events []Event) (result 
 			}
 		}
 		all = append(all, cells)
+		if q.IsMetric() {
+			result.Matched = append(result.Matched, cells.HasSamples())
+		}
 	}
 	if q.IsMetric() {
 		result.Series, err = q.Evaluate(logql.Grid{}, all, nil)
@@ -101,6 +104,62 @@ func TestAnyQueryHasFewWarningsAndSamples(t *testing.T) {
 		}
 		if warnings := Warnings(text, logql.NewestRules, result); len(warnings) > maxWarnings || samples > maxSamples {
 			t.Errorf("%s: %d samples, %q", text, samples, warnings)
+		}
+	}
+}
+
+func TestMistakes(t *testing.T) {
+	for log, want := range map[string]string{
+		`{stream="orders/*"}`:                   `stream=~"orders/.*"`,
+		`{stream=~"orders/*"}`:                  `stream=~"orders/.*"`,
+		`{stream="orders/.*"}`:                  `stream=~"orders/.*"`,
+		`{stream=~".+", stream!="a/*"}`:         `stream!~"a/.*"`,
+		`{stream=~".+", stream!~"a/*"}`:         `stream!~"a/.*"`,
+		`{namespace="prod*"}`:                   `namespace=~"prod.*"`,
+		`{stream="*/audit"}`:                    "plain text",
+		`{stream="a", type="placed|paid"}`:      "plain text",
+		`{stream=~"shop/*/audit"}`:              "repeats the character",
+		`{app="$app"}`:                          "variable",
+		`{app=~"${app:regex}"}`:                 "variable",
+		`{app="a", app="b"}`:                    "both",
+		`{stream="a", env!="test"}`:             "empty in every event",
+		`{stream="a", detected_level="ERROR"}`:  "lower case",
+		`{stream="a", detected_level="WARN"}`:   "lower case",
+		`{app="a", detected_level="warning"}`:   "is one of",
+		`{stream="a"} | status >= 500`:          "no json stage",
+		`{stream="a"} | json a | status >= 500`: "extracts only those",
+		`{stream="a"} |~ "\berror"`:             "backspace",
+
+		// These may be meant, or only events can tell.
+		`{stream=~"orders/.*"}`:                "",
+		`{stream=~"orders/[*]"}`:               "",
+		`{stream=~"shop/.*/audit|node0*1"}`:    "",
+		`{stream="$SYS/broker"}`:               "",
+		`{app="\x24app"}`:                      "",
+		`{stream="stdout"}`:                    "",
+		`{ap="a", ap=~"a|b"}`:                  "",
+		`{stream="a", detected_level="warn"}`:  "",
+		`{stream="a"} | json | route="/api/*"`: "",
+		`{stream="a"} | logfmt | status=500`:   "",
+		`{app="a"} | trace_id="1"`:             "",
+		`{stream="a"} |= "a|b*" |= "x:\ty"`:    "",
+	} {
+		for _, form := range []string{"sum(count_over_time(%s [5m])) or vector(0)", `absent_over_time({app="x"} [5m]) or absent_over_time(%s [5m])`} {
+			query := fmt.Sprintf(form, log)
+			if _, err := logql.Parse(query); err != nil {
+				t.Fatalf("%s: %v", query, err)
+			}
+			if got := Mistake(query, logql.NewestRules, ""); !strings.Contains(got, want) || (got == "") != (want == "") {
+				t.Errorf("%s: %q, want %q", query, got, want)
+			}
+		}
+	}
+	for query, isEvident := range map[string]bool{
+		`sum by (app) (count_over_time({stream="a"} [5m]))`:                                      true,
+		`sum by (app) (count_over_time({stream="a"} [5m]) or count_over_time({app=~".+"} [5m]))`: false,
+	} {
+		if got := Mistake(query, logql.NewestRules, ""); (got != "") != isEvident {
+			t.Errorf("%s: %q", query, got)
 		}
 	}
 }

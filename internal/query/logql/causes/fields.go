@@ -53,7 +53,7 @@ func (r *review) sampleFor(s *scan, u use) *sample {
 	selector := s.selector()
 	unlabelled := u.place == inGrouping && u.origin != fromEventOnly && r.result.lacks(u.label)
 	switch {
-	case len(r.result.Events) == 0 && len(r.result.Series) > 0 && !unlabelled:
+	case r.result.Matched != nil && !s.empty && !unlabelled:
 		return nil
 	case r.samples[selector] != nil:
 	case len(r.result.Events) > 0:
@@ -78,13 +78,13 @@ func (r *review) checkField(s *scan, u use) {
 	switch {
 	case events == nil || len(events.events) == 0:
 	case mayMeanField:
-		r.warn(events.shadowedField(u, r.result.empty()))
+		r.warn(events.shadowedField(u, s.empty))
 	case events.meansEventID(u) && r.rules >= logql.Rules2:
 		r.warn(fmt.Sprintf("After json, id is a field of the data. For the event's id, put | %s before json.", r.clip(textOf(u.comparison))))
 	case !events.has(u):
 		remedy := events.remedy(u, r.quoting)
 		// A filter such as a!="x" rightly returns events without the label. Only a similar name shows a mistake.
-		if remedy != "" || u.place != inFilter || r.result.empty() {
+		if remedy != "" || u.place != inFilter || s.empty {
 			r.warn(events.missing(u, r.quoting) + remedy)
 		}
 	}

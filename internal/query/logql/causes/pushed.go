@@ -43,22 +43,23 @@ func requires(m *syntax.Comparison) bool {
 }
 
 func (r *review) checkPushedSelector(s *scan) {
-	if !r.result.empty() {
+	if !s.empty {
 		return
 	}
 	var required []*syntax.Comparison
 	for _, m := range s.matchers {
 		switch {
-		case m.Name.Value == "detected_level" && m.Operator.Value == "=":
+		case m.Name.Value == "detected_level" && m.Operator.Value == "=" && r.rules >= logql.Rules3:
+			r.warnEvident(r.unknownLevel(valueOf(m.String), r.rules))
+		case m.Name.Value == "detected_level" && m.Operator.Value == "=": // older rules may keep a sender's own value
 			r.warn(r.unknownLevel(valueOf(m.String), r.rules))
 		case m.Name.Value != "detected_level" && requires(m):
 			required = append(required, m)
 		}
 	}
-	if r.result.HasPushed == nil || r.checkedPushed {
+	if r.result.HasPushed == nil {
 		return
 	}
-	r.checkedPushed = true
 	if !r.result.HasPushed("") {
 		r.warn(r.nothingPushed(r.result.Tenant, required))
 		return
@@ -123,10 +124,9 @@ func (q quoting) containerOutput(m *syntax.Comparison) string {
 // streams is cheap, and must not pay for a listing.
 func (r *review) checkPushedType(s *scan, m *syntax.Comparison) {
 	namesStreams := slices.ContainsFunc(s.matchers, func(m *syntax.Comparison) bool { return m.Name.Value == "stream" })
-	if namesStreams || !requires(m) || r.result.HasPushed == nil || r.checkedPushed {
+	if namesStreams || !requires(m) || r.result.HasPushed == nil {
 		return
 	}
-	r.checkedPushed = true
 	if r.result.HasPushed("type") {
 		r.warn(fmt.Sprintf(`Alone, type is the type of an event. For the pushed label of that name, require another label too: {%s, service_name=~".+"}.`, r.clip(textOf(m))))
 	}
@@ -146,7 +146,7 @@ func pushedFields(program *logql.Program, e Event) []logql.Field {
 	return append(fields, program.Fields(e.Stream, e.Data)...)
 }
 
-// checkPushedUse warns only if it can name a remedy, or if the result is empty. Dashboards that
+// checkPushedUse warns only if it can name a remedy, or if the scan is empty. Dashboards that
 // serve many services rightly use labels which some of those services lack.
 func (r *review) checkPushedUse(s *scan, u use) {
 	events := r.sampleFor(s, u)
@@ -169,7 +169,7 @@ func (r *review) checkPushedUse(s *scan, u use) {
 	switch similar := closest(u.label, slices.Sorted(maps.Keys(events.byName))); {
 	case parser != "":
 		r.warn(fmt.Sprintf("%s It is a field of the line: put | %s before its use.", missing, parser))
-	case !r.result.empty():
+	case !s.empty:
 	case similar != "":
 		r.warn(fmt.Sprintf("%s A similar label is %s.", missing, r.clip(similar)))
 	default:

@@ -19,6 +19,11 @@ type scan struct {
 	uses     []use
 	onLabels *logql.Program // of the selector; nil: the selector is on names
 
+	hasPipeline bool
+	alone       bool // the query has no other scan
+	empty       bool // no event has passed the pipeline
+	explained   bool // it has a warning
+
 	// What the stages so far have done to the labels.
 	allFields bool              // json without parameters has run
 	paths     map[string]string // of json's parameters, by label
@@ -136,10 +141,12 @@ func (c classifier) newScan(selector *syntax.Selector, suffixes []*syntax.Suffix
 	for _, suffix := range suffixes {
 		switch {
 		case suffix.LineFilter != nil:
+			s.hasPipeline = true
 			for _, l := range suffix.LineFilter.Strings {
 				s.addLiteral(suffix.LineFilter.Operator, &l.String)
 			}
 		case suffix.Stage != nil:
+			s.hasPipeline = true
 			s.addStage(suffix.Stage)
 		}
 	}

@@ -12,9 +12,6 @@ import (
 
 // This file has the causes that the text of a query shows.
 
-// starredName is a plain name and a star, as in a shell pattern.
-var starredName = regexp.MustCompile(`^([\pL\pN_/:. -]*)\*$`)
-
 func (r *review) checkSelector(s *scan) {
 	if s.onLabels != nil {
 		r.checkPushedSelector(s)
@@ -23,30 +20,31 @@ func (r *review) checkSelector(s *scan) {
 	for _, m := range s.matchers {
 		switch {
 		case !isEventLabel(m.Name.Value):
-			r.warn(r.unknownLabel(m, r.rules))
-		case m.Name.Value == "stream" && r.result.empty():
-			if r.rules >= logql.Rules2 {
-				r.warn(r.containerOutput(m))
-			}
-			r.warn(r.shellPattern(m.Operator.Value, valueOf(m.String)))
-		case m.Name.Value == "type" && r.result.empty() && r.rules >= logql.Rules2:
+			r.warnEvident(r.unknownLabel(m, r.rules))
+		case m.Name.Value == "stream" && s.empty && r.rules >= logql.Rules2:
+			r.warn(r.containerOutput(m))
+		case m.Name.Value == "type" && s.empty && r.rules >= logql.Rules2:
 			r.checkPushedType(s, m)
-		case m.Name.Value == "detected_level" && m.Operator.Value == "=" && r.result.empty():
-			r.warn(r.otherSpelling(valueOf(m.String)))
+		case m.Name.Value == "detected_level" && m.Operator.Value == "=" && s.empty:
+			r.checkSpelling(valueOf(m.String))
 		}
 	}
 }
 
-// otherSpelling is for a level that loggers also write another way. It is silent on "error", for
+// checkSpelling is for a level that loggers also write another way. It is silent on "error", for
 // which an empty result is good news.
-func (q quoting) otherSpelling(level string) string {
-	switch lower := strings.ToLower(level); {
-	case lower == "warn", lower == "warning":
-		return `Levels are in lower case, and keep their logger's spelling. For both warn and warning, write detected_level=~"warn.*".`
+func (r *review) checkSpelling(level string) {
+	const warnOrWarning = `Levels are in lower case, and keep their logger's spelling. For both warn and warning, write detected_level=~"warn.*".`
+	lower := strings.ToLower(level)
+	isWarning := lower == "warn" || lower == "warning"
+	switch {
+	case isWarning && lower == level:
+		r.warn(warnOrWarning)
+	case isWarning:
+		r.warnEvident(warnOrWarning)
 	case lower != level:
-		return fmt.Sprintf("Levels are in lower case: write detected_level=%q.", q.clip(lower))
+		r.warnEvident(fmt.Sprintf("Levels are in lower case: write detected_level=%q.", r.clip(lower)))
 	}
-	return ""
 }
 
 // unknownLabel is for a selector on names. From Rules2 on, such a matcher holds for every stream.
@@ -69,18 +67,6 @@ func (q quoting) ordinaryRemedy(m *syntax.Comparison) string {
 	return fmt.Sprintf(`For a field of an ordinary event, write {stream=~".+"} | json | %s.`, q.clip(textOf(m)))
 }
 
-func (q quoting) shellPattern(operator, value string) string {
-	match := starredName.FindStringSubmatch(value)
-	if match == nil {
-		return ""
-	}
-	stem, dotted := strings.CutSuffix(match[1], ".")
-	if operator == "=" || operator == "=~" && !dotted {
-		return fmt.Sprintf("To select a prefix, use a regular expression: stream=~%q.", q.clip(stem)+".*")
-	}
-	return ""
-}
-
 var (
 	escapeNames = map[byte]string{
 		'a': "a bell", 'b': "a backspace", 'f': "a form feed", 'v': "a vertical tab",
@@ -98,11 +84,11 @@ func (r *review) checkStrings(s *scan) {
 			continue
 		}
 		// People do search for tabs and line breaks, and a regular expression reads those escapes alike.
-		suspects := "abfv"
-		if isPath || r.result.empty() && !l.isPattern {
-			suspects += "tnr"
+		if rare := r.controlEscape(l.source, "abfv"); rare != "" {
+			r.warnEvident(rare)
+		} else if isPath || (s.empty && !l.isPattern) {
+			r.warn(r.controlEscape(l.source, "tnr"))
 		}
-		r.warn(r.controlEscape(l.source, suspects))
 	}
 }
 
@@ -124,22 +110,29 @@ func (q quoting) controlEscape(source, suspects string) string {
 	return ""
 }
 
-func (r *review) checkUse(u use) {
+func (r *review) checkUse(s *scan, u use) {
 	label := r.clip(u.label)
 	if u.label == "id" && u.origin != fromPushed && u.place == inFilter && r.rules >= logql.Rules2 && mayBeEventID(u.comparison) {
 		return // without a field of that name, the filter is on the event's id
 	}
+	warnEmpty := r.warnEvident
+	if !s.alone && (u.place == inGrouping || u.place == inInnerGrouping) { // the label may be meant for another scan
+		warnEmpty = r.warn
+	}
 	switch u.origin {
 	case missingJSON:
-		r.warn(fmt.Sprintf("The label %s is always empty, because no json stage precedes its use. For a field of the data, add | json after the selector.", label))
+		warnEmpty(fmt.Sprintf("The label %s is always empty, because no json stage precedes its use. For a field of the data, add | json after the selector.", label))
 	case missingFromJSON:
-		r.warn(fmt.Sprintf("The label %s is always empty, because json with parameters extracts only those. Add %[1]s to the parameters.", label))
+		warnEmpty(fmt.Sprintf("The label %s is always empty, because json with parameters extracts only those. Add %[1]s to the parameters.", label))
 	case removed:
-		r.warn(fmt.Sprintf("The label %s is always empty, because drop or keep has removed it.", label))
+		warnEmpty(fmt.Sprintf("The label %s is always empty, because drop or keep has removed it.", label))
 	case lostByUnwrap:
-		if !r.result.empty() && r.result.lacks(u.label) {
+		if !s.empty && len(r.result.Series) > 0 && r.result.lacks(u.label) {
 			r.warn(fmt.Sprintf("The series have lost the label %s, because it is unwrapped. To group by it, extract the field again under another name, and unwrap that.", label))
 		}
+	}
+	if u.place == inFilter && s.empty && u.comparison.String != nil {
+		r.warn(r.starredPrefix(u.comparison)) // not evident: a field such as a route may well end in a star
 	}
 	if u.place == inFilter && u.comparison.Number != nil && r.rules == logql.Rules1 {
 		r.warn(r.inexactInteger(u.comparison))

@@ -4,12 +4,16 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"time"
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 )
+
+// starInName finds a matcher that a scrape takes for a shell pattern, although a stream has that name.
+var starInName = regexp.MustCompile(`stream!?="[^"]*\*"`)
 
 // scrapeEvents counts events as Prometheus would. The node chooses the time, by a clock that may be wrong. So
 // the count must lie between those of a range that is shorter at both ends, and of one that is longer.
@@ -26,10 +30,18 @@ func (w *world) scrapeEvents() {
 	if w.extra.IntN(2) == 0 {
 		s.header.Set("X-Prometheus-Scrape-Timeout-Seconds", "10") // Prometheus' default
 	}
+	if s.tenant != "" && w.extra.IntN(2) == 0 {
+		s.header.Del(tenantHeader)
+		s.query.Set("tenant", s.tenant)
+	}
 	got := w.send(s.request)
 	switch {
 	case s.forbidden:
 		w.expect(got, http.StatusForbidden)
+	case starInName.MatchString(s.text):
+		if w.expect(got, http.StatusBadRequest) {
+			w.happened("scrape with a mistake")
+		}
 	case got.status == http.StatusForbidden && s.analyst: // who may read none of the selector's streams
 	case got.status == http.StatusBadRequest && bytes.Contains(got.body, []byte("retention cutoff")):
 		w.happened("scrape before a cutoff")
