@@ -5,9 +5,17 @@
 #
 #   echo DUNLIN_JOIN_TOKEN=$(openssl rand -hex 16) > .env
 #   echo GRAFANA_PASSWORD=$(openssl rand -hex 16) >> .env    # of Grafana's user admin
+#   mkdir login
 #   docker compose up -d
 #   docker compose exec n1 dunlin init
 #   docker compose exec n1 dunlin user secret admin    # to log in at https://localhost:7483/
+#
+# Prometheus needs a login, and the cluster's CA certificate:
+#
+#   docker compose exec -T n1 dunlin ca > login/ca.pem
+#   openssl rand -hex 16 > login/password
+#   docker compose exec -T n1 dunlin user add prometheus --monitor --password-stdin < login/password
+#   docker compose restart prometheus
 #
 # To search events in Grafana, give it a login and the cluster's CA certificate:
 #
@@ -80,6 +88,7 @@ services:
     volumes:
       - ./compose/prometheus.yaml:/etc/prometheus/prometheus.yml:ro
       - ./prometheus/alerts.yaml:/etc/prometheus/alerts.yaml:ro
+      - ./login:/etc/prometheus/login:ro
       - prometheus:/prometheus
 
   grafana:

@@ -27,7 +27,7 @@ const referenceIntro = `# Metrics reference
 
 <!-- Generated from the metrics of a running node: go test ./node -run TestMetrics -update -->
 
-Each node serves these metrics at ':7483/metrics', with the standard 'go_*' and 'process_*' metrics. They describe that node only, and counters start at 0 when it starts. Histograms, and some series with labels, appear only after their first event. [Monitor a cluster](../monitoring.md) has queries and alerts.
+Each node serves these metrics at ':7483/metrics', with the standard 'go_*' and 'process_*' metrics. A protected cluster needs [a login](../monitoring.md#the-login). They describe that node only, and counters start at 0 when it starts. Histograms, and some series with labels, appear only after their first event. [Monitor a cluster](../monitoring.md) has queries and alerts.
 `
 
 // referenceSections are the page's headings, each with the second words of its metrics' names.

@@ -85,6 +85,8 @@ render --set 'config.hints\.max_age=1 hour,config.limits.event_bytes=2097152,con
 refused "/config/memory" render --set config.memory=512Mi
 refused "put the tag into image.tag" render --set $image:0.3.0
 refused "backup.existingSecret is not set" render --set backup.destination=s3://b/p
+refused "every scrape would get 401" render --set monitoring.serviceMonitor=true
+render --set monitoring.serviceMonitor=true,config.metrics.public=true >/dev/null
 refused "there would be no backups" render --set backup.existingSecret=s
 refused "would not outlive the pod" render --set backup.destination=/backup,backup.existingSecret=s
 refused "would not outlive the pod" render --set backup.destination=/backup/../tmp,backup.existingSecret=s,backup.existingClaim=c

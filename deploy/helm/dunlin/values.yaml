@@ -83,7 +83,10 @@ monitoring:
   # These two need the Prometheus Operator.
   serviceMonitor: false
   rules: false
-  # Labels for both, by which your Prometheus selects them, such as {release: kube-prometheus-stack}.
+  # For the ServiceMonitor: a Secret with DUNLIN_USER and DUNLIN_PASSWORD of a user with --monitor, and ca.pem.
+  # You can create it after the install. It is required, unless config.metrics.public or config.insecure is set.
+  existingSecret: ""
+  # Labels for the ServiceMonitor and the rules, by which your Prometheus selects them, such as {release: kube-prometheus-stack}.
   labels: {}
   # A ConfigMap with the label grafana_dashboard, for Grafana's sidecar.
   dashboard: false

@@ -27,6 +27,9 @@ func TestDeployCompose(t *testing.T) {
 	dir := t.TempDir()
 	stdoutOf(t, exec.Command("tar", "-xzf", artifact(t, "dunlin_*_linux_"+runtime.GOARCH+".tar.gz"), "--strip-components=1", "-C", dir))
 	putFile(t, dir+"/deploy/.env", "DUNLIN_JOIN_TOKEN=00112233445566778899aabbccddeeff\nGRAFANA_PASSWORD=ffeeddcc\n")
+	if err := os.Mkdir(dir+"/deploy/login", 0o700); err != nil {
+		t.Fatal(err)
+	}
 	compose := exec.Command("docker-compose", "config", "--format", "json")
 	compose.Dir = dir + "/deploy"
 	compose.Env = []string{"HOME=" + dir}

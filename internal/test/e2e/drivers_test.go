@@ -163,7 +163,7 @@ func (h *harbour) routed(t *testing.T, p *program, steps int) (replica []int, ot
 		for i, n := range h.nodes {
 			var toOther, toReplica float64
 			await(t, readyDeadline, "the metrics of "+n.host, func() bool {
-				_, page := get(n.admin() + "/metrics")
+				_, page := get(n.metricsURL())
 				_, page, _ = strings.Cut(page, `dunlin_cql_routed_total{to="other"}`)
 				_, err := fmt.Sscanf(page, "%g\ndunlin_cql_routed_total{to=\"replica\"} %g", &toOther, &toReplica)
 				return err == nil

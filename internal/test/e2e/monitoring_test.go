@@ -3,8 +3,10 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -92,7 +94,7 @@ func TestIdleSeries(t *testing.T) {
 }
 
 // TestMonitoring runs the alert rules and the dashboard's queries in a real Prometheus, which scrapes
-// two clusters of the same name. One is protected, and has the target labels of a ServiceMonitor and
+// two clusters of the same name. One is protected, and has the manual's job, with the target labels of a ServiceMonitor and
 // some that collide with Dunlin's own. The other has a plain static configuration.
 func TestMonitoring(t *testing.T) {
 	if *prometheusDir == "" {
@@ -104,11 +106,11 @@ func TestMonitoring(t *testing.T) {
 	exportGroupMetrics(t, bystander)
 	exportSizeLimitMetrics(t, nodes...)
 	exportSizeLimitMetrics(t, bystander)
-	protect(t, nodes)
+	ca := protect(t, nodes)
 	t.Setenv("DUNLIN_USER", nodes[0].login.User)
 	t.Setenv("DUNLIN_PASSWORD", nodes[0].login.Password)
 
-	targets := []scrapeTarget{{Targets: []string{bystander.host + ":7483"}, Labels: map[string]string{"instance": "dunlin-0"}}}
+	var targets []scrapeTarget
 	for i, n := range nodes {
 		pod := fmt.Sprintf("dunlin-%d", i)
 		targets = append(targets, scrapeTarget{Targets: []string{n.host + ":7483"}, Labels: map[string]string{
@@ -116,8 +118,13 @@ func TestMonitoring(t *testing.T) {
 			"cluster": "kubernetes-1", "node": "worker-1",
 		}})
 	}
-	p := startPrometheus(t, "127.0.77.198:9090", targets)
-	await(t, readyDeadline, "all nodes to be scraped", func() bool { return p.values("sum(up)") == "4" })
+	jobs := manualJob(t, ca, addUser(t, nodes[0], "prometheus", "--monitor"), targets) +
+		fmt.Sprintf("  - {job_name: open, static_configs: [{targets: ['%s:7483'], labels: {instance: dunlin-0}}]}\n", bystander.host) +
+		fmt.Sprintf("  - {job_name: no-login, static_configs: [{targets: ['%s:7483']}]}\n", nodes[0].host)
+	p := startPrometheusWith(t, "127.0.77.198:9090", contents(alertRulesPath), jobs)
+	await(t, readyDeadline, "all nodes to be scraped, but not without a login", func() bool {
+		return p.values("sum(up)") == "4" && p.values(`up{job="no-login"}`) == "0"
+	})
 	id := p.query(`dunlin_cluster_info{namespace="shop"}`)[0].Metric["cluster_id"]
 	bystanderID := p.query(`dunlin_cluster_info{namespace=""}`)[0].Metric["cluster_id"]
 
@@ -169,6 +176,19 @@ func TestMonitoring(t *testing.T) {
 		firing := strings.Join(p.firing(), "\n")
 		return strings.Contains(firing, "DunlinQuorumLost "+id) && strings.Contains(firing, "DunlinMajorityLost "+id)
 	})
+}
+
+// manualJob returns the scrape_configs of the manual, with other files and targets.
+func manualJob(t *testing.T, ca, password string, targets []scrapeTarget) string {
+	t.Helper()
+	block := regexp.MustCompile(`(?s)\n   scrape_configs:\n.*? static_configs:`).FindString(contents("../../../docs/monitoring.md"))
+	static, err := json.Marshal(targets)
+	if err != nil || block == "" {
+		t.Fatalf("the page has the job %q: %v", block, err)
+	}
+	passwordFile := filepath.Join(t.TempDir(), "password")
+	putFile(t, passwordFile, password+"\n")
+	return strings.NewReplacer("\n   ", "\n", "ca.pem", ca, "dunlin.password", passwordFile).Replace(block) + " " + string(static) + "\n"
 }
 
 // reportBackup tells the cluster that a backup has finished.

@@ -145,7 +145,7 @@ func TestOlderCopyIsRefused(t *testing.T) {
 
 // metric sums a node's samples whose line begins with prefix.
 func metric(n *node, prefix string) float64 {
-	_, body := get(n.admin() + "/metrics")
+	_, body := get(n.metricsURL())
 	return sumOfSeries(n, body, prefix)
 }
 

@@ -273,7 +273,7 @@ func awaitMetric(n *node, prefix string) float64 {
 	var body string
 	await(n.t, upgradePatience, "the metrics of "+n.host, func() bool {
 		var status int
-		status, body = get(n.admin() + "/metrics")
+		status, body = get(n.metricsURL())
 		return status == http.StatusOK
 	})
 	return sumOfSeries(n, body, prefix)

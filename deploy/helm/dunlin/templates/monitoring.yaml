@@ -1,5 +1,14 @@
 {{- $labels := merge (include "dunlin.labels" . | fromYaml) .Values.monitoring.labels | toYaml -}}
 {{- if .Values.monitoring.serviceMonitor }}
+{{- $flat := dict }}
+{{- include "dunlin.flatten" (dict "group" .Values.config "prefix" "" "flat" $flat) }}
+{{- $yes := list "true" "t" "1" "yes" "on" }}
+{{- $insecure := has (dig "insecure" "value" "" $flat | toString | lower) $yes }}
+{{- $public := has (dig "metrics.public" "value" "" $flat | toString | lower) $yes }}
+{{- $secret := .Values.monitoring.existingSecret }}
+{{- if not (or $secret $public $insecure) }}
+  {{- fail "monitoring.existingSecret is not set, so every scrape would get 401: name a Secret with DUNLIN_USER, DUNLIN_PASSWORD and ca.pem (docs/kubernetes.md), or set config.metrics.public" }}
+{{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
@@ -14,6 +23,19 @@ spec:
   endpoints:
     - port: admin
       interval: 15s
+      {{- if $secret }}
+      basicAuth:
+        username: {name: {{ quote $secret }}, key: DUNLIN_USER}
+        password: {name: {{ quote $secret }}, key: DUNLIN_PASSWORD}
+      {{- if not $insecure }}
+      scheme: https
+      tlsConfig:
+        ca:
+          secret: {name: {{ quote $secret }}, key: ca.pem}
+        # Prometheus calls a pod by its IP address, which its certificate lacks.
+        serverName: {{ include "dunlin.serviceHost" . }}
+      {{- end }}
+      {{- end }}
       # An address changes with each restart, and would begin new series.
       relabelings:
         - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}

@@ -78,6 +78,11 @@ func (w *world) scrape(m *machine) {
 	if !w.expect(got, http.StatusOK) {
 		return
 	}
+	if w.settings.Protected {
+		if anonymous := w.exchange(w.http, adminRequest(m, http.MethodGet, "/metrics", nil)); anonymous.status == http.StatusOK {
+			w.violate(BrokenPromise, "the node of machine %d serves its metrics without a login", m.index)
+		}
+	}
 	sums := map[string]float64{}
 	for line := range strings.Lines(string(got.body)) {
 		end := strings.IndexAny(line, "{ ")
