@@ -34,7 +34,7 @@ func (f *exportTimes) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.since, "since", "", "start `TIME` of the events: 200d for that long ago, a date, RFC 3339 or Unix time")
 	flags.StringVar(&f.until, "until", "", "end `TIME`, exclusive")
-	flags.BoolVar(&f.allowGaps, "allow-gaps", false, "with --since or --until: only warn of times that no backup covers, and of damaged or cold files")
+	flags.BoolVar(&f.allowGaps, "allow-gaps", false, "with --since or --until: skip times that no backup covers, and damaged or cold files; the exit code is then 1")
 }
 
 func (f *exportTimes) given() bool { return f.since != "" || f.until != "" }
@@ -67,7 +67,8 @@ func (f *exportTimes) export(cmd *cobra.Command, repo *backup.Repository, id, pr
 	if start := backups.Coverage.Start(); f.since == "" && start < f.span.To {
 		f.span.From = start
 	}
-	o := archiveOptions(cmd, f.allowGaps)
+	var omissions archivecmd.Omissions
+	o := omissions.Options(loud, f.allowGaps)
 	var display *progressDisplay // starts after the plan is printed
 	if !outIsTerminal() {        // a bar would garble the lines
 		o.Progress = func(p backup.Progress) {
@@ -93,7 +94,7 @@ func (f *exportTimes) export(cmd *cobra.Command, repo *backup.Repository, id, pr
 	if literalStar {
 		noteLiteralStar(prefix, loud)
 	}
-	return nil
+	return omissions.Err()
 }
 
 // openArchive returns all backups of a location, or only the one with an id.

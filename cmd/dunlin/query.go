@@ -30,7 +30,8 @@ const queryHelp = `Search or count events with LogQL. Put the query in single qu
 
 A log query starts with a selector. The labels stream, type and detected_level select
 events; any other label selects lines that were pushed to Loki's API, for --tenant.
-The query prints the matches of the last hour, newest first.
+The query prints the matches of the last hour, newest first: on a terminal up to 100,
+and in a pipe or a file all of them.
 
 With --follow, the newest of those come oldest first, and then each new match, until
 Ctrl-C. If a node fails, another in --node continues without a gap or a repeat.
@@ -45,7 +46,8 @@ With --archive, the query searches a location's backups, and needs no cluster. A
 no backup covers is an error. --timeout then limits the whole search, and has no default.
 
 A query scans all events of its streams and times, so narrow both where you can. If it
-fails or is interrupted, the exit code is 1. A syntax error gives 2, and no match 0.`
+fails, is interrupted or skips a gap, the exit code is 1. A syntax error gives 2, and no
+match 0.`
 
 func newQueryCommand() *cobra.Command {
 	var nodes httpFlag
@@ -58,7 +60,7 @@ func newQueryCommand() *cobra.Command {
   dunlin query '{stream=~"shop/.*", type="ERROR"} | json | status >= 500' --r one
   dunlin query '{namespace="prod", app="cart"} |= "timeout"' --tenant shop --follow
   dunlin query 'sum by (type) (count_over_time({stream=~".+"}[1m]))' --since 1h --step 1m
-  dunlin query '{stream="orders"}' --since 2026-03-14 --limit 0 --order asc > orders.ndjson
+  dunlin query '{stream="orders"}' --since 2026-03-14 --order asc > orders.ndjson
   dunlin query --archive s3://backups/prod '{app="cart"} |= "order 1742"' --since 200d --until 190d`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -68,6 +70,9 @@ func newQueryCommand() *cobra.Command {
 			}
 			if err := backups.check(cmd.Flags().Changed); err != nil {
 				return err
+			}
+			if !cmd.Flags().Changed("limit") && outIsTerminal() {
+				f.limit = terminalLimit
 			}
 			o, err := f.options(query, cmd.Flags().Changed, time.Now())
 			if err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -23,7 +22,7 @@ type archiveFlags struct {
 func (f *archiveFlags) add(cmd *cobra.Command) {
 	f.store.add(cmd)
 	cmd.Flags().StringVar(&f.location, "archive", "", "search the backups in `LOCATION`, a directory or s3://bucket/path, and no cluster")
-	cmd.Flags().BoolVar(&f.allowGaps, "allow-gaps", false, "with --archive: only warn of times that no backup covers, and of damaged or cold files")
+	cmd.Flags().BoolVar(&f.allowGaps, "allow-gaps", false, "with --archive: skip times that no backup covers, and damaged or cold files; the exit code is then 1")
 }
 
 func (f *archiveFlags) check(given func(flag string) bool) error {
@@ -53,19 +52,15 @@ func (f *archiveFlags) search(r *queryRun, metric bool) error {
 	stop := showListing(r.cmd, repo)
 	backups, err := archive.Open(ctx, repo)
 	stop()
+	var omissions archivecmd.Omissions
 	if err == nil {
-		err = r.run(ctx, &archivecmd.Searcher{Archive: backups, Options: archiveOptions(r.cmd, f.allowGaps)}, metric)
+		err = r.run(ctx, &archivecmd.Searcher{Archive: backups, Options: omissions.Options(r.cmd.ErrOrStderr(), f.allowGaps)}, metric)
 	}
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return fmt.Errorf("the search has not finished within --timeout %s: the result is incomplete", units.FormatDuration(r.options.Timeout))
 	}
-	return err
-}
-
-func archiveOptions(cmd *cobra.Command, allowGaps bool) archive.Options {
-	return archive.Options{
-		Now: time.Now(), AllowGaps: allowGaps,
-		Planned: func(p archive.Plan) { archivecmd.PrintPlan(cmd.ErrOrStderr(), p) },
-		Skipped: func(skipped []archive.Skipped) { archivecmd.PrintSkipped(cmd.ErrOrStderr(), skipped) },
+	if err != nil {
+		return err
 	}
+	return omissions.Err()
 }

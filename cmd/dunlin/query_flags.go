@@ -18,6 +18,9 @@ import (
 // defaultQuerySpan is how far a query looks back without --since.
 const defaultQuerySpan = time.Hour
 
+// terminalLimit is how many events a terminal gets without --limit. A file or a pipe gets all.
+const terminalLimit = 100
+
 // queryFlags are the flags of dunlin query that say what to ask for.
 type queryFlags struct {
 	since, until string
@@ -43,7 +46,7 @@ func (f *queryFlags) add(cmd *cobra.Command) {
 	addAlias(cmd, &f.since, "since", "from", "start `TIME`")
 	addAlias(cmd, &f.until, "until", "to", "end `TIME`")
 	flags.DurationVar(&f.step, "step", 0, "time between the points of a metric query")
-	flags.IntVar(&f.limit, "limit", 100, "maximum number of events; 0 prints all")
+	flags.IntVar(&f.limit, "limit", 0, "maximum number of events; 0 prints all (default 100 on a terminal, and otherwise all)")
 	flags.StringVar(&f.order, "order", "desc", "desc for the newest events first, or asc")
 	flags.StringVar(&f.tenant, "tenant", "", "the `TENANT` whose pushed lines the query sees: their X-Scope-OrgID")
 	flags.BoolVarP(&f.follow, "follow", "f", false, "also print new matches as they are written")

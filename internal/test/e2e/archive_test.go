@@ -102,7 +102,9 @@ func TestArchiveLifeCycle(t *testing.T) {
 	prune(0, "Deleted the events", "--keep-events", "10d", "--yes")
 	u.expect(1, "gap from "+end.AddDate(0, 0, -20).Format(time.DateOnly), "query", "--archive", dir, `{type="sold"}`, "--since", end.AddDate(0, 0, -20).Format(time.DateOnly))
 	u.expect(1, "gap from", "backup", "export", dir, "--since", "20d")
-	u.expect(0, `{"order":9}`, "query", "--archive", dir, `{type="sold"}`, "--since", "20d", "--allow-gaps")
+	u.expect(1, `{"order":9}`, "query", "--archive", dir, `{type="sold"}`, "--since", "20d", "--allow-gaps")
+	u.expect(1, `{"order":9}`, "backup", "export", dir, "--since", "20d", "--allow-gaps")
+	u.expect(0, `"sold"`, "query", "--archive", dir, `{type="sold"}`, "--since", "9d", "--allow-gaps")
 	prune(0, "Removed 1 backup, kept 1", "--keep-events", "0", "--yes")
 }
 
@@ -150,7 +152,9 @@ func (r *releaseCluster) checkReleaseArchive(restored *node) {
 	if knowsArchives := r.archive != nil; (knowsArchives && err != nil) || (!knowsArchives && !refused) {
 		r.t.Errorf("the release prunes an archive: %v: %s", err, out)
 	}
-	if got := resultOf(r.t, append(search, "--archive", r.features.backup, "--allow-gaps")...); got != want || got == "" {
+	// The times before the first backup may be a gap, for which the exit code is 1.
+	got, _ := exec.Command(binary, append(search, "--archive", r.features.backup, "--allow-gaps")...).Output()
+	if string(got) != want || len(got) == 0 {
 		r.t.Errorf("a search of the release's backups prints %d bytes, and one of the restored cluster %d", len(got), len(want))
 	}
 }
