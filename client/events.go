@@ -23,6 +23,9 @@ type Event struct {
 	Seq    *uint64         `json:"seq,omitempty"` // place among events of the same time, such as an offset; needs Key
 	Type   string          `json:"type,omitempty"`
 	Data   json.RawMessage `json:"data"`
+	// Expires is when the event's TTL ends, in RFC 3339; empty: it has none. Reads set it, but tails and
+	// queries do not. To append it, a user needs the permission to write.
+	Expires string `json:"expires,omitempty"`
 }
 
 // streamPath makes the path of a stream's resource; the name goes into the query,
@@ -142,7 +145,7 @@ func checkData(data []byte) error {
 func encodeEvent(dst []byte, ev *Event) []byte {
 	dst = append(dst, '{')
 	for _, f := range [...]struct{ name, value string }{
-		{"stream", ev.Stream}, {"id", ev.ID}, {"time", ev.Time}, {"key", ev.Key}, {"type", ev.Type},
+		{"stream", ev.Stream}, {"id", ev.ID}, {"time", ev.Time}, {"key", ev.Key}, {"expires", ev.Expires}, {"type", ev.Type},
 	} {
 		if f.value != "" {
 			dst = append(event.AppendString(append(append(append(dst, '"'), f.name...), `":`...), []byte(f.value)), ',')

@@ -13,6 +13,8 @@ type Event struct {
 	Type   []byte
 	Data   []byte // raw JSON; nil: not given
 
+	Expires time.Time // when the event's TTL ends; zero: it has none
+
 	HasStream, HasID, HasTime, HasKey, HasSeq, HasType bool
 }
 

@@ -15,7 +15,7 @@ import (
 const depthMax = 512
 
 // Scan reads one event: a JSON object with the fields id, time, key, seq, type,
-// data and stream, none twice and no other. The error is a *FieldError. Exactly the
+// expires, data and stream, none twice and no other. The error is a *FieldError. Exactly the
 // valid JSON (in UTF-8, nested no deeper than 512) that has these fields is
 // accepted; which of them must be there, and go together, is for the caller.
 // A field other than data that is null is not given.
@@ -129,6 +129,8 @@ func (s *scanner) field(ev *Event, times *timeparse.Parser) error {
 		return s.text1("type", &ev.Type, &ev.HasType)
 	case "stream":
 		return s.text1("stream", &ev.Stream, &ev.HasStream)
+	case "expires":
+		return s.expires(ev)
 	case "line":
 		return s.annotation("line", &s.hasLine)
 	case "__error__":
@@ -160,6 +162,8 @@ func (ev *Event) lacks(name []byte) bool {
 		return !ev.HasType
 	case "stream":
 		return !ev.HasStream
+	case "expires":
+		return ev.Expires.IsZero()
 	}
 	return false
 }

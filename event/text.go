@@ -1,6 +1,7 @@
 package event
 
 import (
+	"time"
 	"unicode/utf16"
 	"unicode/utf8"
 )
@@ -73,32 +74,11 @@ func AppendString(dst, s []byte) []byte {
 // AppendJSON appends an event as answers show it: id, time, type if it has one,
 // and data. The stream comes first if stream is not nil.
 func AppendJSON(dst, stream []byte, id ID, typ, data []byte) []byte {
-	dst = append(dst, '{')
-	if stream != nil {
-		dst = AppendString(append(dst, `"stream":`...), stream)
-		dst = append(dst, ',')
-	}
-	dst = append(id.AppendText(append(dst, `"id":"`...)), `","time":"`...)
-	dst = append(AppendTime(dst, id.Time()), '"')
-	if len(typ) > 0 {
-		dst = AppendString(append(dst, `,"type":`...), typ)
-	}
-	if len(data) == 0 {
-		data = []byte("null")
-	}
-	dst = append(append(dst, `,"data":`...), data...)
-	return append(dst, '}')
+	return AppendExpiringJSON(dst, stream, id, time.Time{}, typ, data)
 }
 
 // AppendLine appends an event as a line of NDJSON. It is AppendJSON's text but for
 // line breaks between the tokens of data, which become spaces.
 func AppendLine(dst, stream []byte, id ID, typ, data []byte) []byte {
-	from := len(dst)
-	dst = AppendJSON(dst, stream, id, typ, data)
-	for i, b := range dst[from:] {
-		if b == '\n' || b == '\r' { // strings have none: they write them as escapes
-			dst[from+i] = ' '
-		}
-	}
-	return append(dst, '\n')
+	return AppendExpiringLine(dst, stream, id, time.Time{}, typ, data)
 }

@@ -55,6 +55,9 @@ func (a *API) postStreamEvents(w *answer, r *http.Request) error {
 	if ev.HasStream && string(ev.Stream) != string(q.stream) {
 		return &event.FieldError{Field: "stream", Reason: "does not match the stream in the URL"}
 	}
+	if err := rows.CheckExpiry(&ev, q.stream, w.restrictedOn); err != nil {
+		return err
+	}
 	mayDouble := lines.Identify(&ev, 1, body)
 	if mayDouble && key != "" {
 		w.warn(keyNeedsTime)
@@ -65,7 +68,7 @@ func (a *API) postStreamEvents(w *answer, r *http.Request) error {
 	}
 	out, err := a.write(r.Context(), w, opts, func(wr *coordinator.Write, m *rows.Maker) error {
 		m.Restricted = rows.ChoosesID(&ev) && w.restrictedOn(q.stream)
-		_, err := m.Append(wr, q.stream, id, ev.Type, ev.Data)
+		_, err := m.AppendUntil(wr, ev.Expires, q.stream, id, ev.Type, ev.Data)
 		return err
 	})
 	if err != nil {

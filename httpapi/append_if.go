@@ -47,6 +47,7 @@ type newEvent struct {
 	keyed     event.ID // takes the place of id; zero unless the request has a key and the event only a time
 	hash      uint32   // of the key and the event's text; part of keyed
 	typ, data []byte
+	expires   time.Time
 }
 
 // ownID is the id that the event is to be stored with, or zero.
@@ -175,11 +176,14 @@ func (c *conditionalAppend) addEvent(text []byte) error {
 	if ev.HasStream && !bytes.Equal(ev.Stream, c.stream) {
 		return &event.FieldError{Field: "stream", Reason: "does not match the stream in the URL"}
 	}
+	if err := rows.CheckExpiry(&ev, c.stream, func([]byte) bool { return c.restricted }); err != nil {
+		return err
+	}
 	id, err := limits.Identify(&ev, c.api.env.Physical(), c.api.env.IDs)
 	if err != nil {
 		return err
 	}
-	added := newEvent{id: id, typ: ev.Type, data: ev.Data}
+	added := newEvent{id: id, typ: ev.Type, data: ev.Data, expires: ev.Expires}
 	switch {
 	case ev.HasID, ev.HasKey:
 	case !ev.HasTime:
@@ -218,7 +222,7 @@ func (c *conditionalAppend) decide(current *coordinator.ReadResult, wr *coordina
 	}
 	m := rows.Maker{Restricted: c.restricted}
 	for i, ev := range c.events {
-		if _, err := m.Append(wr, c.stream, ids[i], ev.typ, ev.data); err != nil {
+		if _, err := m.AppendUntil(wr, ev.expires, c.stream, ids[i], ev.typ, ev.data); err != nil {
 			return nil, err
 		}
 	}

@@ -121,9 +121,19 @@ func (a *API) readBinaryEvent(w *answer, r *http.Request) (ingest.Record, error)
 // binaryEvent makes the JSON form of a CloudEvent from its headers and its body. The body is in data
 // if it is one JSON value or UTF-8 text, and its media type says so or is missing; else it is in data_base64.
 func binaryEvent(h http.Header, body []byte, limit int) ingest.Record {
-	head, repaired := binaryAttributes(h)
+	sent := binaryAttributes(h)
+	head, hasInvalidBytes := loosejson.ReplaceInvalid(sent)
+	record := withBody(head, h, body, limit)
+	if hasInvalidBytes {
+		return ingest.Record{Text: slices.Concat(sent, record.Text[len(head):]), Repaired: true}
+	}
+	return record
+}
+
+// withBody adds the body to the attributes of a CloudEvent.
+func withBody(head []byte, h http.Header, body []byte, limit int) ingest.Record {
 	with := func(member string, value []byte) ingest.Record {
-		return ingest.Record{Text: slices.Concat(head, []byte(member), value, []byte("}")), Repaired: repaired}
+		return ingest.Record{Text: slices.Concat(head, []byte(member), value, []byte("}"))}
 	}
 	if len(body) == 0 {
 		return with("", nil)
@@ -179,15 +189,13 @@ func isUTF8(h http.Header, body []byte) bool {
 }
 
 // binaryAttributes returns the attributes in a request's headers, as an object that is not closed yet.
-func binaryAttributes(h http.Header) (object []byte, repaired bool) {
-	object = []byte{'{'}
+func binaryAttributes(h http.Header) []byte {
+	object := []byte{'{'}
 	add := func(name, value string) {
 		if len(object) > 1 {
 			object = append(object, ',')
 		}
-		text, changed := loosejson.ValidUTF8([]byte(value))
-		repaired = repaired || changed
-		object = event.AppendString(append(event.AppendString(object, []byte(name)), ':'), text)
+		object = event.AppendString(append(event.AppendString(object, []byte(name)), ':'), []byte(value))
 	}
 	var names []string
 	for name := range h {
@@ -202,7 +210,7 @@ func binaryAttributes(h http.Header) (object []byte, repaired bool) {
 	if media := h.Get("Content-Type"); media != "" {
 		add("datacontenttype", media)
 	}
-	return object, repaired
+	return object
 }
 
 // attributeValue decodes a header's value as the HTTP binding says: quotes first, then percent signs.

@@ -56,7 +56,7 @@ func TestBrokenLinesAreRefusedWhole(t *testing.T) {
 func TestBadValuesCostNoEvent(t *testing.T) {
 	f := start(t, newFakeStore(t), nil)
 	const sent = "[\"Gr\xfc\xdfe\",\"a\tb\x1b[0m\rc\",NaN,-Infinity]"
-	const stored = "[\"Gr\uFFFD\uFFFDe\",\"a\\tb\\u001b[0m\\rc\",\"NaN\",\"-Infinity\"]"
+	const stored = "[\"Gr\\\\xFC\\\\xDFe\",\"a\\tb\\u001b[0m\\rc\",\"NaN\",\"-Infinity\"]"
 	if v := f.want(f.do("POST /v1/ingest?stream=ingest", `{"v":`+sent+`}`), 200); v["repaired"] != 1.0 {
 		t.Errorf("%v", v)
 	}

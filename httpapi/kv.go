@@ -7,7 +7,6 @@ import (
 	"mime"
 	"net/http"
 	"strconv"
-	"time"
 
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/httpapi/problem"
@@ -16,9 +15,6 @@ import (
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 )
-
-// ttlMax is the longest time to live, as in Cassandra: 20 years.
-const ttlMax = 20 * 365 * 24 * time.Hour
 
 // contentTypeMax bounds the Content-Type that is kept with a value.
 const contentTypeMax = 256
@@ -66,7 +62,7 @@ func (a *API) putValue(w *answer, r *http.Request) error {
 
 // readValue reads the key and the body of a PUT.
 func (a *API) readValue(w *answer, r *http.Request, q *request) (partition []byte, _ valueRow, _ error) {
-	ttl, err := q.duration("ttl", ttlMax)
+	ttl, err := q.duration("ttl", rows.TTLMax)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -709,8 +709,9 @@ paths:
         Accepts JSON objects in any layout: concatenated, one per line, or in arrays. `Content-Type` is ignored. Each object becomes the `data`
         of one event. The parameters name the fields that hold its stream, time, type and key; `a.b` is the field of that name, or `b` inside `a`.
 
-        A line that is not JSON is refused as a whole, and does not affect other lines. Invalid UTF-8 becomes U+FFFD, raw control characters and
-        unknown escapes are escaped, and `NaN` and infinities become strings. Such events are stored, and counted in `repaired`.
+        A line that is not JSON is refused as a whole, and does not affect other lines. A byte that is not UTF-8 becomes text such as `\xFC`,
+        or U+FFFD in a stream's name. Raw control characters and unknown escapes are escaped,
+        and `NaN` and infinities become strings. Such events are stored, and counted in `repaired`.
 
         - 200: the whole body was read, and every object was stored or refused. Refused records are kept with the reason in the stream `dunlin/refused`
           for a week: up to 8 KiB of each malformed or oversized record, and 100 MiB per node per day. `cut` and `not_kept` count records beyond these limits.
@@ -842,8 +843,9 @@ paths:
         `namespace`, `k8s_namespace_name` and `job`, or `-`. An event's type is the detected level. Its `data` is the line, or `[line, metadata]`.
         A request may have up to 64 MiB, after decompression. JSON or snappy is detected from the content, and either may also be in gzip or zstd.
 
-        A label or metadata with an empty value is left out. In a name, `_` replaces each character that a query cannot spell, and U+FFFD replaces invalid
-        UTF-8 anywhere. A repeated name of metadata becomes `NAME_2`. A missing `service_name` is derived from the other labels.
+        A label or metadata with an empty value is left out. In a name, `_` replaces each character that a query cannot spell.
+        A byte that is not UTF-8 becomes text such as `\xFC`. In a label it becomes U+FFFD, and each line gets the metadata `NAME_original` with that text.
+        A repeated name of metadata becomes `NAME_2`. A missing `service_name` is derived from the other labels.
         If the name would exceed `limits.key_bytes`, the longest labels move into each line's metadata, and the label `__overflow__` lists them. Selectors still find them.
 
         A line is identified by its stream, time, text, metadata and position among the request's lines of that stream and nanosecond. So a retry stores
@@ -2036,6 +2038,12 @@ components:
             orders events with the same time, for example a Kafka offset. Only the low 32 bits count. It requires `key`, and becomes part of the id.
             Without it, keyed events with the same time have no defined order. It leaves 26 bits of the id for the key (more if it is below 2^27),
             so omit it if untrusted users choose keys: they could find a collision that overwrites someone else's event.
+        expires:
+          type: [string, "null"]
+          format: date-time
+          description: |
+            when the event is deleted, cut to seconds, and at most 20 years ahead. It needs the permission `--write`.
+            An event whose time has passed is stored for up to a second.
         type: {type: [string, "null"], description: null means no type}
         data: {description: any JSON value; stored byte for byte}
         stream: {anyOf: [{$ref: "#/components/schemas/Name"}, {type: "null"}]}
@@ -2045,6 +2053,7 @@ components:
       properties:
         id: {type: string, format: uuid}
         time: {type: string, format: date-time}
+        expires: {type: string, format: date-time, description: "when the event's TTL ends, if it has one. Tails and queries leave it out"}
         type: {type: string}
         data: {}
     ReadResult:

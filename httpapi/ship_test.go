@@ -149,7 +149,7 @@ func TestRefused(t *testing.T) {
 	}
 	got := f.refusals()
 	if len(got) != 12 || string(got[0].Event) != `{"s":"a","t":"noon","x":[1]}` || !strings.Contains(got[0].Reason, "t is no time") || got[0].Sender != "web-1" || got[0].Type != "bad-input" ||
-		got[1].Text != "plain text\x00\uFFFD" || string(got[1].Raw) != "plain text\x00\xff" {
+		got[1].Text != "plain text\x00\\xFF" || string(got[1].Raw) != "plain text\x00\xff" {
 		t.Errorf("%d: %+v", len(got), got)
 	}
 	for _, r := range got {

@@ -183,7 +183,7 @@ func AppendEvent(dst []byte, t *schema.TableView, row *coordinator.Row) ([]byte,
 	if err != nil {
 		return dst, err
 	}
-	return event.AppendJSON(dst, nil, id, Cell(&row.Row, schema.EventsType), Cell(&row.Row, schema.EventsData)), nil
+	return event.AppendExpiringJSON(dst, nil, id, Expires(&row.Row), Cell(&row.Row, schema.EventsType), Cell(&row.Row, schema.EventsData)), nil
 }
 
 // AppendEventLine appends a row as a line of NDJSON, with its stream unless that is nil.
@@ -192,5 +192,5 @@ func AppendEventLine(dst, stream []byte, t *schema.TableView, row *coordinator.R
 	if err != nil {
 		return dst, err
 	}
-	return event.AppendLine(dst, stream, id, Cell(&row.Row, schema.EventsType), Cell(&row.Row, schema.EventsData)), nil
+	return event.AppendExpiringLine(dst, stream, id, Expires(&row.Row), Cell(&row.Row, schema.EventsType), Cell(&row.Row, schema.EventsData)), nil
 }

@@ -69,8 +69,11 @@ func (m *Mapping) Event(text []byte, ev *event.Event) (mayDouble bool, err error
 func (m *Mapping) Read(text []byte, ev *event.Event) (Notes, error) {
 	var notes Notes
 	*ev = event.Event{Data: text}
+	var repaired []byte
+	hasInvalidBytes := false
 	if err := event.Pick(text, m.names, m.found); err != nil {
-		ev.Data, notes.Repaired = loosejson.Repair(nil, text)
+		repaired, notes.Repaired = loosejson.Repair(nil, text)
+		ev.Data, hasInvalidBytes = loosejson.ReplaceInvalid(repaired)
 		if !notes.Repaired || event.Pick(ev.Data, m.names, m.found) != nil {
 			return Notes{}, err // its offset is in the text that was sent
 		}
@@ -81,7 +84,22 @@ func (m *Mapping) Read(text []byte, ev *event.Event) (Notes, error) {
 	notes.TimeMissing = m.fields.Time != "" && !ev.HasTime
 	notes.TypeMissing = m.fields.Type != "" && len(ev.Type) == 0
 	notes.MayDouble = len(m.fields.Key) > 0 && !m.identify(ev, text, notes.Repaired)
+	if hasInvalidBytes {
+		m.KeepBytes(repaired, ev)
+	}
 	return notes, nil
+}
+
+// KeepBytes takes an event that was read from loosejson.ReplaceInvalid(text), and puts the invalid bytes
+// back into its data and type, as escapes. Its stream and key stay.
+func (m *Mapping) KeepBytes(text []byte, ev *event.Event) {
+	ev.Data = loosejson.EscapeInvalidJSON(text)
+	if len(ev.Type) == 0 || event.Pick(ev.Data, m.names, m.found) != nil {
+		return
+	}
+	if typ, err := event.Plain(m.found[len(m.found)-1]); err == nil {
+		ev.Type = typ
+	}
 }
 
 // readFields sets the stream, the time and the type from what was found.

@@ -58,12 +58,18 @@ func (f *conditionFlags) condition(cmd *cobra.Command, level string) (*client.Co
 }
 
 // appendIf appends all events of a source in one conditional write.
-func (f *loadFlags) appendIf(cmd *cobra.Command, c *client.Client, stream string, source *eventfile.Source, condition client.Condition) error {
+func (f *loadFlags) appendIf(cmd *cobra.Command, c *client.Client, o eventfile.Options, source *eventfile.Source, condition client.Condition) error {
 	events, err := readAllEvents(source)
+	if _, whole := errors.AsType[*eventfile.UnreadableError](err); whole {
+		return err
+	}
+	if err == nil {
+		err = checkLastLine(source.Counts(), o)
+	}
 	if err != nil {
 		return fmt.Errorf("nothing was stored: %w", err)
 	}
-	appended, err := c.AppendIf(cmd.Context(), stream, events, condition)
+	appended, err := c.AppendIf(cmd.Context(), o.Stream, events, condition)
 	if err != nil {
 		return err
 	}

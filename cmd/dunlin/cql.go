@@ -64,6 +64,9 @@ set, and whenever the password leaves this machine.`,
 		if err != nil {
 			return err
 		}
+		if len(script) == 0 && !f.Changed("file") {
+			return errors.New("nothing was run: standard input is empty. Give -e or -f, or -f - to accept empty input")
+		}
 		return s.Run(cmd.Context(), string(script))
 	}
 	return cmd

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
@@ -37,7 +38,8 @@ The output has every event that was acknowledged at a quorum before the export b
 and the command ends even while clients keep appending. If a range cannot be read at
 the level --r, the exit code is 1. Loading the output twice adds no duplicates.
 
-Write timestamps and TTLs are not exported: "dunlin backup create" keeps those.
+An event with a TTL has the field "expires", and keeps its TTL when it is loaded.
+Write timestamps are not exported: "dunlin backup create" keeps those.
 "dunlin backup export" writes the same lines from a backup.`,
 		Example: `  dunlin event export 'harbour/*' > harbour.ndjson
   dunlin event export --since 2026-01-01 | zstd > events.ndjson.zst
@@ -203,7 +205,13 @@ func (e *liveExport) writePage(stream string, page client.Page) error {
 		if err != nil {
 			return fmt.Errorf("an event's id %w", err)
 		}
-		if _, err := e.out.Write(event.AppendLine(e.out.AvailableBuffer(), []byte(stream), id, []byte(ev.Type), ev.Data)); err != nil {
+		var expires time.Time
+		if ev.Expires != "" {
+			if expires, err = time.Parse(time.RFC3339, ev.Expires); err != nil {
+				return fmt.Errorf("an event's expiry: %w", err)
+			}
+		}
+		if _, err := e.out.Write(event.AppendExpiringLine(e.out.AvailableBuffer(), []byte(stream), id, expires, []byte(ev.Type), ev.Data)); err != nil {
 			return err
 		}
 	}

@@ -20,8 +20,9 @@ import (
 
 const inputHelp = `The input may be UTF-8 or UTF-16, and compressed with gzip or zstd. A line is refused
 if it is not a valid event, or if it has the id of an earlier line but different
-content. The other lines are stored, and the exit code is 1. Invalid bytes, and values
-such as NaN, are replaced and counted. NUL bytes before a line are skipped and counted.
+content. The other lines are stored, and the exit code is 1. A byte that is not UTF-8 is
+stored as text such as \xFC, and a value such as NaN as a string. Both are counted. NUL bytes
+before a line, and events whose "expires" has passed, are skipped and counted.
 
 Times without a year stay in their order, and end by the file's last change; --year
 overrules that. The order of day and month is learned from the other dates. A pipe is
@@ -50,15 +51,16 @@ func (f *loadFlags) add(cmd *cobra.Command) {
 
 func newEventAppend() *cobra.Command {
 	var flags loadFlags
+	var own appendFlags
 	var o eventfile.Options
 	cmd := &cobra.Command{
 		Use:   "append STREAM [FILE|-]",
 		Short: "Append events to a stream, from a file or standard input",
 		Long: `Append events to a stream, from a file or standard input. Each is stored as it
-arrives. --format describes the input:
+arrives. Without FILE or -, empty input is an error. --format describes the input:
 
-  ndjson   events such as {"data":…}, with optional type, time, id, key and seq:
-           one per line, indented, or in an array
+  ndjson   events such as {"data":…}, with optional type, time, id, key, seq and
+           expires: one per line, indented, or in an array
   json     the same, but data is stored without whitespace
   lines    plain text: each line becomes the data of an event
 
@@ -70,6 +72,10 @@ gets the time of the line before.
 With --key line, each event's id is derived from its time, line number and content. The
 file can then be appended again, also after it has grown, without doubling its lines.
 
+If a file of text has changed in the last 10 minutes, a last line without a line end may be
+half written. It is not stored, and the exit code is 1. Without --key, no line is stored.
+--final stores that line, and --growing leaves it out with exit code 0.
+
 ` + inputHelp + `
 
 With --if-match or --if-none-match the input is read to its end, and appended whole or
@@ -77,15 +83,19 @@ not at all. The output has the stream's new version, which is the id of its last
 ` + conditionHelp,
 		Example: `  echo '{"type":"login","data":{"user":"ada"}}' | dunlin event append sessions
   tail -f /var/log/syslog | dunlin event append syslog - --format lines --type line
-  dunlin event append web access.log --format lines --time-format auto --tz Europe/Berlin --key line
+  dunlin event append web access.log --format lines --time-format auto --tz Europe/Berlin --key line --growing
   dunlin event append orders orders.ndjson --w all
   echo '{"type":"opened","data":{}}' | dunlin event append account/7 --if-none-match`,
-		Args: cobra.RangeArgs(1, 2),
+		Args: checkAppendArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			o.Stream = args[0]
-			return flags.load(cmd, args[1:], o)
+			input, err := own.resolve(cmd, args, &o)
+			if err != nil {
+				return &usageError{err}
+			}
+			return flags.load(cmd, input, o)
 		},
 	}
+	own.add(cmd)
 	flags.add(cmd)
 	flags.conditions.addMatch(cmd, "append only if the stream's last event has this `ID`; * is any")
 	flags.conditions.addNoneMatch(cmd, "append only if the stream has no events")
@@ -157,7 +167,7 @@ func (f *loadFlags) load(cmd *cobra.Command, args []string, o eventfile.Options)
 		return &usageError{err}
 	}
 	if condition != nil {
-		if err := f.appendIf(cmd, c, o.Stream, source, *condition); err != nil {
+		if err := f.appendIf(cmd, c, o, source, *condition); err != nil {
 			return wrap("event append", err)
 		}
 		f.remark(cmd.ErrOrStderr(), o.Format, source)
@@ -171,12 +181,19 @@ func (f *loadFlags) load(cmd *cobra.Command, args []string, o eventfile.Options)
 	if p, ok := errors.AsType[*client.Problem](err); ok && p.Denied() {
 		err = fmt.Errorf("the rest is not stored: %w", err)
 	}
-	if result.Accepted > 0 || source.Counts().Wrapper != "" {
+	return f.report(cmd, source, o, result, err)
+}
+
+// report says what became of the input. err is why the load has ended early, if it has.
+func (f *loadFlags) report(cmd *cobra.Command, source *eventfile.Source, o eventfile.Options, result client.LoadResult, err error) error {
+	counts := source.Counts()
+	if result.Accepted+counts.Expired+counts.HeldBack > 0 || counts.Wrapper != "" {
 		f.remark(cmd.ErrOrStderr(), o.Format, source)
 	}
 	if result.Failed > 0 && err == nil {
 		err = fmt.Errorf("%s refused", text.Count(result.Failed, "line was", "lines were"))
 	}
+	err = errors.Join(err, checkLastLine(counts, o))
 	if err != nil && result.Accepted > 0 && o.Key == "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), "note: this input would be stored twice if it were sent again, apart from events with an id or a key. "+
 			"Send only what is missing. A command that has --key line from its first run can be repeated")
@@ -184,7 +201,15 @@ func (f *loadFlags) load(cmd *cobra.Command, args []string, o eventfile.Options)
 	if err != nil && result.Accepted > 0 && o.Key != "" {
 		fmt.Fprintf(cmd.ErrOrStderr(), "note: with --key %s, you can run the command again, and no line is stored twice\n", text.Plain(o.Key))
 	}
-	return errors.Join(printLoaded(cmd, result, source.Counts(), f.output), err)
+	return errors.Join(printLoaded(cmd, result, counts, f.output), err)
+}
+
+// checkLastLine fails a run that has left out a last line, unless the user has asked for that.
+func checkLastLine(counts eventfile.Counts, o eventfile.Options) error {
+	if counts.HeldBack == 0 || o.Ending == eventfile.Growing {
+		return nil
+	}
+	return fmt.Errorf("line %d is not stored, because the file has just changed, and that line has no line end. %s", counts.HeldBack, eventfile.EndingAdvice)
 }
 
 // readOptions adds what the flags say of the input's encoding and times.
@@ -260,9 +285,11 @@ func printLoaded(cmd *cobra.Command, result client.LoadResult, counts eventfile.
 		Repaired  int       `json:"repaired,omitempty"`
 		Repeated  int       `json:"repeated,omitempty"`
 		Unchecked int       `json:"unchecked,omitempty"`
+		Expired   int       `json:"expired,omitempty"`
+		HeldBack  int       `json:"held_back_line,omitempty"`
 		Zeros     int64     `json:"skipped_nul_bytes,omitempty"`
 		Errors    []refused `json:"errors"`
-	}{result.Accepted, result.Failed, counts.Repaired, counts.Repeated, counts.Unchecked, counts.Zeros, []refused{}}
+	}{result.Accepted, result.Failed, counts.Repaired, counts.Repeated, counts.Unchecked, counts.Expired, counts.HeldBack, counts.Zeros, []refused{}}
 	for _, e := range result.Errors {
 		report.Errors = append(report.Errors, refused{e.Line, e.Problem.Detail})
 	}
@@ -290,7 +317,7 @@ func printLoaded(cmd *cobra.Command, result client.LoadResult, counts eventfile.
 
 func warnOfRepairs(loud io.Writer, counts eventfile.Counts) {
 	if counts.Repaired > 0 {
-		fmt.Fprintf(loud, "warning: %s invalid bytes or values replaced, first line %d. If the input is not UTF-8, "+
+		fmt.Fprintf(loud, "warning: %s invalid bytes or values, first line %d. They are stored as text, such as \\xFC or \"NaN\". If the input is not UTF-8, "+
 			"name its encoding, such as --encoding windows-1252\n", text.Count(counts.Repaired, "line had", "lines had"), counts.FirstRepaired)
 	}
 }

@@ -376,10 +376,23 @@ func (b *bulk) prepare(r Record, l *line) (stream []byte, err error) {
 	if r.Event != nil {
 		return r.Event.Stream, b.adopt(r.Event, l)
 	}
-	if stream, err = b.parse(r.Text, l); err != nil {
+	text, hasInvalidBytes := r.Text, false
+	if r.Repaired {
+		text, hasInvalidBytes = loosejson.ReplaceInvalid(r.Text)
+	}
+	if stream, err = b.parse(text, l); err != nil {
 		return nil, err
 	}
-	return stream, b.identify(stream, r.Text, l)
+	if hasInvalidBytes {
+		err = b.keepBytes(r.Text)
+	}
+	if err == nil {
+		err = rows.CheckExpiry(&b.event, stream, b.request.Restricted)
+	}
+	if err != nil {
+		return stream, err
+	}
+	return stream, b.identify(stream, text, l)
 }
 
 // adopt checks an event that the handler has made. The error is the line's.
@@ -451,7 +464,7 @@ func (b *bulk) add(stream []byte, l *line) error {
 	if !b.openWrite() {
 		return nil // the line shares why
 	}
-	row, err := b.maker.Append(b.open.write, stream, l.id, b.event.Type, b.event.Data)
+	row, err := b.maker.AppendUntil(b.open.write, b.event.Expires, stream, l.id, b.event.Type, b.event.Data)
 	if err != nil {
 		return err // l.row stays noRow: the write has no result for this line
 	}

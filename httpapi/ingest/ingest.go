@@ -147,7 +147,7 @@ type watcher interface {
 type Record struct {
 	Text     []byte
 	Size     int   // bytes that were sent, if Text is only their beginning; else 0
-	Repaired bool  // a value had to be changed to make Text
+	Repaired bool  // a value had to be changed to make Text, or a string in Text has bytes that are not UTF-8
 	Err      error // why it is no event, if that is known
 	// Event is the event, if the handler has made it already. Text is then its data. The handler
 	// must give different events of a request different ids. With Err, it is what the refusal shows.

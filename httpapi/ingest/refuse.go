@@ -122,8 +122,7 @@ func showEvent(ev *event.Event) []byte {
 }
 
 func appendText(dst, text []byte) []byte {
-	text, _ = loosejson.ValidUTF8(text)
-	return event.AppendString(dst, text)
+	return event.AppendString(dst, loosejson.EscapeInvalid(text))
 }
 
 // trimPartialRune removes the character that a cut has gone through.

@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
 )
@@ -214,7 +213,7 @@ type nameBuffer [32]byte
 // fold returns a name without quotes, underscores and capitals, so that resourceLogs and
 // resource_logs are one.
 func (b *nameBuffer) fold(quoted []byte) []byte {
-	name, _ := event.Plain(quoted) // a name that cannot be read is unknown
+	name, _ := plainText(quoted) // a name that cannot be read is unknown
 	folded := b[:0]
 	for _, c := range name {
 		if c >= 'A' && c <= 'Z' {
@@ -290,7 +289,7 @@ func traceID(value []byte, size int) ([]byte, bool) {
 	if value[0] != '"' {
 		return nil, false
 	}
-	text, _ := event.Plain(value) // nothing, if it cannot be read
+	text, _ := plainText(value) // nothing, if it cannot be read
 	if id, err := hex.AppendDecode(nil, text); err == nil && len(id) > 0 {
 		return hexJSON(id), true
 	}

@@ -4,14 +4,25 @@ import (
 	"bytes"
 	"strconv"
 
+	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
 )
 
-// repair returns a value that passed loosejson.Check as strict JSON.
+// repair returns a value that passed loosejson.Check as strict JSON, apart from its invalid bytes.
 func (v *values) repair(value []byte) []byte {
 	value, changed := loosejson.Repair(nil, value)
 	v.repaired = v.repaired || changed
 	return value
+}
+
+// plainText is event.Plain for a value that may have invalid bytes. It is for values that are not stored.
+func plainText(value []byte) ([]byte, error) {
+	text, err := event.Plain(value)
+	if err == nil {
+		return text, nil
+	}
+	value, _ = loosejson.ReplaceInvalid(value)
+	return event.Plain(value)
 }
 
 // appendPairs appends attributes as an object. They should be an array of KeyValue, and may be an

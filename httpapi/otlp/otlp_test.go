@@ -141,7 +141,7 @@ func TestJSON(t *testing.T) {
 // TestJSONOfOtherEncodings: a text that is no UTF-8 takes no records with it.
 func TestJSONOfOtherEncodings(t *testing.T) {
 	const body = `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"gr` + "\xfc\xdf" + `e"}},{"body":{"stringValue":"next"}}]}]}]}`
-	if got := read(t, strings.NewReader(body), true); !strings.Contains(got, "\"body\":\"gr\uFFFD\uFFFDe\"") || !strings.Contains(got, `"body":"next"`) {
+	if got := read(t, strings.NewReader(body), true); !strings.Contains(got, `"body":"gr\\xFC\\xDFe"`) || !strings.Contains(got, `"body":"next"`) {
 		t.Errorf("%q", got)
 	}
 }
@@ -196,7 +196,7 @@ func TestHostileRecords(t *testing.T) {
 	inside := protowire.AppendBytes(protowire.AppendTag(nil, 2, protowire.BytesType), scope)
 	all := protowire.AppendBytes(protowire.AppendTag(nil, 1, protowire.BytesType), inside)
 	lines := strings.Split(read(t, bytes.NewReader(all), false), "\n")
-	if len(lines) != 5 || !strings.Contains(lines[0], "nested deeper") || !strings.Contains(lines[1], "cannot be read") || !strings.Contains(lines[2], "\uFFFD") || !strings.Contains(lines[3], `"body":"a"`) {
+	if len(lines) != 5 || !strings.Contains(lines[0], "nested deeper") || !strings.Contains(lines[1], "cannot be read") || !strings.Contains(lines[2], `\\xFF\\xFE`) || !strings.Contains(lines[3], `"body":"a"`) {
 		t.Errorf("%.500q", lines)
 	}
 }

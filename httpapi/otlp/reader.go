@@ -8,6 +8,7 @@ import (
 
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
 )
 
 // Limits bound what a request may be.
@@ -67,7 +68,7 @@ func (r *reader) fill() error {
 }
 
 func (r *reader) line(record ingest.Record) []byte {
-	text := bytes.ReplaceAll(record.Text, []byte("\n"), []byte(" "))
+	text := bytes.ReplaceAll(loosejson.EscapeInvalidJSON(record.Text), []byte("\n"), []byte(" "))
 	switch {
 	case record.Size > 0: // the line stays as long as it must be to be refused for that
 		text = append(text, bytes.Repeat([]byte(" "), max(r.limits.EventBytes+1-len(text), 0))...)

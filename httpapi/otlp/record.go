@@ -8,6 +8,7 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
 	"github.com/dunlindb/dunlin/rows"
 )
 
@@ -28,7 +29,7 @@ type origin struct {
 const originBytes = 64 << 10
 
 func (o *origin) setResource(resource []byte, repaired bool) {
-	o.service = serviceOf(resource)
+	o.service = serviceOf(replaced(resource, repaired))
 	o.resource, o.resourceRepaired = limitOrigin(resource, repaired)
 }
 
@@ -37,10 +38,18 @@ func (o *origin) setScope(scope []byte, repaired bool) {
 }
 
 func limitOrigin(value []byte, repaired bool) ([]byte, bool) {
-	if len(value) > originBytes {
+	if len(replaced(value, repaired)) > originBytes {
 		return []byte(`"(more than 64 KiB)"`), true
 	}
 	return value, repaired
+}
+
+// replaced returns the form of a value from which streams and ids are derived.
+func replaced(value []byte, repaired bool) []byte {
+	if repaired {
+		value, _ = loosejson.ReplaceInvalid(value)
+	}
+	return value
 }
 
 // serviceOf finds the name of the service in a resource.
@@ -132,7 +141,7 @@ func (c *converter) makeLine(o *origin) error {
 
 // parseTime reads a time from its JSON; the zero time means that none is given.
 func (c *converter) parseTime(field string, value []byte) (time.Time, error) {
-	text, _ := event.Plain(value) // nothing, if there is none
+	text, _ := plainText(value) // nothing, if there is none
 	nanoseconds, notWhole := strconv.ParseInt(string(text), 10, 64)
 	if len(text) == 0 || notWhole == nil && nanoseconds == 0 {
 		return time.Time{}, nil

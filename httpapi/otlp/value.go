@@ -4,11 +4,11 @@ import (
 	"encoding/base64"
 	"math"
 	"strconv"
+	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/input/loosejson"
 )
 
 // field is one of a message that was read whole.
@@ -187,10 +187,11 @@ func comma(dst []byte) []byte {
 	return append(dst, ',')
 }
 
-// appendText appends a JSON string.
+// appendText appends a JSON string. Invalid bytes stay: see ingest.Record.Repaired.
 func (v *values) appendText(dst, text []byte) []byte {
-	text, changed := loosejson.ValidUTF8(text)
-	v.repaired = v.repaired || changed
+	if !utf8.Valid(text) {
+		v.repaired = true
+	}
 	return event.AppendString(dst, text)
 }
 

@@ -16,3 +16,7 @@ plant 'synced writes: a node that has lost some does not say so' \
 plant 'synced writes: a write that was never synced counts as lost' \
   --test ./storage TestSyncedPositionSurvivesPowerLosses \
   --edit storage/committer.go 's/if err == nil && done.synced {/if err == nil {/'
+
+plant 'half a line is stored' \
+  --test ./cmd/dunlin/internal/eventfile TestLastLineOfAFileThatHasJustChanged \
+  --edit cmd/dunlin/internal/eventfile/growing.go 's/Abs() < GrowingPeriod/Abs() < 0/'

@@ -49,6 +49,9 @@ type stream struct {
 	level string           // from the labels
 	moved []labelset.Label // that the name has no room for
 	err   error
+
+	hasReplacement bool             // a label has U+FFFD
+	originals      []labelset.Label // see originalsOf
 }
 
 var nameSeed = maphash.MakeSeed()
@@ -74,6 +77,7 @@ func (c *converter) setLabels(labels []labelset.Label) {
 		c.refuseLabels(showLabels(labels), problem.BadInput("labels", "are invalid: "+err.Error()))
 		return
 	}
+	hasReplacement := strings.Contains(name, replacement)
 	var moved []labelset.Label
 	if len(name) > c.NameBytes {
 		short, overflow, ok := labelset.Shorten(c.Tenant, labels)
@@ -86,6 +90,7 @@ func (c *converter) setLabels(labels []labelset.Label) {
 		name, moved = short, overflow
 	}
 	c.stream = stream{name: append(c.stream.name[:0], name...), hash: maphash.String(nameSeed, name), level: levelOfLabels(labels), moved: moved}
+	c.stream.hasReplacement = hasReplacement
 }
 
 // refuseLabels begins entries that are refused for their labels.

@@ -130,6 +130,9 @@ func (w *jsonWalk) readLabels(labels []byte) {
 	w.scratch = w.scratch[:0]
 	if labels == nil || labels[0] != '{' {
 		w.setLabelText(w.text(labels), &w.labels)
+		if w.stream.hasReplacement {
+			w.stream.originals = originalsOfText(exactText(labels))
+		}
 		return
 	}
 	var fit bool
@@ -138,6 +141,9 @@ func (w *jsonWalk) readLabels(labels []byte) {
 		return
 	}
 	w.setLabels(w.labels)
+	if w.stream.hasReplacement {
+		w.stream.originals = originalsOf(exactPairs(labels))
+	}
 }
 
 // appendPairs appends the members of an object, unless they are more than maxPairs.
@@ -155,6 +161,7 @@ func (w *jsonWalk) appendPairs(pairs []labelset.Label, object []byte) (_ []label
 func (w *jsonWalk) text(value []byte) []byte {
 	if hasInvalidEscape(value) {
 		value, _ = loosejson.Repair(nil, value)
+		value, _ = loosejson.ReplaceInvalid(value)
 	}
 	return jsontext.Text(value, &w.scratch)
 }
@@ -192,7 +199,11 @@ func (w *jsonWalk) readEntry(sent []byte) ingest.Record {
 		return malformed(sent, errManyMetadata)
 	}
 	e.time, e.err = parseTime(w.text(at))
-	return w.convert(e)
+	record := w.convert(e)
+	if w.mayHaveLostBytes() {
+		w.keepBytes(&record, exactText(line), exactPairs(metadata))
+	}
+	return record
 }
 
 // splitEntry returns the parts of an entry in either shape. It fails if they are not all of the entry.

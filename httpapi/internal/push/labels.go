@@ -12,17 +12,23 @@ var errLabelText = problem.BadInput("labels", `cannot be read: write them as {na
 
 // setLabelText is setLabels for labels in the form of a selector.
 func (c *converter) setLabelText(text []byte, buffer *[]labelset.Label) {
-	labels, err := parseLabels((*buffer)[:0], string(text))
+	labels, err := parseLabels((*buffer)[:0], string(text), strconv.Unquote)
 	if err != nil {
 		c.refuseLabels(text, err)
 		return
 	}
 	c.setLabels(labels)
 	*buffer = labels
+	if c.stream.hasReplacement {
+		c.stream.originals = originalsOfText(text)
+	}
 }
 
+// unquoter decodes a string with Go's escapes.
+type unquoter func(quoted string) (string, error)
+
 // parseLabels appends the labels of {name="value", …}. A name may be in quotes too.
-func parseLabels(labels []labelset.Label, text string) ([]labelset.Label, error) {
+func parseLabels(labels []labelset.Label, text string, unquote unquoter) ([]labelset.Label, error) {
 	text = strings.TrimSpace(text)
 	if text == "" {
 		return labels, nil
@@ -37,7 +43,7 @@ func parseLabels(labels []labelset.Label, text string) ([]labelset.Label, error)
 		var l labelset.Label
 		var named, valued, more bool
 		l.Name, rest, named = cutName(rest)
-		l.Value, rest, valued = cutQuoted(skipSpace(rest))
+		l.Value, rest, valued = cutQuoted(skipSpace(rest), unquote)
 		rest, more = strings.CutPrefix(skipSpace(rest), ",")
 		if !named || !valued || !more && rest != "" {
 			return nil, errLabelText
@@ -50,7 +56,7 @@ func parseLabels(labels []labelset.Label, text string) ([]labelset.Label, error)
 
 // cutName reads a name and the = after it.
 func cutName(text string) (name, rest string, ok bool) {
-	if name, rest, ok = cutQuoted(text); ok {
+	if name, rest, ok = cutQuoted(text, strconv.Unquote); ok {
 		rest, ok = strings.CutPrefix(skipSpace(rest), "=")
 		return name, rest, ok
 	}
@@ -61,7 +67,7 @@ func cutName(text string) (name, rest string, ok bool) {
 
 // cutQuoted reads a string with Go's escapes. Some senders escape nothing, so a value with an
 // invalid escape, such as "C:\logs", is taken as it stands.
-func cutQuoted(text string) (value, rest string, ok bool) {
+func cutQuoted(text string, unquote unquoter) (value, rest string, ok bool) {
 	if !strings.HasPrefix(text, `"`) {
 		return "", text, false
 	}
@@ -75,7 +81,7 @@ func cutQuoted(text string) (value, rest string, ok bool) {
 			if !escaped {
 				return text[1:i], text[i+1:], true
 			}
-			value, err := strconv.Unquote(text[:i+1])
+			value, err := unquote(text[:i+1])
 			if err != nil {
 				value = text[1:i]
 			}

@@ -48,13 +48,41 @@ type otlpMapper struct {
 
 	resource         []byte // of the last record; the current stream and resourceMetadata are from it
 	resourceMetadata []labelset.Label
+
+	// exact reads a record a second time, for keepBytes. It is nil until a record needs that.
+	exact   *otlpMapper
+	isExact bool // this is such a mapper
 }
 
 func (m *otlpMapper) mapRecord(r ingest.Record) ingest.Record {
+	text := r.Text
+	if r.Repaired {
+		text, _ = loosejson.ReplaceInvalid(text)
+	}
+	e := m.read(text)
+	if len(e.metadata) > maxPairs {
+		return malformed(r.Text, errManyMetadata)
+	}
+	mapped := m.convert(e)
+	mapped.Repaired = r.Repaired
+	if !m.mayHaveLostBytes() {
+		return mapped
+	}
+	if m.exact == nil {
+		m.exact = &otlpMapper{isExact: true}
+	}
+	e = m.exact.read(r.Text)
+	m.stream.originals = m.exact.stream.originals
+	m.keepBytes(&mapped, e.line, e.metadata)
+	return mapped
+}
+
+// read returns the entry of a record, and makes its stream the current one.
+func (m *otlpMapper) read(text []byte) *entry {
 	m.scratch = m.scratch[:0]
 	e := &m.entry
 	*e = entry{metadata: e.metadata[:0]}
-	for name, value := range loosejson.Members(r.Text) {
+	for name, value := range loosejson.Members(text) {
 		switch string(name) {
 		case `"time"`:
 			e.time, e.err = parseTime(m.text(value))
@@ -62,12 +90,7 @@ func (m *otlpMapper) mapRecord(r ingest.Record) ingest.Record {
 			m.readData(value)
 		}
 	}
-	if len(e.metadata) > maxPairs {
-		return malformed(r.Text, errManyMetadata)
-	}
-	mapped := m.convert(e)
-	mapped.Repaired = r.Repaired
-	return mapped
+	return e
 }
 
 // readData fills the entry. If names collide, the record's own attribute comes first, and keeps its name.
@@ -131,6 +154,10 @@ func (m *otlpMapper) readResource(resource []byte) {
 			m.resourceMetadata = m.appendFlat(m.resourceMetadata, name, value)
 		}
 	}
+	if m.isExact {
+		m.stream.originals = originalsOf(labels)
+		return
+	}
 	if valueOf(labels, "service.name") == "" {
 		labels = append(labels, labelset.Label{Name: serviceName, Value: "unknown_service"})
 	}
@@ -159,4 +186,9 @@ func (m *otlpMapper) appendFlat(pairs []labelset.Label, name string, value []byt
 	return pairs
 }
 
-func (m *otlpMapper) text(value []byte) []byte { return jsontext.Text(value, &m.scratch) }
+func (m *otlpMapper) text(value []byte) []byte {
+	if m.isExact {
+		return exactText(value)
+	}
+	return jsontext.Text(value, &m.scratch)
+}

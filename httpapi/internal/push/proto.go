@@ -140,7 +140,13 @@ func (w *protoWalk) readEntry(sent []byte) ingest.Record {
 	case err != nil:
 		return malformed(sent, errNotProtoEntry)
 	}
-	return w.convert(e)
+	record := w.convert(e)
+	if w.mayHaveLostBytes() {
+		var exact entry
+		_ = eachField(sent, exact.readField) // it has just succeeded
+		w.keepBytes(&record, exact.line, exact.metadata)
+	}
+	return record
 }
 
 func (e *entry) readField(f field) error {

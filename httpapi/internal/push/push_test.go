@@ -268,7 +268,7 @@ func TestEntries(t *testing.T) {
 		`[AT,"a",[]]`:                                                ` "a"`,
 		`[AT,"",null]`:                                               ` ""`,
 		`[AT,{"m":1}]`:                                               ` {"m":1}`,
-		`[AT,"C:\Users\x \u12 \ud800"]`:                              " \"C:\\\\Users\\\\x \\\\u12 \uFFFD\"",
+		`[AT,"C:\Users\x \u12 \ud800"]`:                              ` "C:\\Users\\x \\u12 \\xED\\xA0\\x80"`,
 		`[1767323045000000000,"a"]`:                                  ` "a"`,
 		`{"ts":"2026-01-02T04:04:05.5+01:00","line":"a"}`:            ` "a"`,
 		`{"timestamp":AT,"line":"a","structuredMetadata":{"t":1}}`:   ` ["a",{"t":"1"}]`,

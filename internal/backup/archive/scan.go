@@ -146,7 +146,7 @@ func (w *worker) examine(data []byte, c backup.Chunk, p *part, now int64) error 
 	}})
 }
 
-// readCells sets the type and the data of an event, and reports whether it is visible at a Unix second.
+// readCells sets the type, the data and the expiry of an event, and reports whether it is visible at a Unix second.
 func readCells(e *round.Event, r *rowchunk.Record, now int64) (visible bool) {
 	visible = r.HasMarker && !r.Marker.Expired(now)
 	for i := range r.Cells {
@@ -156,6 +156,9 @@ func readCells(e *round.Event, r *rowchunk.Record, now int64) (visible bool) {
 			e.Type, visible = c.Value, true
 		case c.Column == schema.EventsData:
 			e.Data, visible = c.Value, true
+			if c.TTL > 0 {
+				e.Expiry = c.Expiry
+			}
 		}
 	}
 	return visible

@@ -26,10 +26,11 @@ type run struct {
 	head match
 }
 
-// A match is stored as its id, its rank and three lengths, followed by its stream, type and data.
+// A match is stored as its id, its rank, three lengths and its expiry, followed by its stream, type and data.
 const (
 	idBytes     = len(event.ID{})
-	headerBytes = idBytes + 4*4
+	expiryAt    = idBytes + 4*4
+	headerBytes = expiryAt + 8
 )
 
 func spillError(err error) error {
@@ -64,6 +65,7 @@ func appendMatch(dst []byte, m *match) []byte {
 	for _, n := range [...]int{m.rank, len(m.Stream), len(m.Type), len(m.Data)} {
 		dst = binary.BigEndian.AppendUint32(dst, uint32(n))
 	}
+	dst = binary.BigEndian.AppendUint64(dst, uint64(m.Expiry))
 	return append(append(append(dst, m.Stream...), m.Type...), m.Data...)
 }
 
@@ -74,6 +76,7 @@ func readMatch(in io.Reader) (m match, err error) {
 	}
 	number := func(i int) int { return int(binary.BigEndian.Uint32(header[idBytes+4*i:])) }
 	m.ID, m.rank = event.ID(header[:idBytes]), number(0)
+	m.Expiry = int64(binary.BigEndian.Uint64(header[expiryAt:]))
 	for i, field := range [...]*[]byte{&m.Stream, &m.Type, &m.Data} {
 		*field = make([]byte, number(i+1))
 		if _, err := io.ReadFull(in, *field); err != nil {

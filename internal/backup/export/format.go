@@ -49,7 +49,7 @@ func formatOf(t *schema.Table) formatter {
 func appendEvent(dst []byte, l *line) ([]byte, error) {
 	var id event.ID
 	copy(id[:], l.clustering[0])
-	return event.AppendLine(dst, l.partition[0], id, rows.Cell(l.row, schema.EventsType), rows.Cell(l.row, schema.EventsData)), nil
+	return event.AppendExpiringLine(dst, l.partition[0], id, rows.Expires(l.row), rows.Cell(l.row, schema.EventsType), rows.Cell(l.row, schema.EventsData)), nil
 }
 
 // rowFormat writes the columns of SELECT JSON *. A value of dunlin.kv is followed by its

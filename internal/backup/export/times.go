@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/backup/archive"
@@ -18,7 +19,11 @@ func Times(ctx context.Context, from *archive.Archive, span coverage.Span, prefi
 	out := bufio.NewWriterSize(to, 256<<10)
 	err = from.Events(ctx, span, prefix, o, func(e round.Event) error {
 		lines++
-		_, err := out.Write(event.AppendLine(out.AvailableBuffer(), e.Stream, e.ID, e.Type, e.Data))
+		var expires time.Time
+		if e.Expiry != 0 {
+			expires = time.Unix(e.Expiry, 0)
+		}
+		_, err := out.Write(event.AppendExpiringLine(out.AvailableBuffer(), e.Stream, e.ID, expires, e.Type, e.Data))
 		return err
 	})
 	flushErr := out.Flush()

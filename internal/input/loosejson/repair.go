@@ -7,13 +7,13 @@ import (
 
 // Repair makes JSON of the values that loggers write and JSON forbids:
 //
-//   - a byte that is not UTF-8 becomes U+FFFD;
 //   - a raw control character in a string is escaped;
 //   - a backslash that begins no escape of JSON, as in \x22 or C:\Users, stands for itself;
 //   - NaN and the infinities become the strings "NaN", "Infinity" and "-Infinity".
 //
 // It mends no structure. If there is nothing to repair it returns text itself, and false;
-// otherwise the result is appended to dst.
+// otherwise the result is appended to dst. A byte that is not UTF-8 makes it return true too, but
+// stays, for ReplaceInvalid and EscapeInvalidJSON.
 func Repair(dst, text []byte) (repaired []byte, changed bool) {
 	copied := 0 // bytes of text that dst stands for
 	quoted := false
@@ -62,7 +62,7 @@ func inString(rest []byte) (size int, with string) {
 	}
 	r, size := utf8.DecodeRune(rest)
 	if r == utf8.RuneError && size == 1 {
-		return 1, "\uFFFD"
+		return 1, string(rest[:1])
 	}
 	return size, ""
 }
@@ -93,16 +93,4 @@ func nonFinite(word []byte) string {
 		return `"-Infinity"`
 	}
 	return `"Infinity"`
-}
-
-// ValidUTF8 replaces each byte of a text that is not UTF-8 by U+FFFD, as Repair does. If there is
-// none it returns text itself, and false.
-func ValidUTF8(text []byte) (valid []byte, changed bool) {
-	if utf8.Valid(text) {
-		return text, false
-	}
-	for _, r := range string(text) {
-		valid = utf8.AppendRune(valid, r)
-	}
-	return valid, true
 }

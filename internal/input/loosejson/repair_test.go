@@ -12,13 +12,13 @@ import (
 func TestRepair(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"a":"NaN \" \\ \u00fc ü","n":[1e5,null]}`: `{"a":"NaN \" \\ \u00fc ü","n":[1e5,null]}`,
-		"{\"a\":\"Gr\xfc\xdfe\"}":                   "{\"a\":\"Gr\uFFFD\uFFFDe\"}",
+		"{\"a\":\"Gr\xfc\xdfe\"}":                   `{"a":"Gr\\xFC\\xDFe"}`,
 		"{\"a\":\t\"\t\x1b[0m\x00\"}":               "{\"a\":\t\"\\t\\u001b[0m\\u0000\"}",
 		`[NaN,-nan,Infinity,+Inf,-inf,info]`:        `["NaN","NaN","Infinity","Infinity","-Infinity",info]`,
 		`["C:\Users\\x","\x22\u12"]`:                `["C:\\Users\\x","\\x22\\u12"]`,
 	} {
 		got, changed := Repair(nil, []byte(text))
-		if string(got) != want || changed != (text != want) {
+		if string(EscapeInvalidJSON(got)) != want || changed != (text != want) {
 			t.Errorf("%q: %q (%v), want %q", text, got, changed, want)
 		}
 	}
@@ -35,6 +35,7 @@ func TestCheckAcceptsWhatRepairMends(t *testing.T) {
 			text = append(text, pieces[random.IntN(len(pieces))]...)
 		}
 		repaired, _ := Repair(nil, text)
+		repaired = EscapeInvalidJSON(repaired)
 		end, err := Check(text)
 		ok := err == nil && len(bytes.TrimSpace(text[end:])) == 0
 		if ok != (json.Valid(repaired) && utf8.Valid(repaired)) {

@@ -61,6 +61,9 @@ func unpack(in *bufio.Reader) io.Reader {
 	return nil
 }
 
+// IsArchive reports whether source is compressed.
+func IsArchive(source io.Reader) bool { return unpack(buffered(source, bufferBytes)) != nil }
+
 var errLongWindow = errors.New("the window is too large")
 
 // hasLongWindow reports whether a zstd frame needs more memory than the decoder allows itself.

@@ -17,7 +17,7 @@ import (
 // maxObjects keeps a verbatim line, inside its array, within the nesting that events may have.
 const maxObjects = 500
 
-// AppendData appends the data of a line. Invalid UTF-8 becomes U+FFFD.
+// AppendData appends the data of a line. Invalid UTF-8 becomes U+FFFD, so escape what must be kept.
 func AppendData(dst, line []byte, metadata []Label) []byte {
 	if len(metadata) == 0 {
 		return appendLine(dst, line)
@@ -44,7 +44,7 @@ func appendLine(dst, line []byte) []byte {
 func isPlainObject(line []byte) bool {
 	return len(line) > 1 && line[0] == '{' && line[len(line)-1] == '}' &&
 		bytes.IndexByte(line, '\n') < 0 && bytes.IndexByte(line, '\r') < 0 &&
-		bytes.Count(line, []byte("{"))+bytes.Count(line, []byte("[")) <= maxObjects &&
+		(len(line) <= maxObjects || bytes.Count(line, []byte("{"))+bytes.Count(line, []byte("[")) <= maxObjects) &&
 		utf8.Valid(line) && json.Valid(line)
 }
 
@@ -59,8 +59,10 @@ func appendString[Text string | []byte](dst []byte, text Text) []byte {
 	dst = append(dst, '"')
 	from := len(dst)
 	plain := 0 // the start of the bytes that need no escape
+	var bits byte
 	for i := range len(text) {
 		b := text[i]
+		bits |= b
 		if b >= ' ' && b != '"' && b != '\\' && b != 0x7f {
 			continue
 		}
@@ -80,7 +82,7 @@ func appendString[Text string | []byte](dst []byte, text Text) []byte {
 		}
 	}
 	dst = append(dst, text[plain:]...)
-	if !utf8.Valid(dst[from:]) {
+	if bits >= utf8.RuneSelf && !utf8.Valid(dst[from:]) {
 		dst = append(dst[:from], bytes.ToValidUTF8(dst[from:], []byte("\uFFFD"))...)
 	}
 	return append(dst, '"')

@@ -70,6 +70,8 @@ type Statistics struct {
 type Event struct {
 	ID                 event.ID
 	Stream, Type, Data []byte
+	// Expiry is the Unix second at which the event's TTL ends, or 0. Only an archive sets it: messages lack it.
+	Expiry int64
 }
 
 // Bytes estimates the event's memory.
@@ -79,7 +81,7 @@ func (e *Event) Bytes() int { return 96 + len(e.Stream) + len(e.Type) + len(e.Da
 func (e *Event) Clone() Event {
 	b := slices.Concat(e.Stream, e.Type, e.Data)
 	typeAt, dataAt := len(e.Stream), len(e.Stream)+len(e.Type)
-	clone := Event{ID: e.ID, Stream: b[:typeAt:typeAt]}
+	clone := Event{ID: e.ID, Stream: b[:typeAt:typeAt], Expiry: e.Expiry}
 	if e.Type != nil {
 		clone.Type = b[typeAt:dataAt:dataAt]
 	}

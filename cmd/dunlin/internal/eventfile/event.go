@@ -16,33 +16,38 @@ import (
 
 // plainEvent makes an event of a line of text.
 func (s *Source) plainEvent(record loosejson.Record) ([]byte, error) {
-	text, err := s.plainText(record)
+	_, stored, err := s.plainText(record)
 	if err != nil {
 		return nil, err
 	}
-	return s.textEvent(event.AppendString(nil, text), time.Time{}), nil
+	return s.textEvent(event.AppendString(nil, stored), time.Time{}), nil
 }
 
-// plainText returns a line as it stands, blank or indented, in UTF-8.
-func (s *Source) plainText(record loosejson.Record) ([]byte, error) {
+// plainText returns a line as it stands, blank or indented, in UTF-8. Its time and id come from text,
+// in which U+FFFD replaces invalid bytes. stored has those bytes as escapes.
+func (s *Source) plainText(record loosejson.Record) (text, stored []byte, err error) {
 	if record.Line == 1 {
 		advice := wrapperAdvice(record.Text)
 		s.count(func(c *Counts) { c.Wrapper = advice })
 	}
 	if record.Long {
-		return nil, tooLong(record)
+		return nil, nil, tooLong(record)
 	}
-	text := bytes.TrimPrefix(record.Text, []byte(charset.BOM)) // of a file that was appended
+	text = bytes.TrimPrefix(record.Text, []byte(charset.BOM)) // of a file that was appended
 	text = bytes.TrimSuffix(text, []byte("\r"))
 	// PowerShell's >> appends UTF-16 to a file in any encoding.
 	if zeros := bytes.Count(text, []byte{0}); s.o.Encoding == nil && 3*zeros > len(text) {
-		return nil, errors.New("is UTF-16 or binary data, unlike the beginning of the input; --encoding utf-8 stores it as it is")
+		return nil, nil, errors.New("is UTF-16 or binary data, unlike the beginning of the input; --encoding utf-8 stores it as it is")
 	}
-	text, repaired := loosejson.ValidUTF8(text)
-	if repaired || s.replacedByDecoder(text) {
+	if valid, changed := loosejson.ReplaceInvalid(text); changed {
+		s.countRepair()
+		return valid, loosejson.EscapeInvalid(text), nil
+	}
+	replaced, err := s.checkDecoded(text)
+	if replaced {
 		s.countRepair()
 	}
-	return text, nil
+	return text, text, err
 }
 
 func tooLong(record loosejson.Record) error {
@@ -63,54 +68,98 @@ func (s *Source) textEvent(data []byte, at time.Time) []byte {
 	return s.encode(&ev)
 }
 
-func (s *Source) replacedByDecoder(text []byte) bool {
-	return s.text.Transcoded() && bytes.ContainsRune(text, utf8.RuneError)
+// checkDecoded refuses a record of which the decoder has replaced bytes. In an encoding that has U+FFFD,
+// such as UTF-16, that character may be the text's own, and is only reported.
+func (s *Source) checkDecoded(text []byte) (replaced bool, err error) {
+	if !s.text.Transcoded() || !bytes.ContainsRune(text, utf8.RuneError) {
+		return false, nil
+	}
+	if s.o.Encoding != nil {
+		if _, err := s.o.Encoding.NewEncoder().String(string(utf8.RuneError)); err != nil {
+			return false, errors.New("has bytes that are invalid in its encoding: give the right --encoding, or utf-8, which keeps every byte")
+		}
+	}
+	return true, nil
 }
+
+// errExpired is an event whose TTL has ended. It is left out, as a read would leave it out.
+var errExpired = errors.New("the event has expired")
 
 // jsonEvent reads an event, and gives it an id unless it has one or a key.
 func (s *Source) jsonEvent(text []byte) ([]byte, error) {
 	var ev event.Event
-	repaired, err := s.scan(text, &ev)
+	mended, err := s.scan(text, &ev)
 	if err != nil {
 		return nil, err
 	}
 	if ev.HasTime {
 		s.count(func(c *Counts) { c.HasTime = true })
 	}
-	if s.o.Format == JSON || bytes.IndexByte(ev.Data, '\n') >= 0 {
-		var compact bytes.Buffer
-		if json.Compact(&compact, ev.Data) == nil { // else there is none, as the node will say
-			ev.Data = compact.Bytes()
-		}
+	if !ev.Expires.IsZero() && !ev.Expires.After(time.Now()) {
+		return nil, errExpired
 	}
-	if err := s.identify(&ev, text); err != nil {
+	replaced, err := s.checkDecoded(text)
+	if err != nil {
 		return nil, err
 	}
-	if repaired {
+	ev.Data = s.compact(ev.Data)
+	keyed := ev.Data
+	if !utf8.Valid(mended) {
+		if err := s.keepBytes(mended, &ev); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.identify(&ev, text, keyed); err != nil {
+		return nil, err
+	}
+	if mended != nil || replaced {
 		s.countRepair()
 	}
 	return s.encode(&ev), nil
 }
 
-// scan reads an event. As in /v1/ingest, a bad byte or a NaN costs that value and
-// not the event.
-func (s *Source) scan(text []byte, ev *event.Event) (repaired bool, err error) {
+func (s *Source) compact(data []byte) []byte {
+	if s.o.Format != JSON && bytes.IndexByte(data, '\n') < 0 {
+		return data
+	}
+	var compact bytes.Buffer
+	if json.Compact(&compact, data) != nil { // there is none, as the node will say
+		return data
+	}
+	return compact.Bytes()
+}
+
+// keepBytes puts the invalid bytes of a record back into its event's type and data, as escapes.
+func (s *Source) keepBytes(mended []byte, ev *event.Event) error {
+	found := make([][]byte, 2)
+	err := event.Pick(loosejson.EscapeInvalidJSON(mended), []string{"data", "type"}, found)
+	ev.Data = s.compact(found[0])
+	if err == nil && ev.HasType {
+		ev.Type, err = event.Plain(found[1])
+	}
+	return err
+}
+
+// scan reads an event, with U+FFFD in place of invalid bytes. As in /v1/ingest, such a byte or a NaN does
+// not cost the event. If the record has any, mended is the result of loosejson.Repair.
+func (s *Source) scan(text []byte, ev *event.Event) (mended []byte, err error) {
 	err = event.ScanWith(text, ev, &s.o.Times)
 	if err == nil {
-		return s.replacedByDecoder(text), nil
+		return nil, nil
 	}
 	mended, repaired := loosejson.Repair(nil, text)
+	valid, _ := loosejson.ReplaceInvalid(mended)
 	if repaired {
-		err = event.ScanWith(mended, ev, &s.o.Times)
+		err = event.ScanWith(valid, ev, &s.o.Times)
 	}
 	if err != nil {
-		return false, explain(err, mended, s.line)
+		return nil, explain(err, valid, s.line)
 	}
 	// Names that differ in the replaced bytes would become one.
 	if bytes.ContainsRune(ev.Stream, utf8.RuneError) || bytes.ContainsRune(ev.Key, utf8.RuneError) {
-		return false, errors.New("its stream or key is not UTF-8: name the file's encoding, such as --encoding windows-1252")
+		return nil, errors.New("its stream or key is not UTF-8: name the file's encoding, such as --encoding windows-1252")
 	}
-	return true, nil
+	return mended, nil
 }
 
 // explain shows where a record, which begins on a line, stops being JSON. Any other
@@ -132,8 +181,9 @@ func explain(err error, text []byte, line int) error {
 	return fmt.Errorf("the JSON is wrong at the end of %s: %w", where, syntax)
 }
 
-// identify gives an event, whose record is text, its id or key.
-func (s *Source) identify(ev *event.Event, text []byte) error {
+// identify gives an event, whose record is text, its id or key. The key comes from data, which is the
+// event's data with U+FFFD in place of invalid bytes.
+func (s *Source) identify(ev *event.Event, text, data []byte) error {
 	switch {
 	case ev.HasID || ev.HasKey:
 		return s.claimID(ev)
@@ -148,7 +198,7 @@ func (s *Source) identify(ev *event.Event, text []byte) error {
 	case s.o.Key == "line":
 		ev.ID = lineID(ev.Time, text, s.line, s.onLine)
 	default:
-		key, err := keyField(ev.Data, s.o.Key)
+		key, err := keyField(data, s.o.Key)
 		if err != nil {
 			return err
 		}
@@ -202,6 +252,9 @@ func (s *Source) encode(ev *event.Event) []byte {
 	}
 	if ev.HasSeq {
 		line = append(strconv.AppendUint(append(line, `"seq":`...), uint64(ev.Seq), 10), ',')
+	}
+	if !ev.Expires.IsZero() {
+		line = append(event.AppendTime(append(line, `"expires":"`...), ev.Expires), `",`...)
 	}
 	if kind := s.typeOf(ev); len(kind) > 0 {
 		line = append(event.AppendString(append(line, `"type":`...), kind), ',')

@@ -153,11 +153,11 @@ func (s *Source) readLogLine() error {
 	if err != nil {
 		return s.endOfLog(s.end(err))
 	}
-	text, err := s.plainText(record)
+	text, stored, err := s.plainText(record)
 	if err != nil {
 		return &client.BadLine{Line: s.line, Reason: err.Error()}
 	}
-	line := logLine{number: s.line, data: event.AppendString(nil, text)}
+	line := logLine{number: s.line, data: event.AppendString(nil, stored)}
 	if s.o.Key != "" {
 		line.hash = event.LineHash(text)
 	}

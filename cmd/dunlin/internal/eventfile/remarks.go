@@ -17,6 +17,9 @@ func (s *Source) Remarks() (remarks []string) {
 	if c.Zeros > 0 {
 		add("note: skipped %s, such as copytruncate or a power cut leaves", text.Count(int(c.Zeros), "NUL byte", "NUL bytes"))
 	}
+	if c.Expired > 0 {
+		add("note: %s left out", text.Count(c.Expired, "expired event was", "expired events were"))
+	}
 	if c.Untimed > 0 {
 		add("note: %s no time that fits --time-format where the other lines have theirs, and got the time of a neighboring line",
 			text.Count(c.Untimed, "line has", "lines have"))
@@ -36,7 +39,10 @@ func (s *Source) Remarks() (remarks []string) {
 			j.Line, j.From.Format(time.RFC3339), j.To.Format(time.RFC3339))
 	}
 	if c.Unterminated && s.o.Key != "" {
-		add("note: the last line has no line end. If it is incomplete, a later append stores the complete line beside it")
+		add("note: the last line has no line end. If the input may still grow, add --growing, or a later append stores the complete line beside it")
+	}
+	if c.HeldBack > 0 && s.o.Ending == Growing {
+		add("note: line %d is left out, because it has no line end yet", c.HeldBack)
 	}
 	return remarks
 }

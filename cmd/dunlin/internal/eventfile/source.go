@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"sync"
 	"time"
 
@@ -49,13 +50,17 @@ type Options struct {
 	NewID     func(time.Time) event.ID // nil: without Key, events that have no id or key get none
 	// FirstStored, which may be nil, returns the index of the first id that the stream has, or -1.
 	FirstStored func([]event.ID) (int, error)
+	Ending      Ending
+	// NeedsText refuses empty input. It is for a standard input that the user has not named.
+	NeedsText bool
 }
 
 // Counts tell of records that were passed on, but not quite as the user may expect.
 type Counts struct {
-	Repaired      int // had bytes or values replaced
+	Repaired      int // had invalid bytes, or values that JSON forbids
 	FirstRepaired int // the line of the first of them
 	Repeated      int // equal an earlier one in id and content, so they are one event
+	Expired       int // were left out, because their TTL had ended
 	Unchecked     int // could not be compared with all earlier ones that may have their id
 	Untimed       int // with FindTimes: lines without a time, which got a neighbour's
 	Jumps         int // with FindTimes: large steps between the times of two lines
@@ -63,8 +68,10 @@ type Counts struct {
 	Zeros         int64 // NUL bytes that were skipped
 	Years         timeparse.Years
 	HasTime       bool // an event in JSON has had the field "time"
-	// Unterminated says that the last line of text has no line end, so that its writer may still extend it.
+	// Unterminated says that the last line of text was passed on without a line end.
 	Unterminated bool
+	// HeldBack is the number of a last line that was left out, because it may not be whole; else 0.
+	HeldBack int
 	// Wrapper is the advice for a first line of text that is an array of records inside an object.
 	Wrapper string
 }
@@ -77,13 +84,16 @@ type Jump struct {
 
 // Source reads events. Counts may be called while another goroutine is in Next.
 type Source struct {
-	o      Options
-	in     io.Reader
-	text   *textfile.Reader // nil until the first Next
-	split  loosejson.Splitter
-	chunk  []byte
-	inLine bool  // the text so far ends inside a line
-	err    error // why the text has ended
+	o       Options
+	in      io.Reader
+	text    *textfile.Reader // nil until the first Next
+	split   loosejson.Splitter
+	chunk   []byte
+	file    *os.File // in, if that is a file which can grow
+	hasText bool
+	ended   bool  // endText was called
+	inLine  bool  // the text so far ends inside a line
+	err     error // why the text has ended
 
 	line    int // where the last record began
 	onLine  int // records that began on that line before it
@@ -137,6 +147,9 @@ func (s *Source) count(change func(*Counts)) {
 // the reason why the rest of the input cannot be read.
 func (s *Source) Next() ([]byte, error) {
 	line, err := s.next()
+	for errors.Is(err, errExpired) {
+		line, err = s.next()
+	}
 	s.count(func(c *Counts) {
 		c.Zeros = s.text.Zeros()
 		c.Years = s.o.Times.Sequence.Years()
@@ -165,6 +178,11 @@ func (s *Source) next() ([]byte, error) {
 		s.opening.hasEvent = true
 		return line, nil
 	}
+	if errors.Is(err, errExpired) {
+		s.opening.hasEvent = true
+		s.count(func(c *Counts) { c.Expired++ })
+		return nil, err
+	}
 	if s.o.Format != Lines && s.opening.refuse(record.Text) {
 		return nil, s.opening.diagnose()
 	}
@@ -187,6 +205,10 @@ func (s *Source) record() (loosejson.Record, error) {
 			}
 			return record, nil
 		}
+		if s.err == io.EOF && !s.ended {
+			s.endText()
+			continue
+		}
 		if s.err != nil {
 			return loosejson.Record{}, s.err
 		}
@@ -195,10 +217,7 @@ func (s *Source) record() (loosejson.Record, error) {
 		s.split.Feed(s.chunk[:n])
 		if n > 0 {
 			s.inLine = s.chunk[n-1] != '\n'
-		}
-		if s.err == io.EOF {
-			s.split.End()
-			s.count(func(c *Counts) { c.Unterminated = s.inLine && s.o.Format == Lines })
+			s.hasText = true
 		}
 	}
 }
@@ -217,9 +236,11 @@ func (s *Source) end(err error) error {
 	switch {
 	case err != io.EOF:
 		return fmt.Errorf("the rest is not stored: %w", err)
+	case s.o.NeedsText && !s.hasText:
+		return &UnreadableError{Reason: "standard input is empty. Name the file after the stream, or give - to accept empty input"}
 	case s.opening.foreign():
 		return s.opening.diagnose()
-	case s.o.Format == JSON && s.line == 0:
+	case s.o.Format == JSON && s.line == 0 && s.Counts().HeldBack == 0:
 		return &UnreadableError{Reason: "the input has no event"}
 	}
 	return io.EOF

@@ -159,14 +159,16 @@ func TestFormats(t *testing.T) {
 		refused  int
 	}{
 		{"\ufeffplain \"text\"\r\n\r\n  more", Options{Format: Lines}, `"plain \"text\""|""|"  more"`, 0, 0},
-		{"ok\nGr\xfc\xdfe\n", Options{Format: Lines}, "\"ok\"|\"Gr\ufffd\ufffde\"", 1, 0},
+		{"ok\nGr\xfc\xdfe\n", Options{Format: Lines}, `"ok"|"Gr\\xFC\\xDFe"`, 1, 0},
 		{"Gr\xfc\xdfe\n", Options{Format: Lines, Encoding: cp1252}, `"Grüße"`, 0, 0},
+		{"\xfc\n\x81\n", Options{Format: Lines, Encoding: cp1252}, `"ü"`, 0, 1},
+		{"{\"data\":\"\x81\"}", Options{Encoding: cp1252}, "", 0, 1},
 		{"\xff\xfea\x00\n\x00\x00\xd8b\x00", Options{Format: Lines}, "\"a\"|\"\ufffdb\"", 1, 0},
 		{strings.Repeat("x", 50) + "\na\x00b\x00", Options{Format: Lines}, `"` + strings.Repeat("x", 50) + `"`, 0, 1},
 		{"a\n" + strings.Repeat("x", recordMax+1) + "\nb", Options{Format: Lines}, `"a"|"b"`, 0, 1},
 		{"{\n  \"data\": {\n \"a\": [1,\n 2]}\n}\n", Options{Format: JSON}, `{"a":[1,2]}`, 0, 0},
 		{`{"data": [1, 2]}`, Options{Format: JSON}, `[1,2]`, 0, 0},
-		{"{\"data\":\"\xfc\"}\n{\"data\":NaN}\n{\"stream\":\"\xfc\",\"data\":1}", Options{}, "\"\ufffd\"|\"NaN\"", 2, 1},
+		{"{\"data\":\"\xfc\"}\n{\"data\":NaN}\n{\"stream\":\"\xfc\",\"data\":1}", Options{}, `"\\xFC"|"NaN"`, 2, 1},
 		{"Export of today\n\n{\"data\":1}", Options{}, "1", 0, 1},
 		{"", Options{}, "", 0, 0},
 	} {

@@ -32,11 +32,14 @@ func (s *Source) prepare() error {
 	if err != nil {
 		return err
 	}
-	whole := func() io.Reader { return io.NewSectionReader(file, from, info.Size()-from) }
+	whole := func() *io.SectionReader { return io.NewSectionReader(file, from, info.Size()-from) }
 	// An archive's checksum comes last, and until then damage looks like text. Reading meets any other
 	// error again, after the lines before it.
 	if broken, ok := errors.AsType[*textfile.ArchiveError](textfile.Verify(whole())); ok && !broken.Cut() {
 		return &UnreadableError{Reason: broken.Error()}
+	}
+	if err := s.noteFile(file, whole); err != nil {
+		return err
 	}
 	if s.o.Format == Lines {
 		if err := s.readOpening(whole()); err != nil || !s.o.FindTimes {
@@ -138,7 +141,7 @@ type findings struct {
 }
 
 func (f *findings) addLine(pass *Source, record loosejson.Record) {
-	text, err := pass.plainText(record)
+	text, _, err := pass.plainText(record)
 	if err != nil {
 		return
 	}

@@ -1,0 +1,25 @@
+package ingest
+
+import (
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
+)
+
+// keepBytes puts the invalid bytes of a record back into the type and the data of the current event, as
+// escapes. That event was read from the record with U+FFFD in their place. The error is the line's.
+func (b *bulk) keepBytes(text []byte) error {
+	if b.request.Mapping != nil {
+		b.request.Mapping.KeepBytes(text, &b.event)
+		if len(b.event.Data) > b.g.limits.EventBytes {
+			return b.tooLarge()
+		}
+		return nil
+	}
+	var exact event.Event
+	if err := b.g.limits.ScanWith(loosejson.EscapeInvalidJSON(text), &exact, &b.request.Times); err != nil {
+		return err
+	}
+	b.event.Type = exact.Type
+	b.event.Data = exact.Data
+	return nil
+}
