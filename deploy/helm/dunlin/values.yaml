@@ -92,7 +92,7 @@ monitoring:
   dashboard: false
 
 backup:
-  # s3://BUCKET/PATH, or a directory under /backup with existingClaim. If empty, there is no CronJob.
+  # s3://BUCKET/PATH, or /backup/NAME with existingClaim. If empty, there is no CronJob.
   destination: ""
   schedule: "0 3 * * *"
   keep: 30d
