@@ -11,7 +11,7 @@ plant 'synopses: one outlives the rewrite of its pack' \
 
 plant 'synopses: one outlives the cut of its pack' \
   --test ./storage/internal/runs TestModel \
-  --edit storage/internal/runs/edit.go 's/cmp.Or(e.cutSynopses(src, span), /cmp.Or(/'
+  --edit storage/internal/runs/edit.go 's/e.cutSynopses(src, span, bounds)/error(nil)/'
 
 plant 'synopses: one outlives its trimmed or salvaged pack' \
   --test ./storage/internal/runs TestSalvageLeavesNoSynopsisOfALostPack \
