@@ -3,6 +3,7 @@ package objstore
 import (
 	"cmp"
 	"context"
+	"encoding/xml"
 	"errors"
 	"fmt"
 	"net/http"
@@ -53,7 +54,7 @@ func (s *s3Store) OldVersions(ctx context.Context, want func(string) bool) (vers
 	var configuration minio.BucketVersioningConfiguration
 	err = s.retryUnlessRefused(ctx, "read the versioning of", "", func(ctx context.Context) (err error) {
 		configuration, err = s.client.GetBucketVersioning(ctx, s.bucket)
-		return err
+		return explainOtherDocument(err)
 	})
 	if err != nil && !errors.As(err, new(*RefusedError)) {
 		return nil, false, err
@@ -71,6 +72,20 @@ func (s *s3Store) OldVersions(ctx context.Context, want func(string) bool) (vers
 		return nil, false, nil
 	}
 	return versions, versioned || hasIDs, err
+}
+
+// explainOtherDocument turns a document that is no versioning configuration into a refusal, since no retry
+// would change it. A server that does not know the request ignores its query, and lists the bucket.
+// encoding/xml names the document's element only in its text.
+func explainOtherDocument(err error) error {
+	other, ok := errors.AsType[xml.UnmarshalError](err)
+	switch {
+	case !ok:
+		return err
+	case strings.HasSuffix(string(other), "<ListBucketResult>"):
+		return minio.ErrorResponse{StatusCode: http.StatusNotImplemented, Code: "NotImplemented"}
+	}
+	return minio.ErrorResponse{Code: "MalformedXML", Message: string(other)}
 }
 
 func isUnimplemented(err error) bool {

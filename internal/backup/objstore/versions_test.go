@@ -68,6 +68,8 @@ func TestNoOldVersionsNeedsEvidence(t *testing.T) {
 	}{
 		"never enabled":           {document("<VersioningConfiguration/>"), []http.HandlerFunc{denied}, 0, false},
 		"a server without either": {unimplemented, []http.HandlerFunc{denied}, 0, false},
+		"an ignored query":        {document("<ListBucketResult></ListBucketResult>"), []http.HandlerFunc{denied}, 0, false},
+		"an unknown document":     {document("<Versioning></Versioning>"), []http.HandlerFunc{listing}, 1, false},
 		"a server without lists":  {denied, []http.HandlerFunc{unimplemented}, 0, false},
 		"only the list":           {denied, []http.HandlerFunc{listing}, 1, false},
 		"no permission":           {denied, []http.HandlerFunc{denied}, 0, true},
