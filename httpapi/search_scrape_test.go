@@ -107,7 +107,7 @@ func TestScrapeJudgesEachSelector(t *testing.T) {
 			{`absent_over_time({app="cart"}[5m])`, "", "gauge"},
 			{cart + ` > 10`, "", "gauge"},
 		} {
-			got := f.do(scrapeOf(c.query), "", asShop)
+			got := f.do(scrapeOf(c.query), "", asShop, scrape.TimeoutHeader+": 1")
 			f.wantText(got, 200, c.warning)
 			if counted := strings.Contains(got.body, "\ndunlin_scrape_warnings 1\n"); counted != (c.warning != "") || !strings.HasSuffix(got.body, c.last+"\n") {
 				t.Errorf("%s: %s", c.query, got.body)

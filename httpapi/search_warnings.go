@@ -16,6 +16,8 @@ const headerWarnings = "Dunlin-Warnings"
 const (
 	causeSampleBytes = 256 << 10
 	causeSampleTime  = time.Second
+	// causeSampleTimeMin is the least time in which a read is worth trying.
+	causeSampleTimeMin = 100 * time.Millisecond
 )
 
 // warnings returns the likely causes of a surprising result.
@@ -70,12 +72,13 @@ func (s *search) sample(ctx context.Context, selector string) []engine.Event {
 // The query already has its result, so a read that fails or is slow costs only a warning.
 func (s *search) newest(ctx context.Context, selector string, limit int) (_ []engine.Event, known bool) {
 	query, err := s.Rules.ParseFor(s.Tenant, selector)
-	if err != nil || s.Timeout-time.Since(s.began) < 2*causeSampleTime {
+	allowed := s.sampleTime()
+	if err != nil || allowed < causeSampleTimeMin {
 		return nil, false
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer time.AfterFunc(causeSampleTime, cancel).Stop() // a deadline would count as a timeout of replicas
+	defer time.AfterFunc(allowed, cancel).Stop() // a deadline would count as a timeout of replicas
 
 	request := engine.LogsRequest{Options: s.options, Program: query.Programs()[0], Backward: true, Limit: limit, MaxBytes: causeSampleBytes}
 	request.From, request.To = s.EventTimes()
@@ -89,14 +92,21 @@ func (s *search) newest(ctx context.Context, selector string, limit int) (_ []en
 	return page.Events, ctx.Err() == nil // an interrupted program has no valid result
 }
 
+// sampleTime is how long one read for a warning may take. It leaves half of the request's remaining
+// time, so that a scrape with a short timeout neither fails for its warnings nor loses them.
+func (s *search) sampleTime() time.Duration {
+	return min(causeSampleTime, (s.Timeout-time.Since(s.began))/2)
+}
+
 // hasPushed has the limits of a sample, and is true if it cannot tell.
 func (s *search) hasPushed(ctx context.Context, label string) bool {
-	if s.Timeout-time.Since(s.began) < 2*causeSampleTime {
+	allowed := s.sampleTime()
+	if allowed < causeSampleTimeMin {
 		return true
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer time.AfterFunc(causeSampleTime, cancel).Stop()
+	defer time.AfterFunc(allowed, cancel).Stop()
 	found, err := s.describer(ctx).HasPushed(ctx, label)
 	return found || err != nil
 }
