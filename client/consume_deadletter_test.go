@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"reflect"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -73,7 +74,7 @@ func TestDeadLettersKeepTheirEvents(t *testing.T) {
 		}
 		a, b := g.read()["a"], g.read()["b"]
 		want := deadLetter{Group: "g", Part: 1, Attempts: 2, Error: errBadEvent.Error()}
-		if a.deadLetter != want || fmt.Sprint(a.Event) != fmt.Sprint(g.events[10]) {
+		if !reflect.DeepEqual(a.deadLetter, want) || fmt.Sprint(a.Event) != fmt.Sprint(g.events[10]) {
 			t.Errorf("the dead letter is %+v", a)
 		}
 		if data := g.letters[b.DataID]; b.Event.ID != "same" || string(data.Data) != large || data.Type != "dunlin.dead_letter_data/g" {

@@ -67,6 +67,8 @@ type deadLetter struct {
 	Error    string `json:"error"`
 	// Hops counts the dead letters that are nested in this one.
 	Hops int `json:"hops,omitempty"`
+	// Replaces has the ids of the letters whose replay has failed with this letter's error.
+	Replaces []string `json:"replaces,omitempty"`
 	// DataID is the id of the event in the same stream that has the bad event's data.
 	DataID string `json:"data_id,omitempty"`
 }

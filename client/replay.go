@@ -188,6 +188,7 @@ func (r *Replay) read(ctx context.Context, picked *DeadLetter) (wholeLetter, err
 func (r *Replay) parkAgain(ctx context.Context, picked *DeadLetter, letter wholeLetter, failure error) error {
 	letter.Group = r.group
 	letter.Attempts++
+	letter.Replaces = idsOf(picked)
 	letter.Error = cutError(failure)
 	next := groupsync.Letter{Key: keyOfLetter(r.group, picked), Time: r.c.cfg.Now().UTC().Truncate(time.Microsecond)}
 	old, err := event.ParseID(picked.ID)
@@ -198,6 +199,11 @@ func (r *Replay) parkAgain(ctx context.Context, picked *DeadLetter, letter whole
 		return err
 	}
 	return r.record(ctx, picked)
+}
+
+// idsOf returns the ids of a letter and of the older letters of its event.
+func idsOf(picked *DeadLetter) []string {
+	return slices.Concat(apitypes.OlderLetters(picked), []string{picked.ID})
 }
 
 // streamOf also serves a letter that the caller has added to Letters.
@@ -217,7 +223,7 @@ func (r *Replay) record(ctx context.Context, picked *DeadLetter) error {
 func (r *Replay) finish(ctx context.Context, picked *DeadLetter, outcome groupsync.Record) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deadLetterTimeout)
 	defer cancel()
-	for _, id := range slices.Concat(apitypes.OlderLetters(picked), []string{picked.ID}) {
+	for _, id := range idsOf(picked) {
 		parsed, err := event.ParseID(id)
 		if err != nil {
 			return fmt.Errorf("the letter's id %w", err)

@@ -1854,14 +1854,15 @@ components:
         count:
           type: object
           description: The letters that the streams have now. It is missing if the number of waiting letters is unknown.
-          required: [written, waiting, replayed, dismissed, accuracy, oldest_age_seconds, counted_at]
+          required: [written, waiting, replayed, dismissed, failed, accuracy, oldest_age_seconds, counted_at]
           properties:
-            written: {type: integer, description: the sum of the next three}
+            written: {type: integer, description: the sum of the next four}
             waiting: {type: integer}
             replayed: {type: integer}
             dismissed: {type: integer}
+            failed: {type: integer, description: "letters whose events have failed in a replay, and so have a newer letter"}
             accuracy: {enum: [counted, at_least]}
-            oldest: {type: string, format: date-time, description: the time of the oldest waiting letter}
+            oldest: {type: string, format: date-time, description: the first failure of the event that has waited longest}
             oldest_age_seconds: {type: number}
             retention_seconds: {type: integer, description: "of the streams with waiting letters; absent if unlimited"}
             counted_at: {type: string, format: date-time}

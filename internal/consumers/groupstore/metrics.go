@@ -17,8 +17,8 @@ var (
 	pausedDesc    = describe("paused", "1 while the group is paused, else 0.")
 	retentionDesc = describe("retention_seconds", "Shortest retention period of the group's streams. It is absent if they are kept for ever.")
 
-	lettersDesc   = describe("dead_letters", "Dead letters in the group's dead-letter streams: waiting, replayed or dismissed. A replay that fails counts as replayed, and writes a new letter. It is absent while unknown.", "state")
-	letterAgeDesc = describe("dead_letter_age_seconds", "Age of the oldest waiting dead letter; 0 if none waits. It is absent while unknown.")
+	lettersDesc   = describe("dead_letters", "Dead letters in the group's dead-letter streams: waiting, replayed, dismissed, or failed in a replay, which writes a new letter. It is absent while unknown.", "state")
+	letterAgeDesc = describe("dead_letter_age_seconds", "Time since the first failure of the oldest event that waits as a dead letter; 0 if none waits. It is absent while unknown.")
 	unknownDesc   = describe("dead_letters_unknown", "1 if this node cannot tell whether dead letters wait, else 0.")
 	unnamedDesc   = describe("dead_letters_unnamed", "1 if a worker has written dead letters to a stream that the group does not know, else 0.")
 )
@@ -69,6 +69,7 @@ func (m *Monitor) Collect(to chan<- prometheus.Metric) {
 		if count := g.DeadLetters.Count; count != nil {
 			gauge(lettersDesc, float64(count.Waiting), "waiting")
 			gauge(lettersDesc, float64(count.Replayed), "replayed")
+			gauge(lettersDesc, float64(count.Failed), "failed")
 			gauge(lettersDesc, float64(count.Dismissed), "dismissed")
 			gauge(letterAgeDesc, count.OldestAgeSeconds)
 		}

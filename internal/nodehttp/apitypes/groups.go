@@ -173,15 +173,16 @@ type GroupDeadLetters struct {
 // DeadLetterCount counts the letters that a group's dead-letter streams have. A letter that was
 // deleted, or has expired, is in none of the numbers.
 type DeadLetterCount struct {
-	// Written is the sum of Waiting, Replayed and Dismissed.
-	Written int64 `json:"written"`
-	Waiting int64 `json:"waiting"`
-	// Replayed includes the letters whose events have failed again, and so have a new letter.
+	// Written is the sum of Waiting, Replayed, Dismissed and Failed.
+	Written   int64 `json:"written"`
+	Waiting   int64 `json:"waiting"`
 	Replayed  int64 `json:"replayed"`
 	Dismissed int64 `json:"dismissed"`
+	// Failed counts the letters whose events have failed in a replay, and so have a newer letter.
+	Failed int64 `json:"failed"`
 	// Accuracy is WaitingCounted or WaitingAtLeast.
 	Accuracy string `json:"accuracy"`
-	// Oldest is the time of the oldest waiting letter; zero if none waits.
+	// Oldest is the first failure of the event that has waited longest; zero if none waits.
 	Oldest           time.Time `json:"oldest,omitzero"`
 	OldestAgeSeconds float64   `json:"oldest_age_seconds"`
 	// RetentionSeconds is the shortest retention period of the streams with waiting letters; 0: unlimited.

@@ -39,6 +39,8 @@ func (w *workerCase) throughAReplay() {
 	replay(1, "unread", "--", "true")
 	replay(1, "Failed: 1. Not tried: 2.", "--retry-code", "75", "--exec", "exit 75")
 	replay(1, "Failed: 3.", "--exec", "echo still down >&2; exit 1")
+	w.wantCommand(0, "3 waiting", "show")
+	w.wantCommand(0, "0 replayed, 0 dismissed, 3 failed again)", "show")
 	replay(1, "Replayed: 1. Failed: 0. Not tried: 2.", "--exec", "cat >>"+handled+"; kill $PPID; sleep 2")
 	replay(0, "Replayed: 2.", "--error", "still down", "--exec", "cat >>"+handled)
 	replay(0, "Left out: 6", "--exec", "cat >>"+handled)

@@ -76,7 +76,7 @@ export interface Group extends Progress {
   /** Only `showGroup` has it. `count` is missing if the number is unknown, and `advice` then says why. */
   dead_letters?: {
     streams: string[];
-    count?: { written: number; waiting: number; replayed: number; dismissed: number; accuracy: "counted" | "at_least"; oldest_age_seconds: number };
+    count?: { written: number; waiting: number; replayed: number; dismissed: number; failed?: number; accuracy: "counted" | "at_least"; oldest_age_seconds: number };
     advice?: string;
   };
   positions: GroupPosition[];

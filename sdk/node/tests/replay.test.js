@@ -52,10 +52,11 @@ test("a replay hands over the stored text, and the next replay leaves its letter
 });
 
 test("an event that fails again gets a new letter with its text, and fails the replay", async (t) => {
-  const { errors, replay, waiting } = await start(t);
+  const { errors, replay, stored, waiting } = await start(t);
   const cause = new Error("still bad");
   const error = await failure(replay(throwAt(1, cause)));
   assert.deepEqual([error.constructor, error.replayed, error.failed, errors[0].cause, await waiting()], [ReplayError, 2, 1, cause, ["still bad"]]);
+  assert.deepEqual([...stored.values()].flatMap((line) => JSON.parse(line).data.replaces ?? []), [eventId(101)]);
   await replay(([event], { attempt }) => assert.deepEqual([event.json, attempt], [dataOf(1), 7]));
 });
 

@@ -60,6 +60,8 @@ async def test_a_replay_goes_on_after_a_failure_and_the_next_has_the_rest(db, de
     with pytest.raises(ReplayFailed, match="1 of 3") as raised:
         await db.replay("g", recorder.handle, "dead")
     assert (raised.value.replayed, raised.value.failed, len(set(dead.forgotten))) == (2, 1, 3)
+    stored = [json.loads(line) for line in dead.lines.values()]
+    assert [line["data"]["replaces"] for line in stored if "replaces" in line["data"]] == [[stored[1]["id"]]]
     recorder.bad = ()
     result = await db.replay("g", recorder.handle, "dead", error="ValueError")
     assert (recorder.handled, result.replayed) == ([0, 2, 1], 1)

@@ -92,7 +92,11 @@ func lettersLine(d *client.GroupDeadLetters, now time.Time) string {
 			line += fmt.Sprintf(", the oldest for %s", text.Seconds(c.OldestAgeSeconds))
 		}
 		if len(d.Streams) > 0 {
-			line += fmt.Sprintf(" (%d written to %s, %d replayed, %d dismissed)", c.Written, strings.Join(d.Streams, ", "), c.Replayed, c.Dismissed)
+			line += fmt.Sprintf(" (%d written to %s, %d replayed, %d dismissed", c.Written, strings.Join(d.Streams, ", "), c.Replayed, c.Dismissed)
+			if c.Failed > 0 {
+				line += fmt.Sprintf(", %d failed again", c.Failed)
+			}
+			line += ")"
 		}
 		line += countAge(c.CountedAt, now)
 	}

@@ -119,6 +119,7 @@ func (r *Result) add(t *tally, retention time.Duration) {
 	sum.Written += t.count.Written
 	sum.Waiting += t.count.Waiting
 	sum.Replayed += t.count.Replayed
+	sum.Failed += t.count.Failed
 	sum.Dismissed += t.count.Dismissed
 	r.Newest = append(r.Newest, t.newest...)
 	if t.count.Waiting == 0 {

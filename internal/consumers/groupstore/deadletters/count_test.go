@@ -56,6 +56,28 @@ func TestTallyMatchesRecordsInAnyOrder(t *testing.T) {
 	})
 }
 
+func TestFailedReplaysKeepTheTimeOfTheFirstFailure(t *testing.T) {
+	first := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
+	id := func(n int) event.ID { return event.KeySeqID(first.Add(time.Duration(n)*time.Hour), []byte("k"), 0) }
+	for newest, want := range map[string]apitypes.DeadLetterCount{
+		`{}`:                                {Written: 4, Failed: 3, Waiting: 1, Oldest: first},
+		fmt.Sprintf(`{"letter":%q}`, id(3)): {Written: 4, Failed: 3, Replayed: 1},
+		fmt.Sprintf(`{"letter":%q,"dismissed":true}`, id(3)): {Written: 4, Failed: 3, Dismissed: 1},
+	} {
+		got := &tally{group: "g"}
+		got.add(id(3), []byte(groupsync.RecordType+"g"), []byte(newest))
+		for n := 3; n > 0; n-- {
+			got.add(id(n), []byte(groupsync.LetterType+"g"), fmt.Appendf(nil, `{"replaces":[%q]}`, id(n-1)))
+			got.add(id(n-1), []byte(groupsync.RecordType+"g"), fmt.Appendf(nil, `{"letter":%q}`, id(n-1)))
+		}
+		got.add(id(0), []byte(groupsync.LetterType+"g"), fmt.Appendf(nil, `{"event":{"data":{"replaces":[%q]}}}`, id(0)))
+		got.settle()
+		if got.count != want {
+			t.Errorf("with the record %s: got %+v, want %+v", newest, got.count, want)
+		}
+	}
+}
+
 func TestOnlyACompleteCountSaysThatNoLetterWaits(t *testing.T) {
 	known := &group.LetterStreams{Streams: []group.LetterStream{{Name: "failed"}}}
 	unnamed := &group.Letter{Key: "k"}

@@ -25,11 +25,15 @@ type tally struct {
 	time    time.Time
 	letters []letter
 	records map[string]groupsync.Record // by the letter's id
+
+	// replaced has the letters to come whose replay has failed, each with whether its event still waits.
+	replaced map[string]bool
 }
 
 type letter struct {
-	id   event.ID
-	data []byte // nil unless the letter may be listed
+	id       event.ID
+	data     []byte // nil unless the letter may be listed
+	replaces []string
 }
 
 func (t *tally) add(id event.ID, kind, data []byte) {
@@ -39,7 +43,7 @@ func (t *tally) add(id event.ID, kind, data []byte) {
 	}
 	switch string(kind) {
 	case groupsync.LetterType + t.group:
-		found := letter{id: id}
+		found := letter{id: id, replaces: replacedBy(data)}
 		if t.lists && len(t.newest)+len(t.letters) < newestMax {
 			found.data = bytes.Clone(data)
 		}
@@ -56,24 +60,51 @@ func (t *tally) add(id event.ID, kind, data []byte) {
 	}
 }
 
+// replacedBy returns the ids of the letters whose failed replay has written a letter.
+func replacedBy(data []byte) []string {
+	if !bytes.Contains(data, []byte(`"replaces"`)) { // most letters need no decoding
+		return nil
+	}
+	var stored struct{ Replaces []string }
+	_ = json.Unmarshal(data, &stored) // a malformed letter replaces none
+	return stored.Replaces
+}
+
 // settle must not follow a read that has stopped early, which may lack a record of its last letters.
 func (t *tally) settle() {
 	for _, l := range t.letters {
 		t.count.Written++
 		record, finished := t.records[l.id.String()]
+		waits, failed := t.replaced[l.id.String()]
+		delete(t.replaced, l.id.String())
 		switch {
+		case finished && failed:
+			t.count.Failed++
 		case record.Dismissed:
 			t.count.Dismissed++
 		case finished:
 			t.count.Replayed++
 		default:
 			t.count.Waiting++
-			t.count.Oldest = t.time.UTC()
+			waits = true
 			t.list(l)
 		}
+		if waits {
+			t.count.Oldest = t.time.UTC()
+		}
+		t.noteReplaced(l.replaces, waits)
 	}
 	t.letters = t.letters[:0]
 	clear(t.records)
+}
+
+func (t *tally) noteReplaced(ids []string, waits bool) {
+	if t.replaced == nil {
+		t.replaced = map[string]bool{}
+	}
+	for _, id := range ids {
+		t.replaced[id] = t.replaced[id] || waits
+	}
 }
 
 func (t *tally) list(l letter) {

@@ -138,7 +138,8 @@ func (w *world) checkLetterCount() {
 	switch {
 	case got == nil || got.Accuracy != client.WaitingCounted || w.now().Sub(got.CountedAt).Abs() > time.Second:
 		w.note("the dead letters have no fresh count: %s", mustJSON(shown.DeadLetters))
-	case got.Written != before.Written || got.Waiting != before.Waiting || got.Replayed != before.Replayed || got.Dismissed != before.Dismissed:
+	case got.Written != before.Written || got.Waiting != before.Waiting || got.Replayed != before.Replayed,
+		got.Failed != before.Failed || got.Dismissed != before.Dismissed:
 		w.violate(WrongData, "the consumer group counts the dead letters %s, and its stream has %s", mustJSON(got), mustJSON(before))
 	case got.Written > 0:
 		w.happened("counted dead letters")
@@ -148,7 +149,12 @@ func (w *world) checkLetterCount() {
 // countLetters follows the manual.
 func countLetters(stored []client.Event) (count client.DeadLetterCount) {
 	dismissed := map[string]bool{} // of each letter that has a record
+	var replaced []string
 	for _, e := range stored {
+		var letter struct{ Replaces []string }
+		if e.Type == "dunlin.dead_letter/"+groupName && json.Unmarshal(e.Data, &letter) == nil {
+			replaced = append(replaced, letter.Replaces...)
+		}
 		var record struct {
 			Letter    string
 			Dismissed bool
@@ -163,6 +169,8 @@ func countLetters(stored []client.Event) (count client.DeadLetterCount) {
 		}
 		count.Written++
 		switch isDismissed, finished := dismissed[e.ID]; {
+		case finished && slices.Contains(replaced, e.ID):
+			count.Failed++
 		case isDismissed:
 			count.Dismissed++
 		case finished:

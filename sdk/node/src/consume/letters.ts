@@ -23,6 +23,8 @@ export interface Facts {
   error: string;
   /** Counts the dead letters that are nested in this one. */
   hops: number;
+  /** The ids of the letters whose replay has failed with this error. */
+  replaces?: string[];
 }
 
 export interface WholeLetter {

@@ -204,7 +204,7 @@ export class Replay {
     const earliest = timeOfId(picked.newest.id) + 1n; // the old letter may come from a clock that is ahead
     const next = { key: picked.key, time: formatTime(now > earliest ? now : earliest) };
     try {
-      await this.#stream.append(this.#working, next, event, { ...facts, attempts: facts.attempts + 1, error: cutError(error) });
+      await this.#stream.append(this.#working, next, event, { ...facts, attempts: facts.attempts + 1, error: cutError(error), replaces: picked.ids });
     } catch (cause) {
       throw new Error(`cannot replace the letter: ${messageOf(cause)}; the handler's error: ${error}`, { cause });
     }

@@ -128,6 +128,7 @@ class Replay:
                 return failure
             # The new letter precedes the old letter's record, so that a crash loses neither.
             fields = letters.fields_of(self._group, batch.part, batch.attempt, failure, event)
+            fields["replaces"] = [*letter.older, letter.id]
             await letters.append(self._session, self._stream, self._key_of(letter), _time_after(letter), fields, event)
         await self._record(letter)
         return failure
