@@ -25,8 +25,8 @@ type Config struct {
 	Nodes []string
 	// Login is for a protected cluster, whose URLs begin with https.
 	Login Login
-	// Attempts is how often a request is tried in all; of Load, how often in a row
-	// without progress. Unless Attempts is 1, a refusal by the user's write rate limit
+	// Attempts is how often a request is tried in all; Load says when it goes on for
+	// longer. Unless Attempts is 1, a refusal by the user's write rate limit
 	// does not count: the call goes on until its context ends.
 	Attempts int
 	// Timeout bounds one attempt, so that a node that hangs is left for another. It

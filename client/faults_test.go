@@ -596,7 +596,7 @@ func TestLoadRetriesWhileTheSourceWaits(t *testing.T) {
 }
 
 // TestLoadIsBounded: a node that refuses everything for now is not sent more than
-// a window of lines, and the load ends with what it said.
+// a window of lines, however long that lasts, and the load reports what it said.
 func TestLoadIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := virtual(t, func(r *http.Request) (*http.Response, error) {
@@ -604,14 +604,17 @@ func TestLoadIsBounded(t *testing.T) {
 				return fmt.Sprintf(`{"line":%d,"status":"error","error":{"status":429,"detail":"busy"}}`+"\n"+through(n), n)
 			}), nil
 		})
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
 		asked := 0
-		_, err := c.Load(t.Context(), func() ([]byte, error) {
+		var outage error
+		_, err := c.Load(ctx, func() ([]byte, error) {
 			asked++
 			return make([]byte, 100), nil
-		}, LoadOptions{})
+		}, LoadOptions{OnOutage: func(err error) { outage = err }})
 		var p *Problem
-		if !errors.As(err, &p) || p.Status != 429 {
-			t.Errorf("%v", err)
+		if !errors.Is(err, context.DeadlineExceeded) || !errors.As(outage, &p) || p.Status != 429 {
+			t.Errorf("%v, after %v", err, outage)
 		}
 		synctest.Wait() // a call of the source may be in progress
 		if asked > windowLines+2048 {

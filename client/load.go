@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/conc"
@@ -26,6 +27,11 @@ type LoadOptions struct {
 	// Line, if set, is called after each call of next, and tells which line of the source
 	// that was. Without it the calls are counted.
 	Line func() int
+	// Repeatable says that the source can be read again, as a file can. To give up then loses
+	// nothing, so Load waits out no outage.
+	Repeatable bool
+	// OnOutage, if set, is told once of each outage that Load waits out; it must not block.
+	OnOutage func(error)
 }
 
 // LineError is a line that was refused for good.
@@ -63,12 +69,22 @@ const (
 // still be in progress when Load returns with an error. When a connection breaks or a node is
 // silent for too long, what was not decided is sent again, to the next node, and
 // so is what a node refused for now, or a gateway with any status.
+//
+// Load keeps the lines that it has taken through an outage of any length, and takes no more while
+// its buffer is full. It gives up after Config.Attempts only if that is 1, if the source is
+// Repeatable, or if the source has ended by then and no line is stored, as at a wrong address.
+//
+// When ctx is canceled, Load takes no more lines, and sends those that it has for up to 5 s.
+// A deadline ends it at once.
 func (c *Client) Load(ctx context.Context, next func() ([]byte, error), o LoadOptions) (LoadResult, error) {
-	ctx, cancel := context.WithCancel(ctx)
+	sending, cancel := outlastCancellation(ctx)
 	defer cancel()
-	l := &loader{c: c, o: o, lines: make(chan line, 1024), room: make(chan struct{}, 1), turn: make(chan struct{}, 1)}
-	go l.read(ctx, next)
-	err := l.run(ctx)
+	l := &loader{c: c, o: o, wanted: ctx, lines: make(chan line, 1024), room: make(chan struct{}, 1), turn: make(chan struct{}, 1)}
+	go l.read(sending, next)
+	err := l.run(sending)
+	if held := l.held(); err != nil && held > 0 {
+		err = fmt.Errorf("%w (lines read and not acknowledged: %d)", err, held)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.result.Failed += l.badLines
@@ -88,8 +104,8 @@ func (l *loader) run(ctx context.Context) error {
 		switch {
 		case err == nil && l.finished():
 			return l.sourceError()
-		case ctx.Err() != nil:
-			return ctx.Err()
+		case ctx.Err() != nil, l.wanted.Err() != nil && l.held() == 0:
+			return l.wanted.Err()
 		case final(err) && !foreign(err) && !c.forgetClock(err):
 			return err
 		}
@@ -99,12 +115,17 @@ func (l *loader) run(ctx context.Context) error {
 		if l.decided() > before || c.waitsOut(err) {
 			pauses, barren = 0, 0
 			l.tried = nil
-		} else if barren++; barren >= c.cfg.Attempts {
-			return fmt.Errorf("client: no progress after %d attempts: %w", barren, l.reason(err))
+		} else if barren++; barren == c.cfg.Attempts {
+			if !l.waitsOutOutage() {
+				return fmt.Errorf("client: no progress after %d attempts: %w", barren, l.reason(err))
+			}
+			if l.o.OnOutage != nil {
+				l.o.OnOutage(l.reason(err))
+			}
 		}
 		if asked := max(retryAfter(err), retryAfter(l.refused)); barren > 0 || asked > 0 {
-			if err := c.pause(ctx, pauses, asked); err != nil {
-				return err
+			if c.pause(ctx, pauses, asked) != nil {
+				return l.wanted.Err()
 			}
 			pauses++
 		}
@@ -122,15 +143,18 @@ type loader struct {
 	c     *Client
 	o     LoadOptions
 	lines chan line
-	room  chan struct{} // one slot: lines were decided
-	turn  chan struct{} // one slot: a line was refused for now, so that the attempt should end
+	// wanted is the caller's context. Its end stops the reading, and only later the sending.
+	wanted      context.Context
+	sourceEnded atomic.Bool   // its last lines may still be in lines
+	room        chan struct{} // one slot: lines were decided
+	turn        chan struct{} // one slot: a line was refused for now, so that the attempt should end
 
 	mu       sync.Mutex  // guards the fields below
 	pending  []line      // sent in this attempt and not decided, in order
-	bytes    int         // of pending
+	bytes    int         // of pending and again
 	again    []line      // refused for now
 	news     uint64      // lines decided in all attempts, those refused for now too
-	ended    bool        // the source has no more
+	ended    bool        // no more lines will be sent
 	source   error       // why the source ended, if not at its end
 	bad      []LineError // refused by the source, the first errorsMax
 	badLines int         // refused by the source
@@ -158,7 +182,12 @@ func (l *loader) reason(err error) error {
 // read passes the source's lines on.
 func (l *loader) read(ctx context.Context, next func() ([]byte, error)) {
 	defer close(l.lines)
+	defer l.sourceEnded.Store(true)
 	for number := 1; ctx.Err() == nil; number++ {
+		if err := l.wanted.Err(); err != nil {
+			l.failSource(err)
+			return
+		}
 		text, err := next()
 		if bad := (*BadLine)(nil); errors.As(err, &bad) {
 			l.refuse(bad)
@@ -166,9 +195,7 @@ func (l *loader) read(ctx context.Context, next func() ([]byte, error)) {
 		}
 		if err != nil {
 			if !errors.Is(err, io.EOF) {
-				l.mu.Lock()
-				l.source = err
-				l.mu.Unlock()
+				l.failSource(err)
 			}
 			return
 		}
@@ -181,6 +208,12 @@ func (l *loader) read(ctx context.Context, next func() ([]byte, error)) {
 			return
 		}
 	}
+}
+
+func (l *loader) failSource(err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.source = cmp.Or(l.source, err)
 }
 
 // refuse notes a line that the source has refused.
@@ -254,9 +287,6 @@ func (l *loader) undecided() []line {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, ln := range l.again {
-		l.bytes += len(ln.text)
-	}
 	l.pending = append(l.again, l.pending...)
 	l.again = nil
 	return append([]line(nil), l.pending...)
@@ -308,30 +338,16 @@ func (l *loader) send(ctx context.Context, w io.Writer, resend []line) error {
 		}
 	}
 	for len(l.turn) == 0 {
-		if len(l.lines) == 0 {
-			if err := out.Flush(); err != nil {
-				return err
-			}
+		ln, ok := l.take(ctx, out)
+		if !ok {
+			break
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-l.turn:
-			return out.Flush()
-		case ln, ok := <-l.lines:
-			if !ok {
-				l.mu.Lock()
-				l.ended = true
-				l.mu.Unlock()
-				return out.Flush()
-			}
-			if err := l.admit(ctx, out, ln); err != nil {
-				return err
-			}
-			if err := writeLine(out, ln.text); err != nil {
-				return err
-			}
+		if err := writeLine(out, ln.text); err != nil {
+			return err
 		}
+	}
+	if err := ctx.Err(); err != nil {
+		return err
 	}
 	return out.Flush()
 }
@@ -343,28 +359,59 @@ func writeLine(out *bufio.Writer, text []byte) error {
 	return out.WriteByte('\n')
 }
 
-// admit notes a line as sent, once there is room in the window. A line that is
-// taken from the source is never lost: it is pending from here on.
-func (l *loader) admit(ctx context.Context, out *bufio.Writer, ln line) error {
-	l.mu.Lock()
-	l.pending = append(l.pending, ln)
-	l.bytes += len(ln.text)
-	full := len(l.pending) > windowLines || l.bytes > windowBytes
-	l.mu.Unlock()
-	for full {
-		if err := out.Flush(); err != nil {
-			return err
+// take waits for room in the window and for a line, which is pending from then on. It returns
+// false if the request should end. out keeps the error of a flush.
+func (l *loader) take(ctx context.Context, out *bufio.Writer) (line, bool) {
+	for {
+		lines := l.lines
+		room := l.room
+		stop := l.wanted.Done()
+		if l.full() {
+			lines = nil
+			stop = nil
+		} else {
+			room = nil
+		}
+		if len(lines) > 0 {
+			stop = nil
+		} else if out.Flush() != nil {
+			return line{}, false
 		}
 		select {
 		case <-ctx.Done():
-			return ctx.Err()
-		case <-l.room:
+			return line{}, false
+		case <-l.turn:
+			return line{}, false
+		case <-room:
+		case <-stop: // the source may be in a call that never returns
+			if len(lines) == 0 {
+				l.failSource(l.wanted.Err())
+				l.admit(line{}, false)
+				return line{}, false
+			}
+		case ln, ok := <-lines:
+			l.admit(ln, ok)
+			return ln, ok
 		}
-		l.mu.Lock()
-		full = len(l.pending) > windowLines || l.bytes > windowBytes
-		l.mu.Unlock()
 	}
-	return nil
+}
+
+func (l *loader) full() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.pending)+len(l.again) > windowLines || l.bytes > windowBytes
+}
+
+// admit notes a line as sent, or that there is none any more.
+func (l *loader) admit(ln line, exists bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !exists {
+		l.ended = true
+		return
+	}
+	l.pending = append(l.pending, ln)
+	l.bytes += len(ln.text)
 }
 
 // answerLine is one line of the answer with ack=errors.
@@ -420,11 +467,12 @@ func (l *loader) decide(p *Problem) bool {
 	}
 	ln := l.pending[0]
 	l.pending = l.pending[1:]
-	l.bytes -= len(ln.text)
 	l.news++
 	retry := p != nil && p.Retryable()
 	if retry {
 		l.again = append(l.again, ln)
+	} else {
+		l.bytes -= len(ln.text)
 	}
 	l.mu.Unlock()
 	conc.Signal(l.room)

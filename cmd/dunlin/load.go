@@ -26,7 +26,11 @@ before a line, and events whose "expires" has passed, are skipped and counted.
 
 Times without a year stay in their order, and end by the file's last change; --year
 overrules that. The order of day and month is learned from the other dates. A pipe is
-stored as it arrives, so only its earlier lines count.`
+stored as it arrives, so only its earlier lines count.
+
+In an outage, the lines of a pipe wait for as long as it lasts. The command gives up on a
+file, and on a short input of which nothing could be stored. After Ctrl-C or SIGTERM, it
+sends what it has read for up to 5 s, and exits with 1.`
 
 // loadFlags are what "event append" and "event load" have in common.
 type loadFlags struct {
@@ -143,6 +147,8 @@ func (f *loadFlags) load(cmd *cobra.Command, args []string, o eventfile.Options)
 		return fmt.Errorf("event %s: %w", cmd.Name(), err)
 	}
 	defer closeInput()
+	input, release := newLoadInput(cmd.Context(), in)
+	defer release()
 	c, err := f.nodes.client()
 	if err != nil {
 		return &usageError{err}
@@ -162,7 +168,7 @@ func (f *loadFlags) load(cmd *cobra.Command, args []string, o eventfile.Options)
 	if o.Format == eventfile.Lines && o.Key == "line" {
 		o.FirstStored = func(ids []event.ID) (int, error) { return firstStored(cmd.Context(), c, o.Stream, ids) }
 	}
-	source, err := eventfile.New(in, o)
+	source, err := eventfile.New(input.Reader, o)
 	if err != nil {
 		return &usageError{err}
 	}
@@ -174,7 +180,7 @@ func (f *loadFlags) load(cmd *cobra.Command, args []string, o eventfile.Options)
 		return nil
 	}
 
-	result, err := send(cmd, c, source, client.LoadOptions{Stream: o.Stream, Level: f.level, Line: source.Line})
+	result, err := send(input.ctx, cmd, c, source, client.LoadOptions{Stream: o.Stream, Level: f.level, Line: source.Line, Repeatable: input.isFile})
 	if _, whole := errors.AsType[*eventfile.UnreadableError](err); whole {
 		return err // its lines would all say the same
 	}
@@ -262,14 +268,21 @@ func (f *loadFlags) remark(loud io.Writer, format string, source *eventfile.Sour
 }
 
 // send streams the events, and draws progress meanwhile.
-func send(cmd *cobra.Command, c *client.Client, source *eventfile.Source, o client.LoadOptions) (client.LoadResult, error) {
+func send(ctx context.Context, cmd *cobra.Command, c *client.Client, source *eventfile.Source, o client.LoadOptions) (client.LoadResult, error) {
 	if interactive() {
 		bar := progressbar.NewOptions64(-1, progressbar.OptionSetWriter(os.Stderr), progressbar.OptionSetItsString("events"),
 			progressbar.OptionShowIts(), progressbar.OptionShowCount(), progressbar.OptionClearOnFinish())
 		o.Progress = func(accepted, failed int) { _ = bar.Set(accepted + failed) } // a bar that cannot be drawn changes nothing
 		defer func() { _ = bar.Finish() }()
 	}
-	return c.Load(cmd.Context(), source.Next, o)
+	o.OnOutage = func(err error) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning: no line can be stored, and the command keeps trying:", text.Plain(err.Error()))
+	}
+	result, err := c.Load(ctx, source.Next, o)
+	if errors.Is(err, context.Canceled) {
+		err = fmt.Errorf("%w: %w", errInterrupted, err)
+	}
+	return result, err
 }
 
 // printLoaded says what became of the lines. As text, all but the totals goes to

@@ -31,7 +31,7 @@ func writeSample(ctx context.Context, out io.Writer, urls []string) error {
 	if err != nil {
 		return err
 	}
-	result, err := c.Load(ctx, source.Next, client.LoadOptions{Level: "quorum"})
+	result, err := c.Load(ctx, source.Next, client.LoadOptions{Level: "quorum", Repeatable: true})
 	if p, ok := errors.AsType[*client.Problem](err); ok && p.Denied() {
 		fmt.Fprintln(out, "\nThis cluster requires authentication, so no sample events are stored.")
 		return nil
