@@ -23,9 +23,9 @@ worker. The command gets DUNLIN_GROUP, DUNLIN_PART, DUNLIN_ATTEMPT and the fenci
 DUNLIN_PART_TOKEN in its environment. A command that succeeds with input unread ends the
 worker, and commits nothing. To ignore the events, begin --exec with "cat >/dev/null;".
 
-A shell reports only the last program of a pipeline: --exec 'a | b' commits the batch even
-if a fails. Use a script with "set -o pipefail". Under systemd, set KillMode=mixed, or a
-stop signals the commands too. On Linux, a killed worker's commands die with their process
+The shell of --exec has -e and -o pipefail, so the failure of any program fails the batch.
+Without such a shell, a pipeline is refused. Under systemd, set KillMode=mixed, or a stop
+signals the commands too. On Linux, a killed worker's commands die with their process
 groups. On other systems they run on, with their whole batches.
 
 With --attempts, a batch that fails so often is split until one event remains. Its part
@@ -35,11 +35,11 @@ budget of dead letters writes no more until its stalled event succeeds, or until
 "dunlin group resume". "dunlin group replay" handles the dead letters later.
 
 Without a command, a batch is committed once it is written to standard output, and synced
-if that is a file. A pipe does not acknowledge: if its reader crashes, events are lost.`
+if that is a file. A pipe or socket acknowledges nothing, and needs --at-most-once.`
 
 const consumeExample = `  dunlin group consume billing --batch-size 50 --attempts 5 --dead-letter billing/failed -- ./bill.py --live
   dunlin group consume billing --dead-letter billing/failed --retry-code 75 --park-code 65 -- ./bill.py
-  dunlin group consume billing --parallel 4 --exec './bill.sh >> bills.log'
+  dunlin group consume billing --parallel 4 --exec './parse | ./store'
   dunlin group consume archive >> orders.ndjson`
 
 const batchSizeMax = 1000
@@ -47,7 +47,8 @@ const batchSizeMax = 1000
 // consumeFlags is the command line of "dunlin group consume".
 type consumeFlags struct {
 	handlerFlags
-	options client.ConsumeOptions
+	options    client.ConsumeOptions
+	atMostOnce atMostOnceFlag
 }
 
 func newGroupConsume() *cobra.Command {
@@ -64,11 +65,18 @@ func newGroupConsume() *cobra.Command {
 			if err := flags.check(cmd.Flags().Changed); err != nil {
 				return &usageError{err}
 			}
+			if !flags.hasCommand() {
+				worker := "dunlin group consume " + flags.sink.Group
+				if err := flags.atMostOnce.checkOutput(cmd, worker+" -- PROGRAM", worker+" --exec 'parse | store'", worker+" >> FILE"); err != nil {
+					return err
+				}
+			}
 			return nodes.with(cmd, func(c *client.Client) error { return flags.consume(cmd, c) })
 		},
 	}
 	nodes.add(cmd)
 	flags.addCommand(cmd)
+	flags.atMostOnce.add(cmd)
 	f, o := cmd.Flags(), &flags.options
 	f.DurationVar(&o.BatchTimeout, "exec-timeout", execTimeoutDefault, "time after which the command is killed, and its batch comes again in halves")
 	f.DurationVar(&o.StopTimeout, "stop-timeout", 20*time.Second, "time for finishing batches after a signal")
@@ -107,6 +115,8 @@ func (f *consumeFlags) check(given func(flag string) bool) error {
 		return errors.New("--dead-letter-limit has no effect without --dead-letter: name a stream")
 	case (given("attempts") || given("dead-letter")) && !f.hasCommand():
 		return errors.New(`--attempts and --dead-letter need a command that can fail: give "-- PROGRAM" or --exec`)
+	case given("at-most-once") && f.hasCommand():
+		return errors.New("--at-most-once has no effect with a command, whose exit code commits a batch: leave it out")
 	case given("dead-letter"):
 		return checkDeadLetterStream(o.DeadLetter)
 	}

@@ -16,6 +16,7 @@ func TestConsumeChecksItsCommandLine(t *testing.T) {
 		"g --":                                 "no program follows",
 		"g --exec cat -- cat":                  "either --exec or a program",
 		"g --exec=":                            "--exec is empty",
+		"g --at-most-once -- cat":              "no effect with a command",
 		"g --exec-timeout 0s":                  "must be above 0",
 		"g --batch-size 0":                     "give 1 to 1000",
 		"g --batch-size 1001":                  "give 1 to 1000",

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/batchsink"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/cursorfile"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/queryprint"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
@@ -27,9 +28,8 @@ without missing an event. To share the work, use a consumer group: dunlin group.
 
 With --cursor-file, the same command line resumes after a crash: the file, once it
 exists, overrides --after. Some events come again. The file records the streams, --type
-and --part, and a tail of other events refuses it. Behind a pipe, a watermark is saved
-when the consumer has read the events after it, or has been idle for --cursor-idle. A
-consumer that has not finished earlier events by then loses them if it crashes.
+and --part, and a tail of other events refuses it. The position is saved once the output
+file is synced. A pipe or socket acknowledges nothing, and needs --at-most-once.
 
 A trailing star always means a prefix, which also covers a stream of that very name.`
 
@@ -48,7 +48,7 @@ func newEventTail() *cobra.Command {
 		Long:  tailHelp,
 		Example: `  dunlin event tail harbour/tugs
   dunlin event tail 'harbour/*' --after 2026-03-14T06:00:00Z
-  dunlin event tail --after start --part 2/8 --cursor-file part2.cursor -o ndjson | ./count`,
+  dunlin event tail --after start --part 2/8 --cursor-file part2.cursor -o ndjson >> part2.ndjson`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
@@ -95,22 +95,24 @@ func (t *timeFlags) resolvePosition(flag string, value *string) error {
 	return t.resolve(flag, value)
 }
 
-// cursorFlags are --cursor-file and --cursor-idle.
+// cursorFlags are --cursor-file and its options.
 type cursorFlags struct {
-	path string
-	idle time.Duration
+	path       string
+	idle       time.Duration
+	atMostOnce atMostOnceFlag
 }
 
 func (c *cursorFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&c.path, "cursor-file", "", "keep the position in `FILE`, and resume from there")
-	f.DurationVar(&c.idle, "cursor-idle", 3*time.Second, "time after which the last events that were read from the pipe count as processed; 0: never")
+	f.DurationVar(&c.idle, "cursor-idle", 3*time.Second, "with --at-most-once: time after which the last events that were read from the pipe count as processed; 0: never")
+	c.atMostOnce.add(cmd)
 }
 
 // open gives the follower its cursor file, if any, and has the tail start there.
 func (c *cursorFlags) open(cmd *cobra.Command, f *follower, o *client.TailOptions) (err error) {
 	switch {
-	case c.path == "" && (cmd.Flags().Changed("cursor-file") || cmd.Flags().Changed("cursor-idle")):
+	case c.path == "" && slices.ContainsFunc([]string{"cursor-file", "cursor-idle", "at-most-once"}, cmd.Flags().Changed):
 		return &usageError{errors.New("--cursor-file needs the name of a file")}
 	case c.path == "":
 		return nil
@@ -119,6 +121,9 @@ func (c *cursorFlags) open(cmd *cobra.Command, f *follower, o *client.TailOption
 	}
 	if err := literal.CheckPath(c.path); err != nil {
 		return &usageError{fmt.Errorf("--cursor-file %w", err)}
+	}
+	if err := c.atMostOnce.checkOutput(cmd, "dunlin event tail ... --cursor-file CURSOR >> FILE", "dunlin group consume NAME -- PROGRAM"); err != nil {
+		return err
 	}
 	if f.cursor, err = cursorfile.Open(c.path, selectionOf(o), cmd.OutOrStdout(), c.idle); err != nil {
 		return fmt.Errorf("--cursor-file: %w", err)
@@ -133,7 +138,7 @@ func (c *cursorFlags) open(cmd *cobra.Command, f *follower, o *client.TailOption
 		o.After = saved
 		fmt.Fprintf(f.loud, "Resuming after %.200s, from %s.\n", saved, text.Plain(c.path))
 	}
-	return nil
+	return batchsink.EndLine(cmd.OutOrStdout())
 }
 
 // selectionOf describes which events a tail selects, for its cursor file.

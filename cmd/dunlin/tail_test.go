@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/dunlindb/dunlin/client"
@@ -85,6 +86,29 @@ func TestTailResumesFromItsCursorFile(t *testing.T) {
 		if _, after := tailOnce(t, run.lines, args...); after != run.after {
 			t.Errorf("the tail starts after %q, want %q", after, run.after)
 		}
+	}
+}
+
+func TestHalfALineSpoilsNoEventOfAResumedTail(t *testing.T) {
+	const event = `{"stream":"s","id":"1","time":"2026-03-14T07:05:10Z","data":1}`
+	var served atomic.Bool
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if served.Swap(true) {
+			refuseAsNode(w)
+			return
+		}
+		fmt.Fprintln(w, event+"\n"+`{"after":"saved"}`)
+	}))
+	defer server.Close()
+	out, err := os.Create(filepath.Join(t.TempDir(), "events"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer out.Close()
+	fmt.Fprint(out, event[:20])
+	run(t.Context(), []string{"event", "tail", "--http", server.URL, "-o", "ndjson", "--cursor-file", out.Name() + ".cursor"}, out, io.Discard)
+	if got, err := os.ReadFile(out.Name()); err != nil || string(got) != event[:20]+"\n"+event+"\n" {
+		t.Errorf("the file has %q: %v", got, err)
 	}
 }
 

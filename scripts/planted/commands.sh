@@ -18,3 +18,11 @@ plant 'real workers: a crash doubles a dead letter' \
 plant 'real workers: a cursor stays before a large append' \
   --test ./internal/test/e2e TestWorkerEnds \
   --edit client/tail.go 's/if t.o.Batch != 0 {/if false {/'
+
+plant 'worker command: only the last program of a pipeline counts' \
+  --test ./cmd/dunlin/internal/batchsink TestAFailureAnywhereInAScriptFailsTheBatch \
+  --edit cmd/dunlin/internal/batchsink/shell.go 's/ "-o", "pipefail",//'
+
+plant 'load: a cancellation drops the lines that were taken' \
+  --test ./client TestCanceledLoadSendsWhatItHasTaken \
+  --edit client/load_end.go 's/conc.Sleep(later, loadStopTimeout)/conc.Sleep(later, 0)/'

@@ -73,7 +73,7 @@ func (s *scenario) runExampleWorkers() {
 	}
 	start("python", s.interpreted("python", contents("../../../examples/python/worker.py"))...)
 	start("node", s.interpreted("node", contents("../../../examples/node/worker.mjs"))...)
-	start(clientNames()[0], binary, "group", "consume")
+	start(clientNames()[0], binary, "group", "consume", "--at-most-once")
 	awaitOwnersOf(s.t, s.observer, group, len(workers))
 	produce()
 	awaitCommittedBy(s.t, s.observer, group)

@@ -129,7 +129,7 @@ func TestGroupCommands(t *testing.T) {
 	as("outsider", create, 1, "--read 'orders/*'")
 	as("owner", create, 0, "(none)")
 	as("owner", create, 0, "already exists")
-	for _, command := range []string{create, "show g", "consume g", "drop g", "show earlier"} {
+	for _, command := range []string{create, "show g", "consume g --at-most-once", "drop g", "show earlier"} {
 		as("reader", command, 1, "may not use this consumer group")
 	}
 	as("reader", "list", 0, "no consumer group")
@@ -137,7 +137,7 @@ func TestGroupCommands(t *testing.T) {
 	as("owner", "set g --user biller --user biler --user reader --user writer", 0, `Warning: there is no user or role "biler"`)
 	as("reader", "show g", 0, "Waiting events")
 	as("reader", "set g --lease 1m", 1, "but not change it")
-	as("writer", "consume g", 1, "--read 'orders/*'")
+	as("writer", "consume g --at-most-once", 1, "--read 'orders/*'")
 	as("writer", "show earlier", 1, "--read 'PREFIX*'")
 	as(n.login.User, "set g --no-users --lease 15s", 0, "lease 15s")
 	as("owner", create, 1, "dunlin group set")
@@ -150,13 +150,13 @@ func TestGroupCommands(t *testing.T) {
 	as("reader", "create more orders/*", 1, "the limit for a user")
 	as("reader", "create r0 orders/* --parts 1", 0, "already exists")
 	as("owner", "create more orders/*", 0, "")
-	as("outsider", "consume g", 1, "--read 'orders/*'")
+	as("outsider", "consume g --at-most-once", 1, "--read 'orders/*'")
 	as(n.login.User, "list", 0, "earlier")
 	as("biller", "consume g --exec=", 2, "--exec is empty")
 	as("biller", "consume g --exec ./missing.sh", 1, "cannot run")
 
 	t.Setenv("TRIED", filepath.Join(t.TempDir(), "tried"))
-	w := startWorker(t, binary, "group", "consume", "g", "--exec", `mkdir "$TRIED" 2>/dev/null && exit 3; cat`)
+	w := startWorker(t, binary, "group", "consume", "g", "--exec", `(mkdir "$TRIED" 2>/dev/null && cat >/dev/null && exit 3; cat) | cat`)
 	printed := func(times int) func() bool {
 		return func() bool { return strings.Count(w.log.String(), `"$(paid)"`) >= times }
 	}

@@ -306,7 +306,7 @@ func (w *workerCase) atTheDeadLetterLimit() {
 // withAClosedOutput closes the pipe while the worker has far more to write than a pipe holds.
 func (w *workerCase) withAClosedOutput() {
 	w.produce(10_000, 50)
-	for _, flags := range []string{"", "--exec cat", "--parallel 2 --attempts 1 --dead-letter failed/closed --exec cat"} {
+	for _, flags := range []string{"--at-most-once", "--exec cat", "--parallel 2 --attempts 1 --dead-letter failed/closed --exec cat"} {
 		var stderr buffer
 		worker := exec.CommandContext(w.t.Context(), binary, w.args(flags)...)
 		worker.Stderr = &stderr

@@ -2,6 +2,7 @@
 //
 //	sink.go      a batch's way, and the failures that end the worker
 //	command.go   one run of the command
+//	shell.go     the shell of a script, which must hide no failure
 //	verdict.go   the exit codes that the user has given a meaning
 //	input.go     its standard input, which is complete before the command starts
 //	relay.go     its output, where the worker has to read it

@@ -7,7 +7,7 @@ import (
 	"os/exec"
 )
 
-func shellArgs(script string) []string { return []string{"cmd", "/C", script} }
+func plainShellArgs(script string) []string { return []string{"cmd", "/C", script} }
 
 func runProcess(child *exec.Cmd) (exit, err error) { return runTiedToWorker(child) }
 

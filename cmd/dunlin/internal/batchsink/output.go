@@ -43,6 +43,9 @@ func (o *Output) WriteBatch(ctx context.Context, lines []byte) error {
 	return o.inTurn(ctx, func() error { return o.writeDurably(lines) })
 }
 
+// EndLine ends the half line that a crash may have left in a regular file, where it would spoil the next event.
+func EndLine(to io.Writer) error { return NewOutput(to).writeDurably(nil) }
+
 // write keeps data, which the caller must not change.
 func (o *Output) write(ctx context.Context, data []byte) error {
 	return o.inTurn(ctx, func() error {

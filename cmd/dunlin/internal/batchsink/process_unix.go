@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-func shellArgs(script string) []string { return []string{"sh", "-c", script} }
+func plainShellArgs(script string) []string { return []string{"sh", "-e", "-c", script} }
 
 // runProcess returns the result of Wait, or why the command could not start.
 //

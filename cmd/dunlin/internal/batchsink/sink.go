@@ -67,8 +67,11 @@ func New(config Config) (*Sink, error) {
 	var advice string
 	switch {
 	case config.Script != "":
-		s.args = shellArgs(config.Script)
 		s.name = fmt.Sprintf("--exec %q", config.Script)
+		var err error
+		if s.args, err = shellArgs(config.Script); err != nil {
+			return nil, fmt.Errorf("cannot run %s: %w", s.name, err)
+		}
 		advice = `to run a program without a shell, use "-- PROGRAM ARGS" in place of --exec`
 	case len(config.Program) > 0:
 		s.args = config.Program
