@@ -62,6 +62,7 @@ as in "dunlin query --archive". A gap is then an error.
 			if err != nil {
 				return err
 			}
+			o.Prefix = strings.TrimSuffix(o.Prefix, "*")
 			if times.given() {
 				return wrap("backup export", times.export(cmd, repo, id, o.Prefix))
 			}
@@ -73,7 +74,7 @@ as in "dunlin query --archive". A gap is then an error.
 	f := cmd.Flags()
 	f.StringVar(&id, "backup", "", "`ID` of the backup, or its beginning (default: the newest)")
 	f.StringVar(&o.Table, "table", "", "`KEYSPACE.TABLE` to export (default with --prefix, --since or --until: "+eventsTable+")")
-	f.StringVar(&o.Prefix, "prefix", "", "export only the streams whose names start with `PREFIX`; a trailing star is optional, and costs a second pass")
+	f.StringVar(&o.Prefix, "prefix", "", "export only the streams whose names start with `PREFIX`; a trailing star is optional")
 	return cmd
 }
 
@@ -106,21 +107,11 @@ func exportBackup(cmd *cobra.Command, repo *backup.Repository, id string, o expo
 	}
 	o.Now = time.Now()
 	counts, err := export.Table(cmd.Context(), repo, m, cmd.OutOrStdout(), o)
-	// A backup has no list of names, so only this export shows whether some name has the star.
-	shorter, starred := strings.CutSuffix(o.Prefix, "*")
-	literalStar := starred && counts.Lines+counts.Expired > 0
-	if err == nil && starred && !literalStar {
-		o.Prefix = shorter
-		counts, err = export.Table(cmd.Context(), repo, m, cmd.OutOrStdout(), o)
-	}
 	stop()
 	if err != nil {
 		return repo.ExplainPruned(cmd.Context(), m, err)
 	}
 	fmt.Fprintf(loud, "Exported %s of %s from the backup %s.\n", text.Count(int(counts.Lines), "row", "rows"), o.Table, m.ID)
-	if literalStar {
-		noteLiteralStar(o.Prefix, loud)
-	}
 	if counts.Expired > 0 {
 		fmt.Fprintf(loud, "%s left out.\n", text.Count(int(counts.Expired), "expired row was", "expired rows were"))
 	}

@@ -79,11 +79,6 @@ func (f *exportTimes) export(cmd *cobra.Command, repo *backup.Repository, id, pr
 		}
 	}
 	lines, err := export.Times(ctx, backups, f.span, prefix, cmd.OutOrStdout(), o)
-	shorter, starred := strings.CutSuffix(prefix, "*")
-	literalStar := starred && lines > 0
-	if err == nil && starred && !literalStar {
-		lines, err = export.Times(ctx, backups, f.span, shorter, cmd.OutOrStdout(), o)
-	}
 	if display != nil {
 		display.stop()
 	}
@@ -91,9 +86,6 @@ func (f *exportTimes) export(cmd *cobra.Command, repo *backup.Repository, id, pr
 		return archivecmd.ExplainGap(err)
 	}
 	fmt.Fprintf(loud, "Exported %s.\n", text.Count(lines, "event", "events"))
-	if literalStar {
-		noteLiteralStar(prefix, loud)
-	}
 	return omissions.Err()
 }
 

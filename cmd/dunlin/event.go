@@ -30,8 +30,8 @@ func newEventCommand() *cobra.Command {
 const eventReadHelp = `Read a stream's events in id order, which is the order of their times.
 
 PREFIX* reads all streams whose names start with PREFIX, merged in that order. Quote
-it for the shell. If a stream has exactly that name, star included, only that stream
-is read: use --prefix in scripts.
+it for the shell. A trailing star always means a prefix, which also covers a stream of
+that very name.
 
 --type and --grep filter the events, and --limit counts those that pass. --grep looks
 for exact text in the JSON of the data, as stored and with its escapes decoded.
@@ -118,11 +118,9 @@ func (f *readFlags) search() (*eventSearch, error) {
 }
 
 // readEvents prints the stream or streams of the argument, or without one those of --prefix.
-func readEvents(cmd *cobra.Command, c *client.Client, args []string, s *eventSearch, form outputFlag) (err error) {
+func readEvents(cmd *cobra.Command, c *client.Client, args []string, s *eventSearch, form outputFlag) error {
 	ctx := cmd.Context()
-	if s.name, s.many, err = selectStreams(cmd, c, args, s.name, s.options.Level); err != nil {
-		return err
-	}
+	s.name, s.many = selectStreams(args, s.name, cmd.ErrOrStderr())
 	progress := newQueryProgress(cmd)
 	if progress.terminal { // scripts expect nothing on standard error
 		s.progress = progress.report
@@ -138,7 +136,7 @@ func readEvents(cmd *cobra.Command, c *client.Client, args []string, s *eventSea
 			}
 		}
 	}
-	err = printEvents(bufio.NewWriter(progress), watched, s, form)
+	err := printEvents(bufio.NewWriter(progress), watched, s, form)
 	progress.clear()
 	if err == nil && !found && !s.many && s.options.After == "" { // with --after, the user knows the stream
 		explainNoEvents(ctx, c, s.name, cmd.ErrOrStderr())

@@ -66,10 +66,7 @@ Write timestamps are not exported: "dunlin backup create" keeps those.
 
 // exportLive writes the stream or streams of the argument, or without one those with the prefix.
 func exportLive(cmd *cobra.Command, c *client.Client, args []string, prefix string, o client.ReadOptions) error {
-	name, many, err := selectStreams(cmd, c, args, prefix, o.Level)
-	if err != nil {
-		return err
-	}
+	name, many := selectStreams(args, prefix, cmd.ErrOrStderr())
 	e := &liveExport{client: c, options: o, out: bufio.NewWriterSize(cmd.OutOrStdout(), 256<<10)}
 	var cutoff cutoffWarning
 	defer cutoff.print(cmd.ErrOrStderr())

@@ -37,7 +37,7 @@ func TestEventExport(t *testing.T) {
 		"":           "a/x:1 a/x:4 a/x:5 a/y:2 a/y:3 b*:6 bb:7",
 		"a/*":        "a/x:1 a/x:4 a/x:5 a/y:2 a/y:3",
 		"a/y":        "a/y:2 a/y:3",
-		"b*":         "b*:6",
+		"b*":         "b*:6 bb:7",
 		"--prefix b": "b*:6 bb:7",
 		"c*":         "",
 	} {

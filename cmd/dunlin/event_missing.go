@@ -32,11 +32,6 @@ func explainNoEvents(ctx context.Context, c *client.Client, name string, loud io
 	}
 }
 
-// noteLiteralStar is for a --prefix whose trailing star is part of some streams' names.
-func noteLiteralStar(prefix string, loud io.Writer) {
-	fmt.Fprintf(loud, "Some names start with %q, star included, so only those streams are selected. For the shorter prefix, leave the star out.\n", prefix)
-}
-
 // warnOfRegexp is for a pattern such as 'shop/.*'. Without the slash, the dot is probably a separator.
 func warnOfRegexp(pattern string, loud io.Writer) {
 	stem, dotted := strings.CutSuffix(pattern, ".*")

@@ -7,10 +7,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"net/http"
 	"strings"
-
-	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
@@ -21,57 +18,17 @@ const mergeBuffer = 10_000
 
 // selectStreams returns the stream or, with many, the prefix that a command's argument names.
 // Without an argument, the value of --prefix counts.
-func selectStreams(cmd *cobra.Command, c *client.Client, args []string, flag, level string) (name string, many bool, err error) {
-	if len(args) == 0 {
-		name, err = prefixOfFlag(cmd.Context(), c, flag, level, cmd.ErrOrStderr())
-		return name, true, err
+//
+// A trailing star always means a prefix, whatever is stored. Otherwise one append to a stream
+// named orders/* would hide all other streams from every later read and export.
+func selectStreams(args []string, flag string, loud io.Writer) (name string, many bool) {
+	pattern := flag
+	if len(args) > 0 {
+		pattern = args[0]
 	}
-	name, many, err = prefixOf(cmd.Context(), c, args[0], level, cmd.ErrOrStderr())
-	if !many {
-		name = args[0]
-	}
-	return name, many, err
-}
-
-// prefixOfFlag drops the star of a --prefix such as harbour/*, unless some stream's name starts
-// with that very text.
-func prefixOfFlag(ctx context.Context, c *client.Client, flag, level string, loud io.Writer) (string, error) {
-	prefix, starred := strings.CutSuffix(flag, "*")
-	if !starred {
-		return flag, nil
-	}
-	for _, err := range c.Streams(ctx, client.ListOptions{Prefix: flag, Limit: 1, Level: level}) {
-		if hasStatus(err, http.StatusForbidden) {
-			break // the shorter prefix is refused too, and that refusal names the right grant
-		}
-		if err == nil {
-			noteLiteralStar(flag, loud)
-		}
-		return flag, err
-	}
-	warnOfRegexp(flag, loud)
-	return prefix, nil
-}
-
-// prefixOf decides whether an argument such as harbour/* stands for many streams. A stream that
-// has exactly that name, and events, keeps it.
-func prefixOf(ctx context.Context, c *client.Client, name, level string, loud io.Writer) (prefix string, many bool, err error) {
-	prefix, many = strings.CutSuffix(name, "*")
-	if !many {
-		return "", false, nil
-	}
-	for _, err := range c.Events(ctx, name, client.ReadOptions{Limit: 1, Level: level}) {
-		if hasStatus(err, http.StatusForbidden) {
-			// A permission on the prefix would cover this name, so the read of the prefix is
-			// refused too. That refusal names the grant that helps with both meanings.
-			break
-		}
-		if err == nil {
-			fmt.Fprintf(loud, "Reading only the stream named %q. For all streams with the prefix, use --prefix %q.\n", name, prefix)
-		}
-		return "", false, err
-	}
-	return prefix, true, nil
+	warnOfRegexp(pattern, loud)
+	name, starred := strings.CutSuffix(pattern, "*")
+	return name, starred || len(args) == 0
 }
 
 // hasStatus reports whether a node has refused a request with a status.

@@ -8,18 +8,21 @@ import (
 	"testing"
 )
 
-func TestPrefixFlagTakesAStar(t *testing.T) {
+// TestTrailingStarMeansAPrefix: streams with a star in their names hide no others.
+func TestTrailingStarMeansAPrefix(t *testing.T) {
 	withoutQueries := http.NewServeMux()
-	withoutQueries.Handle("/v1/", &erasingNode{visible: []string{"web/a", "web/b", "odd/*a", "odd/b"}})
+	withoutQueries.Handle("/v1/", &erasingNode{visible: []string{"web/a", "web/b", "odd/*", "odd/*a", "odd/b"}})
 	server := httptest.NewServer(withoutQueries)
 	defer server.Close()
-	for prefix, events := range map[string]int{"web/*": 2, "web/": 2, "*": 4, "none/*": 0, "odd/": 2, "odd/*": 1} {
+	for selection, events := range map[string]int{
+		"--prefix web/*": 2, "--prefix web/": 2, "--prefix *": 5, "--prefix none/*": 0,
+		"--prefix odd/": 3, "--prefix odd/*": 3, "odd/*": 3, "odd/**": 2, "odd/*a": 1,
+	} {
 		for _, command := range []string{"read", "export"} {
 			var out, loud bytes.Buffer
-			code := run(t.Context(), []string{"event", command, "--prefix", prefix, "--http", server.URL}, &out, &loud)
-			noted := strings.Contains(loud.String(), "star included")
-			if code != 0 || strings.Count(out.String(), "\n") != events || noted != (prefix == "odd/*") {
-				t.Errorf("%s --prefix %s: exit code %d: %s%s", command, prefix, code, &out, &loud)
+			code := run(t.Context(), strings.Fields("event "+command+" "+selection+" --http "+server.URL), &out, &loud)
+			if code != 0 || strings.Count(out.String(), "\n") != events {
+				t.Errorf("%s %s: exit code %d: %s%s", command, selection, code, &out, &loud)
 			}
 		}
 	}

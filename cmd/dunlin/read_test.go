@@ -63,7 +63,7 @@ func TestEventReadByPrefix(t *testing.T) {
 		"* --order desc --limit 3":   "bb:7 b*:6 a/x:5",
 		"a/y":                        ":2 :3",
 		"c*":                         "",
-		"b*":                         ":6",
+		"b*":                         "b*:6 bb:7",
 		"--prefix b":                 "b*:6 bb:7",
 	} {
 		var out, loud bytes.Buffer
@@ -76,7 +76,7 @@ func TestEventReadByPrefix(t *testing.T) {
 			}
 			got = append(got, ev.Stream+":"+string(ev.Data))
 		}
-		if code != 0 || strings.Join(got, " ") != want || strings.Contains(loud.String(), "--prefix") != (line == "b*") {
+		if code != 0 || strings.Join(got, " ") != want || strings.Contains(loud.String(), "--prefix") {
 			t.Errorf("%s: %d %q, want %q\n%s", line, code, got, want, &loud)
 		}
 	}
