@@ -1204,9 +1204,11 @@ paths:
       summary: Evaluate a metric query now, as a gauge that Prometheus can scrape.
       description: |
         The request fails if the result would be incomplete: if replicas are missing, the time is up, the result has over 1,000 series,
-        the query's range begins before a retention cutoff, or the caller may read none of a selector's streams. Other parameters are refused.
+        the query's range begins before a retention cutoff, or the caller may read none of a selector's streams. It also fails
+        for a mistake that is evident from the query's text, such as `stream="orders/*"`. Other parameters are refused.
       parameters:
         - {name: name, in: query, required: true, description: of the gauge, schema: {type: string, maxLength: 200, pattern: "^[a-zA-Z_:][a-zA-Z0-9_:]*$"}}
+        - {name: tenant, in: query, description: "in place of the header `X-Scope-OrgID`, with which it must agree", schema: {type: string, minLength: 1, maxLength: 150}}
         - {$ref: "#/components/parameters/logql"}
         - {$ref: "#/components/parameters/tenant"}
         - {$ref: "#/components/parameters/r"}
@@ -1214,7 +1216,7 @@ paths:
         - {name: X-Prometheus-Scrape-Timeout-Seconds, in: header, description: "the query ends shortly before this time, or at `timeout` if that is earlier", schema: {type: number}}
       responses:
         "200":
-          description: One gauge in Prometheus' text format. The query's warnings are comments.
+          description: One gauge in Prometheus' text format. The query's warnings, if any, are comments, and the gauge `dunlin_scrape_warnings` has their number.
           headers: {Dunlin-Examined: {$ref: "#/components/headers/examined"}}
           content: {text/plain: {schema: {type: string}}}
         default: {$ref: "#/components/responses/Problem"}
