@@ -15,7 +15,7 @@ interface Letter {
 
 export interface DeadLetters {
   streams: string[];
-  count?: { written: number; waiting: number; replayed: number; dismissed: number; accuracy: string; oldest_age_seconds: number };
+  count?: { written: number; waiting: number; replayed: number; dismissed: number; failed?: number; accuracy: string; oldest_age_seconds: number };
   advice?: string;
   newest?: Letter[];
 }
@@ -50,6 +50,7 @@ export function LetterList({ group, letters }: { group: string; letters?: DeadLe
         {counted && streams.length > 0 && (
           <p>
             {count(counted.written)} written to <code>{plain(streams.join(", "))}</code>, {count(counted.replayed)} replayed, {count(counted.dismissed)} dismissed.
+            {!!counted.failed && ` ${count(counted.failed)} failed again in a replay.`}
             {newest.length < waiting && ` This page lists ${count(newest.length)}: at most 100, from the streams that you may read.`}
           </p>
         )}
