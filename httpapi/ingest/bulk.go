@@ -376,16 +376,7 @@ func (b *bulk) prepare(r Record, l *line) (stream []byte, err error) {
 	if r.Event != nil {
 		return r.Event.Stream, b.adopt(r.Event, l)
 	}
-	text, hasInvalidBytes := r.Text, false
-	if r.Repaired {
-		text, hasInvalidBytes = loosejson.ReplaceInvalid(r.Text)
-	}
-	if stream, err = b.parse(text, l); err != nil {
-		return nil, err
-	}
-	if hasInvalidBytes {
-		err = b.keepBytes(r.Text)
-	}
+	stream, text, err := b.parseRecord(r, l)
 	if err == nil {
 		err = rows.CheckExpiry(&b.event, stream, b.request.Restricted)
 	}

@@ -5,6 +5,19 @@ import (
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
 )
 
+// parseRecord is parse for a record that may have invalid bytes. It also returns the text from which an id is derived.
+func (b *bulk) parseRecord(r Record, l *line) (stream, text []byte, err error) {
+	text = r.Text
+	hasInvalidBytes := false
+	if r.Repaired {
+		text, hasInvalidBytes = loosejson.ReplaceInvalid(r.Text)
+	}
+	if stream, err = b.parse(text, l); err == nil && hasInvalidBytes {
+		err = b.keepBytes(r.Text)
+	}
+	return stream, text, err
+}
+
 // keepBytes puts the invalid bytes of a record back into the type and the data of the current event, as
 // escapes. That event was read from the record with U+FFFD in their place. The error is the line's.
 func (b *bulk) keepBytes(text []byte) error {
