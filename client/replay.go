@@ -64,7 +64,7 @@ func (r *Replay) Append(ctx context.Context) (ReplayResult, error) {
 		if !strings.HasPrefix(ev.Stream, group.Prefix) {
 			return letterFailure{errors.New("the event's stream is outside the group's prefix, so the event is not appended")}
 		}
-		if _, err := r.c.Append(ctx, ev.Stream, Event{ID: ev.ID, Type: ev.Type, Data: ev.Data}, "quorum"); err != nil {
+		if err := r.c.appendAgain(ctx, &ev); err != nil {
 			return blameLetter(err)
 		}
 		return r.record(ctx, picked)

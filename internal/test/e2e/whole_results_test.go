@@ -119,6 +119,12 @@ func exportsKeepTTLs(u locationUser) {
 		}
 	}
 
+	letter := `{"type":"dunlin.dead_letter/visitors","data":{"event":` + regexp.MustCompile(`"expires":"[^"]*",`).ReplaceAllString(strings.TrimSpace(first), "") + `}}`
+	u.expect(0, "1 stored", "event", "append", "failed", writeFile(u.t, letter))
+	resultOf(u.t, "group", "create", "visitors", "visits*", "--node", u.node.host)
+	u.expect(0, "Replayed: 1", "group", "replay", "visitors", "--dead-letter", "failed", "--append", "--yes", "--node", u.node.host)
+	u.expect(0, strings.TrimSpace(first), "event", "export", "visits")
+
 	u.expect(0, "1 expired event was left out", "event", "append", "expired", writeFile(u.t, `{"expires":"2020-01-01T00:00:00Z","data":1}`))
 	u.expect(1, "expires must be the time", "event", "append", "expired", writeFile(u.t, `{"expires":3600,"data":1}`))
 	u.expectData("expired", "")
