@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -48,11 +46,7 @@ func hopsOf(failed *Event) int {
 	return min(max(inner.Hops, 0), hopsMax) + 1
 }
 
-// letterKey differs between groups, and between events of two streams that have one id.
-func letterKey(group string, ev *Event) string {
-	sum := sha256.Sum256([]byte(group + "\x00" + ev.ID + "\x00" + ev.Stream))
-	return hex.EncodeToString(sum[:16])
-}
+func letterKey(group string, ev *Event) string { return groupsync.LetterKey(group, ev.Stream, ev.ID) }
 
 // letterID is the id of a dead letter (0) or of the event with its data (1).
 func letterID(l groupsync.Letter, place uint32) string {

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -21,9 +20,8 @@ type erasureBeginning struct {
 // all members run a release after 0.7, only one node's clock is known.
 func (c *Client) beginErasure(ctx context.Context, scope map[string]string) (erasureBeginning, error) {
 	began, err := parsed[erasureBeginning](c.postErasure(ctx, "begin", "", scope))
-	p, refused := errors.AsType[*Problem](err)
 	switch {
-	case refused && (p.Status == http.StatusNotFound || p.Status == http.StatusNotImplemented):
+	case lacksRoute(err):
 		began.At, _, err = c.timestamp(ctx, nil)
 	case err == nil && began.At == 0:
 		err = errForeignSuccess
@@ -40,7 +38,8 @@ func erasureDelete(stream, level string, at int64) *request {
 }
 
 // EraseStream deletes all that was written to a stream before the call, and returns the timestamp of that
-// deletion, for Erased. Unlike DeleteStream, it also covers what only one replica has.
+// deletion, for Erased and Erasures. Unlike DeleteStream, it also covers what only one replica has. The cluster
+// then removes the events' copies and bytes by itself: see ErrErasuresUnsupported for the exception.
 func (c *Client) EraseStream(ctx context.Context, stream, level string) (at int64, err error) {
 	began, err := c.beginErasure(ctx, map[string]string{"stream": stream})
 	if err != nil {
@@ -53,11 +52,14 @@ func (c *Client) EraseStream(ctx context.Context, stream, level string) (at int6
 		response, err = c.do(ctx, r)
 	}
 	a, err := parsed[Appended](response, err)
-	return a.Timestamp, err
+	if err != nil {
+		return 0, err
+	}
+	return a.Timestamp, c.finishErasure(ctx, "", map[string]any{"stream": stream, "at": a.Timestamp})
 }
 
 // Erased lists the nodes that may still have events on their disks that a stream had when it was
-// deleted; none: they are gone. Nodes rewrite their files only while somebody asks.
+// deleted, or copies of those; none: they are gone.
 func (c *Client) Erased(ctx context.Context, stream string, at int64) ([]Waiting, error) {
 	path, query := streamPath("/erased", stream)
 	return c.erased(ctx, path, query, at)
@@ -111,8 +113,8 @@ func (c *Client) PlanErasure(ctx context.Context, prefix string) (PrefixErasure,
 // eraseAtOnce is how many streams ErasePrefix deletes side by side.
 const eraseAtOnce = 16
 
-// ErasePrefix deletes the streams of a plan, all with its timestamp, so later events stay. After an
-// error some streams may be deleted; the call can be repeated.
+// ErasePrefix deletes the streams of a plan, all with its timestamp, so later events stay. The cluster then
+// goes on as after EraseStream. After an error some streams may be deleted; the call can be repeated.
 func (c *Client) ErasePrefix(ctx context.Context, e PrefixErasure, level string) error {
 	workers, running := errgroup.WithContext(ctx)
 	workers.SetLimit(eraseAtOnce)
@@ -130,7 +132,10 @@ func (c *Client) ErasePrefix(ctx context.Context, e PrefixErasure, level string)
 	if err := workers.Wait(); err != nil {
 		return err
 	}
-	return ctx.Err()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return c.finishErasure(ctx, "", map[string]any{"prefix": e.Prefix, "at": e.At})
 }
 
 // PrefixErased is Erased for all that was written up to PrefixErasure.At to any stream with a

@@ -15,7 +15,8 @@ type EventErasure struct {
 	EventSelection
 	Began   int64 // a timestamp from before the search
 	Matches []StoredMatch
-	// Unsearched says where nodes may have further matches, such as in hints. EventsErased covers those too.
+	// Unsearched says where nodes may have further matches, such as in hints. Only EventsErased covers those:
+	// without it, the erasure ends as ErasureIncomplete.
 	Unsearched []Waiting
 	// Warnings name what the query probably does not mean. Without matches, they are the likely causes.
 	// The slice is nil only if the node runs release 0.6.
@@ -31,12 +32,14 @@ const (
 	deleteNameBytes  = 64 << 10
 )
 
-// erasureRequest is the body of a search or a check.
+// erasureRequest is the body of a search, a finish or a check.
 type erasureRequest struct {
 	EventSelection
 	Began  int64  `json:"began"`
 	Cursor string `json:"cursor,omitempty"`
 	At     int64  `json:"at,omitempty"`
+
+	Unsearched bool `json:"unsearched,omitempty"`
 }
 
 // PlanEventErasure finds up to limit matches in the stores of all members, also in the copies that are
@@ -102,8 +105,9 @@ func (s matchSet) sorted() []StoredMatch {
 	})
 }
 
-// EraseEvents deletes the matches of a plan, and returns when that was, for EventsErased. After an
-// error some matches may be deleted; the call can be repeated.
+// EraseEvents deletes the matches of a plan, and returns when that was, for EventsErased. It also deletes
+// their dead letters and refused records, which needs another search. The cluster then removes the bytes by
+// itself, as after EraseStream. After an error some matches may be deleted; the call can be repeated.
 func (c *Client) EraseEvents(ctx context.Context, e EventErasure) (at int64, err error) {
 	type deletion struct {
 		At int64 `json:"at"`
@@ -121,7 +125,7 @@ func (c *Client) EraseEvents(ctx context.Context, e EventErasure) (at int64, err
 		at = max(at, done.At)
 		left = left[len(batch):]
 	}
-	return at, nil
+	return at, c.finishErasure(ctx, e.Tenant, erasureRequest{EventSelection: e.EventSelection, Began: e.Began, At: at, Unsearched: len(e.Unsearched) > 0})
 }
 
 // nextDelete returns the first matches, without their lines.

@@ -30,7 +30,7 @@ import (
 	"github.com/dunlindb/dunlin/survey"
 )
 
-// Env is what the front door uses of the node around it. Every field but Prefixes, Matches, Queries, Running, Groups, Rejects,
+// Env is what the front door uses of the node around it. Every field but Prefixes, Matches, Finisher, Queries, Running, Groups, Rejects,
 // Rejections, Unready and Panics is needed.
 type Env struct {
 	Coordinator rows.Coordinator
@@ -42,6 +42,8 @@ type Env struct {
 	Prefixes PrefixErasure
 	// Matches serves /v1/erasure. Nil: those routes respond with 501.
 	Matches QueryErasure
+	// Finisher finishes erasures. Nil: /v1/erasure/finish and /v1/erasures respond with 501, and no check covers copies.
+	Finisher ErasureFinisher
 	// Queries serves /loki. Nil: those routes respond with 501.
 	Queries queryEngine
 	// Running lists the queries in progress for administrators. Nil: nobody sees them.

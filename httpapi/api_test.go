@@ -83,7 +83,7 @@ func newAPIOn(t testing.TB, c rows.Coordinator, store *fakeStore, change func(*C
 	f := &front{t: t, store: store, registry: prometheus.NewPedanticRegistry(), log: &bytes.Buffer{}, users: kit.NewUsers(t), checker: newChecker(t)}
 	var err error
 	f.api, err = New(cfg, Env{
-		Erasure: keeping{}, Prefixes: keeping{}, Matches: oneMatch{}, Logins: f.users.Logins,
+		Erasure: keeping{}, Prefixes: keeping{}, Matches: oneMatch{}, Finisher: &fakeFinisher{front: f}, Logins: f.users.Logins,
 		Coordinator: c, Changes: store, View: func() *schema.View { return store.view }, Physical: store.now,
 		Queries: &engine.Engine{Coordinator: store, View: func() *schema.View { return store.view }},
 		IDs:     event.NewIDs(7), Logger: slog.New(slog.NewTextHandler(f.log, nil)), Registerer: f.registry,

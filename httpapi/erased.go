@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/survey"
+	"github.com/dunlindb/dunlin/survey/erasures"
 )
 
 // getErased tells who may still have events on disk that a stream had when it was deleted.
@@ -27,6 +28,9 @@ func (a *API) getErased(w *answer, r *http.Request) error {
 		return err
 	}
 	waiting, err := a.env.Erasure.Erased(r.Context(), survey.Deleted{Table: t.ID, Partition: rows.StreamPartition(q.stream), At: at})
+	if err == nil {
+		waiting, err = a.withCopies(w, r, erasures.Subject{Stream: string(q.stream), At: at}, waiting)
+	}
 	if err != nil {
 		return err
 	}
@@ -48,6 +52,9 @@ func (a *API) getPrefixErased(w *answer, r *http.Request) error {
 		return err
 	}
 	waiting, err := a.env.Prefixes.PrefixErased(r.Context(), survey.DeletedPrefix{Table: table, Prefix: prefix, At: at})
+	if err == nil {
+		waiting, err = a.withCopies(w, r, erasures.Subject{Prefix: string(prefix), At: at}, waiting)
+	}
 	if err != nil {
 		return err
 	}
@@ -125,9 +132,15 @@ func (w *answer) erasure(waiting []survey.Waiting) error {
 	state := struct {
 		Erased  bool               `json:"erased"`
 		Waiting []apitypes.Waiting `json:"waiting"`
-	}{len(waiting) == 0, make([]apitypes.Waiting, len(waiting))}
-	for i, one := range waiting {
-		state.Waiting[i] = apitypes.Waiting{Node: one.Node.String(), Why: one.Why, Missed: one.Missed}
-	}
+	}{len(waiting) == 0, showWaiting(waiting)}
 	return w.json(http.StatusOK, state)
+}
+
+// showWaiting never returns nil.
+func showWaiting(waiting []survey.Waiting) []apitypes.Waiting {
+	shown := make([]apitypes.Waiting, len(waiting))
+	for i, one := range waiting {
+		shown[i] = apitypes.Waiting{Node: one.Node.String(), Why: one.Why, Missed: one.Missed}
+	}
+	return shown
 }

@@ -137,16 +137,18 @@ func (a *API) checkErasure(w *answer, r *http.Request) error {
 	if err := a.readErasure(w, r, &body); err != nil {
 		return err
 	}
-	selection, _, err := a.selectErasure(w, body.erasureQuery)
+	q, err := a.deletedQuery(w, body.erasureQuery, body.At)
 	if err != nil {
 		return err
 	}
-	if body.At < body.Began {
-		return problem.BadInput("at", "must be the greatest of began and of the values that the deletes have returned")
+	var waiting []survey.Waiting
+	if a.finishesErasures() {
+		waiting, err = a.env.Finisher.CheckQuery(r.Context(), q)
+	} else {
+		waiting, err = a.env.Matches.MatchesErased(r.Context(), q.DeletedMatches)
 	}
-	waiting, err := a.env.Matches.MatchesErased(r.Context(), survey.DeletedMatches{Selection: selection, At: body.At})
 	if err != nil {
-		return err
+		return finishProblem(err)
 	}
 	return w.erasure(waiting)
 }

@@ -20,6 +20,8 @@ type erasureScope struct {
 	Prefix *string `json:"prefix"`
 }
 
+var errDistrustedClock = &problem.UnavailableError{Detail: "this node does not trust its clock: use another node, and run dunlin clock"}
+
 // beginErasure gives an erasure its timestamp.
 func (a *API) beginErasure(w *answer, r *http.Request) error {
 	if v := a.env.View(); v != nil && v.Features < schema.FeatureErasureTimestamps {
@@ -38,7 +40,7 @@ func (a *API) beginErasure(w *answer, r *http.Request) error {
 		return body.aheadOfClocks(ahead)
 	}
 	if errors.Is(err, survey.ErrNoClock) {
-		return &problem.UnavailableError{Detail: "this node does not trust its clock: use another node, and run dunlin clock"}
+		return errDistrustedClock
 	}
 	if err != nil {
 		return err

@@ -52,7 +52,9 @@ func (f *front) tourErasure() {
 	f.want(f.do(erasureBegin, `{"stream":"s"}`, jsonType), 200)
 	f.want(f.do(erasureSearch, searchBody(`{stream="s"}`, ""), jsonType), 200)
 	f.want(f.do(erasureDelete, deleteBody(schema.EventsTable, "s", erasedID, 1), jsonType), 200)
+	f.want(f.do(erasureFinish, checkBody(`{stream="s"}`), jsonType), 200)
 	f.want(f.do(erasureCheck, checkBody(`{stream="s"}`), jsonType), 200)
+	f.succeed(erasureList)
 }
 
 // checkErasureRoute is TestEveryRouteHasItsRight for routes whose bodies name the streams.
@@ -62,6 +64,7 @@ func checkErasureRoute(f *front, pattern string, logins map[string]string) {
 		erasureSearch: searchBody(`{stream="s"}`, ""),
 		erasureDelete: deleteBody(schema.EventsTable, "s", erasedID, 1),
 		erasureCheck:  checkBody(`{stream="s"}`),
+		erasureFinish: checkBody(`{stream="s"}`),
 	}[pattern]
 	for has, login := range logins {
 		r := f.do(pattern, body, login, jsonType)

@@ -321,8 +321,9 @@ paths:
       tags: [streams]
       summary: Check whether the events of a deleted stream are gone from all disks.
       description: |
-        A delete hides events at once. Nodes drop them when no replica can resurrect them, about 20 minutes later. They rewrite the files that
-        still contain them **only while this endpoint is polled**: call it every few seconds until `waiting` is empty. A node that is down stays in `waiting`.
+        A delete hides events at once. Nodes drop them when no replica can resurrect them, about 20 minutes later, and then rewrite their files.
+        After `/v1/erasure/finish` they do that by themselves. Otherwise poll this route every few seconds until `waiting` is empty:
+        once the events are gone, it hands the erasure to the cluster, which deletes their dead letters and refused records. A node that is down stays in `waiting`.
         Events written after the delete are kept. The check covers the members' files, not backups or blocks that the file system has freed.
       parameters: &erased
         - {name: at, in: query, required: true, description: "the `timestamp` from the response to the delete", schema: {type: integer}}
@@ -363,7 +364,7 @@ paths:
       description: |
         Lists every stream of which any member stores anything, in `dunlin.events` or in its copies that are kept for undo, including deleted streams.
         The status is 503 unless all members respond. It needs `write` and `read` on the prefix.
-        To erase a prefix, take `at` from `/v1/erasure/begin`, then list the streams, delete each with that value as `Dunlin-Timestamp`, and poll `/v1/prefix/erased`.
+        To erase a prefix, take `at` from `/v1/erasure/begin`, then list the streams, delete each with that value as `Dunlin-Timestamp`, and call `/v1/erasure/finish`.
       parameters:
         - {$ref: "#/components/parameters/erasePrefix"}
         - {name: after, in: query, description: "`next` from the previous page", schema: {type: string}}
@@ -388,7 +389,7 @@ paths:
       summary: Check whether all events that were written under a prefix up to a time are gone from all disks.
       description: |
         Poll it like `/v1/stream/erased`. Each member finds the streams itself, so one that was not deleted is reported in `missed`.
-        At the end each member rewrites the files that may hold deleted events of any stream. It needs `write` and `read` on the prefix.
+        After `/v1/erasure/finish`, the cluster deletes such a stream instead. At the end each member rewrites the files that may hold deleted events of any stream. It needs `write` and `read` on the prefix.
       parameters:
         - {$ref: "#/components/parameters/erasePrefix"}
         - {name: at, in: query, required: true, description: "the `Dunlin-Timestamp` of the deletes", schema: {type: integer}}
@@ -438,7 +439,7 @@ paths:
       description: |
         Each member searches its own store, in `dunlin.events` and in its copies that are kept for undo. The status is 503 unless all members respond.
         An event comes at least once for each member that has it: keep the match with the greatest `timestamp`. A page can be empty: continue until `next` is null.
-        Then send the matches to `/v1/erasure/delete`, and poll `/v1/erasure/check`.
+        Then send the matches to `/v1/erasure/delete`, and call `/v1/erasure/finish`.
 
         It needs `write` and `read` on every stream that the selector may match. No node logs, lists or stores the query, and no error quotes it.
 
@@ -527,6 +528,87 @@ paths:
                 properties:
                   at: {type: integer, description: "for `/v1/erasure/check`"}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/erasure/finish:
+    post:
+      operationId: finishErasure
+      tags: [streams]
+      summary: Hand an erasure to the cluster, after its deletes.
+      description: |
+        The cluster deletes the events' dead letters and refused records, in any stream, and any events of the stream or prefix up to `at` that still lack a tombstone.
+        It then rewrites the files of all members, also across restarts and outages. `/v1/erasures` shows how far it is. The request can be repeated.
+
+        Send `stream` or `prefix`, or else the query, the times and `began` of a search. The rights are those of `/v1/erasure/begin`, or of the search.
+        No node stores a query, so its copies are searched within these requests: repeat the request while the response has `more`.
+        If a member is down meanwhile, the erasure has `unsearched`. The status is 501 during an upgrade from 0.7.
+      parameters: [{$ref: "#/components/parameters/tenant"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [at]
+              properties:
+                stream: {type: string}
+                prefix: {type: string}
+                query: {type: string}
+                from: {type: string}
+                to: {type: string}
+                began: {type: integer}
+                at: {type: integer, description: "the timestamp of the deletes; for a query, as for `/v1/erasure/check`"}
+                unsearched: {type: boolean, description: "true if any page of the search had `unsearched`"}
+      responses:
+        "200":
+          description: The recorded erasure, or a request to call again.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  more: {type: boolean}
+                  erasure: &erasure
+                    type: object
+                    required: [at, state, waiting]
+                    properties:
+                      stream: {type: string}
+                      prefix: {type: string}
+                      user: {type: string, description: who has begun an erasure by a query}
+                      tenant: {type: string, description: of an erasure by a query}
+                      at: {type: integer, description: "the timestamp of the deletes; for a query, `began`"}
+                      state: {enum: [running, erased, incomplete], description: "`incomplete`: the search could not see some place, so repeat the erasure"}
+                      ended: {type: string}
+                      unsearched: {type: boolean, description: "the erasure ends as `incomplete`, unless `/v1/erasure/check` confirms it"}
+                      waiting:
+                        type: array
+                        items:
+                          type: object
+                          required: [node, why]
+                          properties:
+                            node: {type: string}
+                            why: {type: string}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/erasures:
+    get:
+      operationId: listErasures
+      tags: [streams]
+      summary: List the running erasures, and those that have ended in the last week.
+      description: |
+        The list has what the responding members know, oldest first. It leaves out the streams and prefixes that the caller may not erase.
+        An erasure by a query is shown to its user, and to whoever may write all streams. The status is 501 during an upgrade from 0.7.
+      parameters:
+        - {name: at, in: query, description: "list only the erasures with this `at`", schema: {type: integer}}
+        - {$ref: "#/components/parameters/tenant"}
+      responses:
+        "200":
+          description: The erasures.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [erasures]
+                properties:
+                  erasures: {type: array, items: *erasure}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/erasure/check:
     post:
       operationId: checkErasure
@@ -534,7 +616,7 @@ paths:
       summary: Check whether all matches that were written up to a time are gone from all disks.
       description: |
         Poll it like `/v1/stream/erased`, with the query, the times and `began` of the search, and with the same rights.
-        Each member runs the query itself, so a match that was not deleted is reported in `missed`.
+        Each member runs the query itself, so a match or a copy that was not deleted is reported in `missed`.
         Each member also drops overwritten and deleted versions, and then rewrites the files that may hold deleted events of any stream.
       parameters: [{$ref: "#/components/parameters/tenant"}]
       requestBody:

@@ -82,6 +82,9 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 			checkErasureRoute(f, rt.pattern, logins)
 			continue
 		}
+		if rt.pattern == erasureList {
+			continue // see TestErasuresAreListedByRightAndTenant
+		}
 		if rt.pattern == readManyRoute {
 			continue // see TestEachReadHasItsOwnRightsAndStatus
 		}

@@ -22,6 +22,7 @@ var bodyRoutes = []string{
 	"POST /v1/erasure/search",
 	"POST /v1/erasure/delete",
 	"POST /v1/erasure/begin",
+	"POST /v1/erasure/finish",
 	"POST /v1/erasure/check",
 	readManyRoute,
 	"PUT /v1/kv/{bucket}/{key}",

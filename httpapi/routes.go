@@ -43,6 +43,8 @@ func (a *API) routes() []route {
 		{"POST /v1/erasure/begin", need{access.Write, selected}, a.beginErasure},
 		{"POST /v1/erasure/search", need{access.Read, selected}, a.searchErasure},
 		{"POST /v1/erasure/delete", need{access.Write, selected}, a.deleteErasure},
+		{"POST /v1/erasure/finish", need{access.Write, selected}, a.finishErasure},
+		{"GET /v1/erasures", need{access.Write, selected}, a.getErasures},
 		{"POST /v1/erasure/check", need{access.Read, selected}, a.checkErasure},
 		{readManyRoute, need{access.Read, eachItem}, a.readMany},
 		{"GET /v1/keys", need{access.Read, values}, a.getKeys},

@@ -18,7 +18,9 @@ var filteringRoutes = append([]string{
 	"POST /v1/erasure/begin", // it refuses a stream or a prefix that the tenant hides
 	"POST /v1/erasure/search",
 	"POST /v1/erasure/delete",
+	"POST /v1/erasure/finish",
 	"POST /v1/erasure/check",
+	"GET /v1/erasures",
 	scrapeRoute,
 	"GET " + lokiPath + "tail",
 }, searchPatterns()...)

@@ -100,6 +100,7 @@ func (n *Node) openHTTP(cfg httpapi.Config) (*httpapi.API, error) {
 	return httpapi.New(cfg, httpapi.Env{
 		Groups:      n.consumers.Store,
 		Matches:     n.survey,
+		Finisher:    n.erasures,
 		Coordinator: n.coordinator, Changes: n.coordinator, Self: n.Self(), Erasure: n.survey, Prefixes: n.survey, View: n.catalog.View, Physical: n.wall.Now,
 		Logins: n.logins, IDs: n.ids, Logger: n.log, Registerer: n.env.Registry, Panics: n.panics,
 		Queries: &query.Engine{

@@ -48,6 +48,7 @@ import (
 	"github.com/dunlindb/dunlin/scrub"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/survey"
+	"github.com/dunlindb/dunlin/survey/erasures"
 	"github.com/dunlindb/dunlin/transport"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -85,6 +86,7 @@ type Node struct {
 	antientropy *antientropy.AntiEntropy // nil: switched off
 	scrub       *scrub.Scrub
 	survey      *survey.Surveyor
+	erasures    *erasures.Finisher
 	late        *replica.LateResolver
 	reopener    *reopen.Reopener
 	sizeLimiter *sizelimit.Limiter
@@ -197,6 +199,9 @@ func (n *Node) build() error {
 	n.late = replica.NewLateResolver(n.replica, replica.LatePeers{Alive: n.peers.Alive, Ask: n.transport.ControlTo, AppendAgain: n.coordinator.AppendAgain})
 	n.reopener = n.newReopener()
 	n.consumers = n.newConsumerGroups()
+	if n.erasures, err = newFinisher(n); err != nil {
+		return err
+	}
 	n.expirer = n.newExpirer()
 	n.sizeLimiter = n.newSizeLimiter()
 	n.undo = n.newUndo()
@@ -318,6 +323,8 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 		return s.node.move(from)
 	case kind == survey.Call:
 		return s.forMember(from, func() ([]byte, error) { return s.node.survey.Answer(ctx, body) })
+	case kind == erasures.Call:
+		return s.forMember(from, func() ([]byte, error) { return s.node.erasures.Respond(ctx, body) })
 	case kind == replica.LateCall:
 		return s.forMember(from, func() ([]byte, error) { return s.node.late.Respond(ctx, body) })
 	case kind == reopen.Call:

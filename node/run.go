@@ -21,6 +21,7 @@ import (
 	"github.com/dunlindb/dunlin/node/internal/undo"
 	"github.com/dunlindb/dunlin/replica"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/survey/erasures"
 )
 
 // Run starts the parts in the order of the diagram in doc.go, serves until ctx
@@ -158,6 +159,7 @@ func (n *Node) startCoordinator(g *group) {
 	g.start("coordinator", n.coordinator.Run)
 	g.start("batches", n.job(job{name: "batches", every: batchlog.Grace, step: n.batches.Step}))
 	g.start("stream retention", n.job(job{name: "stream retention", every: expiry.Every, throttle: n.expirer.Pause, step: n.expirer.Step}))
+	g.start("erasure steps", n.job(job{name: "erasure steps", every: erasures.Every, step: n.erasures.Step}))
 	g.start("size limits", n.job(job{name: "size limits", every: sizelimit.Every, step: n.sizeLimiter.Step}))
 	g.start("proposals", n.job(job{name: "proposals", every: proposalsEvery, step: n.tendProposals}))
 }

@@ -14,7 +14,10 @@
 // For a prefix, each member finds the partitions itself, checks each, and then wipes the whole table.
 // For a query, each member searches its own events, drops their old versions, and wipes likewise.
 //
+// Dead letters and refused records are found, checked and wiped like the matches of a query.
+//
 // Who asks has to ask again until all are done: nodes wipe files only while somebody wants to know.
+// The package erasures does that for every recorded erasure.
 //
 // Surveyor has no goroutine of its own: Step is a job, and questions wait for the calls that they make.
 package survey

@@ -22,6 +22,8 @@ type Deleted struct {
 	Table     uint32        `json:"table"`
 	Partition []byte        `json:"partition"`
 	At        hlc.Timestamp `json:"at"`
+	// FindMissed has a member report rows without a tombstone as Waiting.Missed.
+	FindMissed bool `json:"find_missed,omitempty"`
 }
 
 // Waiting is a node that may still have something, and why.
@@ -77,8 +79,13 @@ func (k *Surveyor) askWaiting(ctx context.Context, q question) ([]Waiting, error
 		}
 		all = append(all, waiting...)
 	}
+	return distinct(all), nil
+}
+
+// distinct sorts reasons by node, and leaves out repeats.
+func distinct(all []Waiting) []Waiting {
 	slices.SortFunc(all, func(a, b Waiting) int { return cmp.Or(bytes.Compare(a.Node[:], b.Node[:]), cmp.Compare(a.Why, b.Why)) })
-	return slices.Compact(all), nil
+	return slices.Compact(all)
 }
 
 // look says what this node waits for; nothing: it has none of it any more.
@@ -146,6 +153,10 @@ func (k *Surveyor) check(ctx context.Context, d Deleted) (waiting []Waiting, spa
 	}
 	for _, t := range covered {
 		left, more, err := k.left(ctx, t.ID, d.Partition, d.At)
+		if left && err == nil && d.FindMissed {
+			waiting, err := k.whyStored(ctx, t.ID, d.Partition, d.At)
+			return waiting, nil, err
+		}
 		if left || err != nil {
 			return k.here(whyRows), nil, err
 		}

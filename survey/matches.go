@@ -39,6 +39,9 @@ type Selection struct {
 	To   time.Time `json:"to"`
 	// Began is when the erasure began. The erasure promises nothing about later writes.
 	Began hlc.Timestamp `json:"began"`
+	// Copies, if set, selects the dead letters and refused records of some events, and not those events.
+	// It needs schema.FeatureErasureTimestamps.
+	Copies *Origin `json:"copies,omitempty"`
 }
 
 // Match is a version of an event that some member stores.
@@ -53,6 +56,8 @@ type Match struct {
 	// Restricted says that the row has restricted versions. The tombstone may then also cover an event that
 	// the member lacks, and that does not match.
 	Restricted bool `json:"restricted,omitempty"`
+	// Copy is set in a search for copies.
+	Copy *Copy `json:"copy,omitempty"`
 }
 
 // MatchPage is a part of a search. An event comes at least once for each member that stores it.
@@ -61,6 +66,8 @@ type MatchPage struct {
 	// Unsearched says where members may have further matches.
 	Unsearched []Waiting `json:"unsearched"`
 	Next       []byte    `json:"next"` // nil: the search is complete
+	// Silent says that a member has dropped out of a search for copies on this page.
+	Silent bool `json:"-"`
 	// Found says that this page or an earlier one has a match.
 	Found bool `json:"-"`
 	// DecodesEscapes is true in the page of a member after release 0.6.
@@ -112,7 +119,8 @@ type matchQuestion struct {
 }
 
 // Matches continues a search of all members, in a table and in its copies that are kept for undo. The
-// first cursor is nil. The error is an *UnsearchedError unless all members respond.
+// first cursor is nil. The error is an *UnsearchedError unless all members respond. A search for copies goes
+// on without a silent member, and lists it as MatchPage.Silent.
 func (k *Surveyor) Matches(ctx context.Context, s Selection, cursor []byte) (MatchPage, error) {
 	epoch, _, err := k.searchedTables(s.Table)
 	if err != nil {
@@ -128,17 +136,28 @@ func (k *Surveyor) Matches(ctx context.Context, s Selection, cursor []byte) (Mat
 	if at.Epoch != epoch {
 		at = matchCursor{Epoch: epoch}
 	}
+	var all MatchPage
+	if len(at.Positions) == 0 {
+		if all.Unsearched, err = k.undelivered(ctx, s); err != nil {
+			return MatchPage{}, err
+		}
+	}
 	replies, err := ask[MatchPage](ctx, k, question{Matches: &matchQuestion{s, at}})
 	if err != nil {
 		return MatchPage{}, err
 	}
-	var all MatchPage
 	next := matchCursor{Epoch: epoch, Positions: map[string][]byte{}}
 	more := false
 	for _, r := range replies {
 		page, err := r.Get()
-		if err != nil {
+		if err != nil && s.Copies == nil {
 			return MatchPage{}, &UnsearchedError{Node: r.Member, Err: err}
+		}
+		if err != nil {
+			all.Silent = true
+			all.Unsearched = append(all.Unsearched, Waiting{Node: r.Member, Why: "cannot be searched for dead letters and refused records"})
+			next.Positions[r.Member.String()] = nil
+			continue
 		}
 		all.Matches = append(all.Matches, page.Matches...)
 		all.Unsearched = append(all.Unsearched, page.Unsearched...)
@@ -148,6 +167,7 @@ func (k *Surveyor) Matches(ctx context.Context, s Selection, cursor []byte) (Mat
 		next.Positions[r.Member.String()] = page.Next
 		more = more || page.Next != nil
 	}
+	all.Unsearched = distinct(all.Unsearched)
 	all.Found = at.Found || len(all.Matches) > 0
 	next.Found = all.Found
 	if more {
@@ -184,7 +204,7 @@ func (k *Surveyor) localMatches(ctx context.Context, q *matchQuestion) (page Mat
 	if err != nil {
 		return page, err
 	}
-	scanner, err := eventscan.New(ctx, k.env.Events, q.Program, q.From, q.To)
+	scanner, err := q.scanner(ctx, k.env.Events)
 	if err != nil {
 		return page, err
 	}
@@ -226,8 +246,9 @@ func (p *MatchPage) add(t *schema.TableView, matches []eventscan.Match) (size in
 		if m.Window >= t.Cutoff() {
 			p.Matches = append(p.Matches, Match{
 				Table: t.ID, Stream: m.Stream, ID: m.ID.String(), Timestamp: m.Written, Failure: m.Failure, Line: m.Line, Restricted: m.Restricted,
+				Copy: m.Copy,
 			})
-			size += len(m.Stream) + matchOverhead
+			size += len(m.Stream) + m.Copy.Size() + matchOverhead
 		}
 	}
 	return size
@@ -242,12 +263,37 @@ func (k *Surveyor) unsearched(s Selection) (places []Waiting, err error) {
 	for _, t := range uncovered {
 		places = append(places, k.here(fmt.Sprintf("has %s (id %d), a renamed copy or an unfinished restore of dunlin.events", t.ClientName(), t.ID))...)
 	}
-	if k.env.Undelivered == nil {
-		return places, nil
+	undelivered, err := k.localUndelivered(s.Began)
+	return append(places, undelivered...), err
+}
+
+// undelivered lists the members that hold writes for others. It asks before any member scans, or a hint could
+// leave its holder after the receiver's scan, and before the holder's own report.
+func (k *Surveyor) undelivered(ctx context.Context, s Selection) (places []Waiting, err error) {
+	if k.env.View().Features < schema.FeatureErasureTimestamps {
+		return nil, nil
 	}
-	why, err := k.env.Undelivered(s.Began)
-	if why != "" {
-		places = append(places, k.here(why)...)
+	replies, err := ask[[]Waiting](ctx, k, question{Undelivered: &s.Began})
+	for _, r := range replies {
+		more, silent := r.Get()
+		if silent != nil && s.Copies == nil {
+			return nil, &UnsearchedError{Node: r.Member, Err: silent}
+		}
+		if silent != nil {
+			more = []Waiting{{Node: r.Member, Why: "does not respond"}}
+		}
+		places = append(places, more...)
 	}
 	return places, err
+}
+
+func (k *Surveyor) localUndelivered(until hlc.Timestamp) ([]Waiting, error) {
+	if k.env.Undelivered == nil {
+		return nil, nil
+	}
+	why, err := k.env.Undelivered(until)
+	if why == "" || err != nil {
+		return nil, err
+	}
+	return k.here(why), nil
 }

@@ -89,7 +89,12 @@ func (k *Surveyor) sweepTable(ctx context.Context, s *prefixSweep, table uint32)
 	if name == nil || err != nil {
 		return nil, err
 	}
-	missed, err := k.env.Names.Undeleted(ctx, table, name, s.At)
+	return k.whyStored(ctx, table, name, s.At)
+}
+
+// whyStored explains a partition of which something is left.
+func (k *Surveyor) whyStored(ctx context.Context, table uint32, name []byte, at hlc.Timestamp) ([]Waiting, error) {
+	missed, err := k.env.Names.Undeleted(ctx, table, name, at)
 	if !missed || err != nil {
 		return k.here(whyRows), err
 	}

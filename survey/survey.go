@@ -112,7 +112,9 @@ type question struct {
 	Matches        *matchQuestion  `json:"matches,omitempty"`
 	DeletedMatches *DeletedMatches `json:"deleted_matches,omitempty"`
 
-	Begin *beginQuestion `json:"begin,omitempty"` // needs schema.FeatureErasureTimestamps
+	// These need schema.FeatureErasureTimestamps.
+	Begin       *beginQuestion `json:"begin,omitempty"`
+	Undelivered *hlc.Timestamp `json:"undelivered,omitempty"`
 }
 
 // ask puts a question to all members, this one too.
@@ -145,6 +147,8 @@ func (k *Surveyor) Answer(ctx context.Context, body []byte) ([]byte, error) {
 		return json.Marshal(k.look(ctx, *q.Deleted))
 	case q.Begin != nil && k.env.Timestamps != nil:
 		return encoded(k.localBegin(ctx, q.Begin))
+	case q.Undelivered != nil:
+		return encoded(k.localUndelivered(*q.Undelivered))
 	case q.DeletedPrefix != nil && k.env.Names != nil:
 		return json.Marshal(k.lookAtPrefix(*q.DeletedPrefix))
 	case q.DeletedMatches != nil && k.env.Events != nil:

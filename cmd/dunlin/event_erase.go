@@ -35,21 +35,25 @@ No node logs, lists or stores the query. To keep it out of the shell's history a
 list of processes too, leave it out or give -, and type or pipe it in. Examples and
 warnings quote events and the query only on a terminal, or with --show-text.
 
-A delete hides the events at once, but files may keep them indefinitely. With --wait,
-the command returns when no member's files hold a match that was written before the
-search: not in hints, copies for undo, or overwritten and deleted versions. It wipes
-those files even if nothing matches any more. That takes 15 to 30 minutes with the
-default settings, and 5 on a single node, plus the time for two further searches.
+The command deletes the matches, and then their dead letters and their records in
+dunlin/refused, which needs a second search. If it is interrupted before that, repeat it.
+The cluster then removes the bytes by itself, also those of overwritten and deleted
+versions, and even if nothing has matched. "dunlin erasure list" shows how far it is.
 
-Dead letters and dunlin/refused keep their copies, unless the selector matches their
-streams. The names of streams, with their labels, are not erased. "dunlin stream erase
---help" lists what else no erasure covers.
+With --wait, the command returns when no member's files hold a match that was written
+before the search. That takes 15 to 30 minutes with the default settings, and 5 on a
+single node, plus the time for further searches. The command also waits if it could not
+search some place, such as a hint, because only it has the query to check that place.
+
+The names of streams, with their labels, are not erased. "dunlin stream erase --help"
+lists what else no erasure covers.
 
 Backups keep their copies until you repeat the command with --archive LOCATION. It then
 uses no cluster. It reads every file of the location, writes a replacement for each backup
 and extract with a match, reads that back, and deletes the old files last. Erase in the
 cluster first, and pause "backup create" and "backup prune": the command fails while a
-backup is unfinished. Run one erasure at a time in a location.`
+backup is unfinished. Run one erasure at a time in a location. In a versioned bucket, it
+also removes the old versions with a match for good, or fails and lists them.`
 
 // eventEraseFlags are the flags of dunlin event erase.
 type eventEraseFlags struct {
@@ -66,7 +70,7 @@ func newEventErase() *cobra.Command {
 	var f eventEraseFlags
 	cmd := &cobra.Command{
 		Use:   "erase [LOGQL|-]",
-		Short: "Delete what a query finds, and confirm when it is gone from all disks",
+		Short: "Delete what a query finds, and remove it from all disks",
 		Long:  eventEraseHelp,
 		Example: `  dunlin event erase '{namespace="shop"} |= "hunter2"' --dry-run
   dunlin event erase '{namespace="shop"} |= "hunter2"' --since 30d --wait
@@ -120,6 +124,9 @@ func (f *eventEraseFlags) run(cmd *cobra.Command, args []string) (err error) {
 			},
 			Await: func(ctx context.Context, ask func() ([]client.Waiting, error)) error {
 				return awaitErasure(ctx, cmd, ask)
+			},
+			Recorded: func(ctx context.Context, filter client.ErasureFilter) (*client.Erasure, error) {
+				return recordedErasure(ctx, c, filter)
 			},
 		}
 		result, err := erasure.Run(cmd.Context())

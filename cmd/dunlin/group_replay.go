@@ -32,7 +32,7 @@ const replayExample = `  dunlin group replay billing --since 24h --error timeout
   dunlin group replay billing --append`
 
 const appendWarning = `Every group and every tail of their streams receives these events again, not only this group.
-An event that was deleted, erased or overwritten since its failure returns.`
+An event that was deleted or overwritten since its failure returns.`
 
 // replayFlags is the command line of "dunlin group replay".
 type replayFlags struct {

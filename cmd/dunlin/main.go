@@ -164,7 +164,7 @@ The exit code is 0 on success, 1 on failure, 2 for a wrong command line, and 3 i
 		newNodeCommand(), newKeyspaceCommand(), newRecoverCommand(),
 		newUserCommand(), newAuthCommand(), newCACommand(),
 		newQueriesCommand(), newSynopsesCommand(), newHintsCommand(), newRepairCommand(), newBackupCommand(), newRestoreCommand(),
-		newEventCommand(), newQueryCommand(), newStreamCommand(), newGroupCommand(), newKVCommand(), newCQLCommand(), newBenchCommand(),
+		newEventCommand(), newQueryCommand(), newStreamCommand(), newErasureCommand(), newGroupCommand(), newKVCommand(), newCQLCommand(), newBenchCommand(),
 		newVersionCommand(),
 	)
 	checkArguments(root)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/eventerase"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/conc"
 )
@@ -29,29 +30,28 @@ const (
 	earliestErasure = 1e14
 )
 
-const eraseHelp = `Delete a stream, or with --prefix all streams whose names start with PREFIX. A star is
-never a wildcard here. A tombstone hides the events at once, but files may keep them
-indefinitely. With --wait, the nodes rewrite those files, and the command returns when no
-member's files hold any of the events. That includes events that retention, an earlier
-delete or a topology change has removed.
+const eraseHelp = `Erase a stream, or with --prefix all streams whose names start with PREFIX. A star is
+never a wildcard here. A tombstone hides the events at once. The cluster then finishes the
+erasure by itself, also across restarts and outages: it deletes the events' dead letters
+and their records in dunlin/refused, and rewrites the files of all members. That includes
+events that retention, an earlier delete or a topology change has removed.
 
 On a terminal the command shows what it deletes and asks first, unless --yes is given.
 
---wait first waits for tombstone GC, which takes 15 to 30 minutes with the default
-settings. A cluster of one node waits only for antientropy.purge_lag (5 minutes), and
-keeps the tombstone, with the stream's name, for at least a day. The command prints what
-it is waiting for: a node that is down must return or be removed. To resume after an
-interruption, pass the --at value that was printed.
+"dunlin erasure list" shows how far the erasure is. With --wait, the command returns only
+when it has ended, and prints what it is waiting for. That takes 15 to 30 minutes with the
+default settings, for tombstone GC. A node that is down must return or be removed. A
+cluster of one node waits only for antientropy.purge_lag (5 minutes), and keeps the
+tombstone, with the stream's name, for at least a day.
 
 --prefix asks all members for the streams, so all must be up. It lists the streams and
 asks before it deletes; a script needs --yes. An interrupted command can be repeated.
-With --wait, each node rewrites the files that may hold deleted events of any stream.
 
 This covers what is kept of dunlin.events for undo. If a copy that was undropped or
-restored under another name has a stream, --wait names it, and waits until it is gone
-there too. It does not cover records in dunlin/refused, consumer groups' dead letters,
-backups, the disks of removed nodes, the stream's name in logs, storage manifests, keys
-and cursors, or blocks that the file system has freed but not overwritten.`
+restored under another name has a stream, the erasure names it, and waits until it is gone
+there too. It does not cover backups, the disks of removed nodes, the stream's name in
+logs, storage manifests, keys and cursors, or blocks that the file system has freed but
+not overwritten.`
 
 // eraser is one run of "stream erase".
 type eraser struct {
@@ -70,9 +70,9 @@ func newStreamErase() *cobra.Command {
 	e := &eraser{}
 	e.cmd = &cobra.Command{
 		Use:   "erase STREAM",
-		Short: "Delete streams, and confirm when they are gone from all disks",
+		Short: "Delete streams, and remove their events from all disks",
 		Long:  eraseHelp,
-		Example: `  dunlin stream erase harbour/tugs --wait
+		Example: `  dunlin stream erase harbour/tugs
   dunlin stream erase --prefix harbour/ --wait
   dunlin stream erase harbour/tugs --wait --at 1773468031250114`,
 		Args: e.checkArguments,
@@ -157,11 +157,23 @@ func (e *eraser) eraseStream(ctx context.Context, name string) (err error) {
 			return err
 		}
 	}
-	line := result.deleted(false) + "; use --wait to confirm that its events are gone from all disks"
+	if err := e.requireRecord(ctx, result.At); err != nil {
+		return err
+	}
+	line := result.deleted(false) + ". " + eventerase.GoesOn(result.At)
 	if e.wait {
 		line = fmt.Sprintf("%s, after %s", result.gone(), time.Since(began).Round(time.Second))
 	}
 	return e.print(result, line)
+}
+
+// requireRecord fails unless the cluster has taken over the erasure. An older cluster leaves copies.
+func (e *eraser) requireRecord(ctx context.Context, at int64) error {
+	recorded, err := recordedErasure(ctx, e.client, client.ErasureFilter{At: at})
+	if recorded == nil && err == nil {
+		return eventerase.TooOld(e.wait)
+	}
+	return err
 }
 
 // deleted says what the tombstone has achieved. Only a stream whose events were seen "is deleted":
@@ -271,7 +283,7 @@ func (e *eraser) otherStream(ctx context.Context, prefix, name string) (string, 
 func (e *eraser) await(ctx context.Context, ask func() ([]client.Waiting, error)) error {
 	err := awaitErasure(ctx, e.cmd, ask)
 	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("interrupted (%w): the erasure is not confirmed. Resume with the --at value above", ctx.Err())
+		return fmt.Errorf("interrupted (%w): the erasure is not confirmed. \"dunlin erasure list\" shows how far it is", ctx.Err())
 	}
 	return err
 }

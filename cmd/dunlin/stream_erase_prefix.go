@@ -13,6 +13,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/eventerase"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/input/literal"
 )
@@ -46,7 +47,10 @@ func (e *eraser) erasePrefix(ctx context.Context) error {
 	}
 	result := erasedPrefix{Prefix: e.prefix, Streams: plan.Streams, At: plan.At}
 	if !e.wait {
-		return e.print(result, fmt.Sprintf("%s; to confirm that no disk holds their events, add --wait --at %d", deleted, plan.At))
+		if err := e.requireRecord(ctx, plan.At); err != nil {
+			return err
+		}
+		return e.print(result, deleted+". "+eventerase.GoesOn(plan.At))
 	}
 	return e.awaitPrefix(ctx, result, deleted, gone)
 }
@@ -119,6 +123,9 @@ func (e *eraser) awaitPrefix(ctx context.Context, result erasedPrefix, begun, go
 	fmt.Fprintf(e.cmd.ErrOrStderr(), "%s. To resume waiting later: --wait --at %d\n", begun, result.At)
 	began := time.Now()
 	err := e.await(ctx, func() ([]client.Waiting, error) { return e.client.PrefixErased(ctx, e.prefix, result.At) })
+	if err == nil {
+		err = e.requireRecord(ctx, result.At)
+	}
 	if err != nil {
 		return err
 	}

@@ -23,6 +23,7 @@ type erasingNode struct {
 	missed          string
 
 	mu         sync.Mutex
+	recorded   bool
 	deleted    []string
 	timestamps []string // of deletes, and of the checks
 }
@@ -41,6 +42,16 @@ func (n *erasingNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case path == "/v1/erasure/begin":
 		n.timestamps = append(n.timestamps, "1773468046000000")
 		fmt.Fprint(w, `{"at":1773468046000000,"complete":true}`)
+	case path == "/v1/erasure/finish":
+		var body struct{ At json.Number }
+		_ = json.NewDecoder(r.Body).Decode(&body)
+		n.timestamps = append(n.timestamps, body.At.String())
+		n.recorded = true
+		fmt.Fprint(w, `{"erasure":{"state":"running"}}`)
+	case path == "/v1/erasures" && n.recorded:
+		fmt.Fprint(w, `{"erasures":[{"state":"running"}]}`)
+	case path == "/v1/erasures":
+		fmt.Fprint(w, `{"erasures":[]}`)
 	case r.Method == http.MethodDelete:
 		w.Header().Set("Dunlin-Superseded", "1773468047000000") // by a later append, which must stay
 		n.deleted = append(n.deleted, r.FormValue("stream"))
@@ -50,6 +61,7 @@ func (n *erasingNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, `{"waiting":[{"node":"n1","why":"has missed one","missed":%q}]}`, n.missed)
 	case strings.HasSuffix(path, "/erased"):
 		n.timestamps = append(n.timestamps, r.FormValue("at"))
+		n.recorded = true
 		fmt.Fprint(w, `{"erased":true,"waiting":[]}`)
 	case path == "/v1/streams":
 		list(n.visible)
@@ -64,7 +76,8 @@ func (n *erasingNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func TestStreamErase(t *testing.T) {
 	const unreadable, unlisted, unplanned = "/v1/stream/events", "/v1/streams", "/v1/prefix/streams"
-	const unbegun = "/v1/erasure/begin"
+	const unbegun, unfinished = "/v1/erasure/begin", "/v1/erasure/finish"
+	old := map[string]int{unfinished: 404, "/v1/erasures": 404}
 	for _, c := range []struct {
 		line    string
 		refuses map[string]int
@@ -74,7 +87,13 @@ func TestStreamErase(t *testing.T) {
 		out     string // begins standard output
 		loud    string // is part of standard error
 	}{
-		{line: "web/a", deleted: "web/a", out: "web/a is deleted; use --wait"},
+		{line: "web/a", deleted: "web/a", out: "web/a is deleted. The bytes are still on the disks"},
+		{line: "web/a", refuses: map[string]int{unfinished: 403}, deleted: "web/a", code: 1, loud: "has not taken over"},
+		{line: "web/a", refuses: map[string]int{unfinished: 501}, deleted: "web/a", code: 1, loud: "has not taken over"},
+		{line: "web/a", refuses: old, deleted: "web/a", code: 1, loud: "deleted, but not erased"},
+		{line: "web/a --wait", refuses: old, deleted: "web/a", code: 1, loud: "any dead letters and refused records of them remain"},
+		{line: "--prefix old/ --yes", refuses: old, deleted: "old/a", code: 1, loud: "deleted, but not erased"},
+		{line: "--prefix old/ --yes --wait", refuses: old, deleted: "old/a", code: 1, loud: "any dead letters"},
 		{line: "web/a --wait", deleted: "web/a", out: "web/a is gone from all disks, after 0s\n", loud: "--wait --at 1773468046000000"},
 		{line: "web/a", refuses: map[string]int{unbegun: 409}, code: 1},
 		{line: "--prefix old/ --yes", refuses: map[string]int{unbegun: 404}, deleted: "old/a", out: "Deleted 1 stream"},

@@ -82,7 +82,7 @@ func (b *bulk) refuse(r Record, l *line) {
 // object. Else its beginning is in text, and in text_base64 too if that is not UTF-8.
 func (b *bulk) refusal(reason string, r Record) (data []byte, cut bool) {
 	data = appendText([]byte(`{"reason":`), []byte(reason))
-	for _, f := range []struct{ name, value string }{{"stream", string(b.request.Stream)}, {"sender", b.request.Sender}, {"user", b.request.User}} {
+	for _, f := range []struct{ name, value string }{{"stream", string(b.streamOf(r))}, {"sender", b.request.Sender}, {"user", b.request.User}} {
 		if f.value != "" {
 			data = append(append(append(data, `,"`...), f.name...), `":`...)
 			data = appendText(data, []byte(f.value))
@@ -107,6 +107,22 @@ func (b *bulk) refusal(reason string, r Record) (data []byte, cut bool) {
 		data = append(base64.StdEncoding.AppendEncode(append(data, `,"text_base64":"`...), text), '"')
 	}
 	return append(data, '}'), cut
+}
+
+// streamOf returns the stream that a refused record was meant for, if that is known. The erasure of that
+// stream finds the record by it.
+func (b *bulk) streamOf(r Record) []byte {
+	stream := b.request.Stream
+	switch {
+	case r.Event != nil:
+		stream = r.Event.Stream
+	case stream == nil && r.Err == nil: // the record was read, at least in part
+		stream = b.event.Stream
+	}
+	if b.g.limits.CheckName("stream", stream) != nil {
+		return nil
+	}
+	return stream
 }
 
 // showEvent writes an event as /v1/events reads it.

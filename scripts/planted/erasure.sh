@@ -79,7 +79,7 @@ plant 'erasure by a query: a tail skips an old tombstone' \
 
 plant 'erasure by a query: bounds lose their nanoseconds' \
   --test ./internal/test/sim TestEraseMatchesLikeAQuery \
-  --edit survey/internal/eventscan/visitor.go 's/!v.times.Has(k.Partition, m.ID)/false/'
+  --edit survey/internal/eventscan/targets.go 's/q.times.Has(stream, id)/true/'
 
 plant 'erasure by a query: the routes accept a query that matches too much' \
   --test ./httpapi TestErasureRefusesWideQueries \
@@ -92,3 +92,19 @@ plant 'erasure by a query: members overlook escaped text' \
 plant 'erasure by a query: a member that misses escapes is trusted' \
   --test ./survey TestMemberThatMissesEscapes \
   --edit survey/matches_escapes.go 's/case !page.DecodesEscapes:/case !page.DecodesEscapes \&\& false:/'
+
+plant 'erasure: a restart forgets running erasures' \
+  --test ./internal/test/sim TestClusterFinishesErasures \
+  --edit survey/erasures/journal.go 's/if json.Unmarshal(line, &r) == nil {/if json.Unmarshal(line, \&r) != nil {/'
+
+plant 'erasure: dead letters stay' \
+  --test ./internal/test/sim TestClusterFinishesErasures \
+  --edit survey/internal/eventscan/copies.go 's/case mayBeLetter:/case mayBeLetter \&\& false:/'
+
+plant 'erasure: the dead letter of a later event is deleted' \
+  --test ./internal/test/sim TestErasureOfAnOldClientCoversCopies \
+  --edit survey/erasures/copies.go 's/return data == nil && err == nil, err/return data == nil || err == nil, err/'
+
+plant 'erasure: the data of a large dead letter stays in its pack' \
+  --test ./internal/test/sim TestErasureOfAnOldClientCoversCopies \
+  --edit survey/matches_erased.go 's/if len(s.DataStreams) > 0 {/if len(s.DataStreams) < 0 {/'

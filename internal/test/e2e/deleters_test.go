@@ -42,6 +42,9 @@ const (
 {"stream":"orders/1","time":"$(date -u -d '-400 days' +%FT%TZ)","data":{"line":"paid"}}
 {"stream":"orders/2","data":"text"}
 E`
+	fillLetter = `dunlin event load -f - <<E
+{"stream":"failed","id":"$EVENT","type":"dunlin.dead_letter/g","data":{"attempts":1,"event":{"stream":"orders/1","id":"$EVENT","data":1}}}
+E`
 	keepAll     = "dunlin table set dunlin.events --retention unlimited --max-disk off"
 	fillValue   = "dunlin kv put b k whole"
 	fillGroup   = "dunlin group create g 'orders/*' --from start"
@@ -84,6 +87,12 @@ var deleters = []deleter{
 	{name: "POST /v1/erasure/delete", prepare: fillEvents, meant: `POST $HTTP/v1/erasure/delete {"matches":$MATCHES}`, mistakes: map[string]string{
 		`POST $HTTP/v1/erasure/search {"began":$NOW,"query":"{namespace!=\"prod\"}"}`:                    "",
 		`POST $HTTP/v1/erasure/search {"began":$NOW,"query":"{stream=\"orders/1\"} | json | user=\"\""}`: "",
+	}},
+	{name: "POST /v1/erasure/finish", prepare: fillEvents + "\n" + fillLetter, meant: `POST $HTTP/v1/erasure/finish {"stream":"orders/1","at":$NOW}`, mistakes: map[string]string{
+		`POST $HTTP/v1/erasure/finish {"prefix":"","at":$NOW}`:                                        "is empty",
+		`POST $HTTP/v1/erasure/finish {"at":$NOW}`:                                                    "query",
+		`POST $HTTP/v1/erasure/finish {"prefix":"orders/","at":$NOW,"query":"{stream=\"orders/1\"}"}`: "beside",
+		`POST $HTTP/v1/erasure/finish {"stream":"orders/1","at":9000000000000000}`:                    "future",
 	}},
 	{name: "stream erase", prepare: fillEvents, meant: "dunlin stream erase orders/1", mistakes: map[string]string{
 		`dunlin stream erase 'orders/*'`:             "no wildcard",
@@ -223,7 +232,7 @@ func cqlMistakes(before, after string) map[string]string {
 // keepData are the commands and routes that delete no data, other than those for GET and HEAD. Each new one
 // must join either this list or the deleters.
 var keepData = strings.Split(`advise,auth,auth on,backup,backup create,backup export,backup list,backup verify,bench,ca,ca rotate,
-clock,config,config check,config show,doctor,event,event append,event export,event load,event read,event tail,group,group consume,
+clock,config,config check,config show,doctor,erasure,erasure list,event,event append,event export,event load,event read,event tail,group,group consume,
 group dismiss,group pause,group unpause,
 group create,group list,group replay,group resume,group seek,group set,group show,hints,hints drain,init,keyspace,kv,kv get,kv list,
 kv put,layout,layout abort,layout plan,layout status,node,node check-rollout,node decommission,node invite,node restore,node zone,

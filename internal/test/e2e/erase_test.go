@@ -3,8 +3,10 @@
 package e2e
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/test/remains"
 )
 
@@ -71,8 +74,7 @@ func TestEraseCommandClearsAnEmptiedWindow(t *testing.T) {
 		return slices.ContainsFunc(finds, inPack) && slices.ContainsFunc(finds, inSynopsis)
 	})
 
-	var deleted struct{ At int64 }
-	if err := json.Unmarshal([]byte(outputOf(t, "", "stream", "erase", "user/ada", "-o", "json", "--node", n.host)), &deleted); err != nil {
+	if err := clientOfErasures(n).DeleteStream(t.Context(), "user/ada", "all"); err != nil { // an erasure would wipe the files at once
 		t.Fatal(err)
 	}
 	await(t, 5*time.Minute, "the hidden rows to be dropped", func() bool { return shows("dunlin_replica_purged_keys_total 50") })
@@ -84,8 +86,8 @@ func TestEraseCommandClearsAnEmptiedWindow(t *testing.T) {
 		t.Fatal("no file has the deleted events any more: the test shows nothing")
 	}
 
-	code, out := cli(t, "stream", "erase", "user/ada", "--wait", "--at", fmt.Sprint(deleted.At), "--node", n.host)
-	if code != 0 || !strings.Contains(out, "gone from all disks") {
+	code, out := cli(t, "stream", "erase", "user/ada", "--wait", "--node", n.host)
+	if code != 0 || !strings.Contains(out, "No hidden copies remain on any disk") {
 		t.Fatalf("exit code %d: %s", code, out)
 	}
 	if finds := n.search(markers...); len(finds) > 0 {
@@ -93,5 +95,67 @@ func TestEraseCommandClearsAnEmptiedWindow(t *testing.T) {
 	}
 	if finds := n.search(kept...); len(finds) < len(kept) {
 		t.Errorf("files have only %d of %d events of another stream", len(finds), len(kept))
+	}
+}
+
+func clientOfErasures(n *node) *client.Client {
+	n.t.Helper()
+	c, err := client.New(client.Config{Nodes: []string{n.host}})
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	return c
+}
+
+// TestEraseCommandsFinishWithoutWait: both commands return at once, and the node is killed. It must still remove
+// the events and their dead letters from its files.
+func TestEraseCommandsFinishWithoutWait(t *testing.T) {
+	t.Parallel()
+	nodes := startAll(newNodesIn(t, 243, 1, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s"))
+	n := nodes[0]
+	awaitNewestFeatures(t, nodes)
+	erased := slices.Concat(n.loadStream("user/ada", "login", 0, 1), n.loadStream("user/bob", "login", 0, 1))
+	n.loadStream("user/cyd", "login", 0, 1)
+	succeed(t, "group", "create", "g", "user/*", "--from", "start", "--parts", "1", "--node", n.host)
+	letters := func() string { return outputOf(t, "", "event", "read", "failed", "--node", n.host) }
+	working, stop := context.WithCancel(t.Context())
+	stopped := make(chan error, 1)
+	go func() {
+		fail := func(context.Context, client.Batch) error { return errors.New("failed") }
+		stopped <- clientOfErasures(n).Consume(working, "g", client.ConsumeOptions{Attempts: 1, BatchSize: 1, DeadLetter: "failed", OnError: func(error) {}}, fail)
+	}()
+	await(t, 2*time.Minute, "three dead letters", func() bool { return strings.Count(letters(), "\n") == 3 })
+	stop()
+	<-stopped
+
+	var timestamps []string
+	for _, args := range [][]string{{"stream", "erase", "user/ada"}, {"event", "erase", fmt.Sprintf(`{stream=~"user/.+"} |= %q`, erased[1])}} {
+		var result struct {
+			At     int64
+			Erased bool
+		}
+		if err := json.Unmarshal([]byte(outputOf(t, "", append(args, "--yes", "-o", "json", "--node", n.host)...)), &result); err != nil || result.Erased {
+			t.Fatalf("%s: %+v, %v", args, result, err)
+		}
+		timestamps = append(timestamps, fmt.Sprint(result.At))
+	}
+	if left := letters(); strings.Count(left, "\n") != 1 || !strings.Contains(left, "user/cyd") {
+		t.Errorf("a replay would find the dead letters %s", left)
+	}
+	n.signal(syscall.SIGKILL)
+	n.awaitEnd(time.Minute)
+	n.start()
+	n.awaitReady()
+	for _, at := range timestamps {
+		await(t, 5*time.Minute, "the erasure "+at, func() bool {
+			code, out := cli(t, "erasure", "list", "--at", at, "--node", n.host)
+			if (code == 0) != strings.Contains(out, " erased ") {
+				t.Errorf("exit code %d: %s", code, out)
+			}
+			return code == 0
+		})
+	}
+	if finds := n.search(erased...); len(finds) > 0 {
+		t.Errorf("after the erasures, files have %v", finds)
 	}
 }

@@ -277,6 +277,7 @@ func TestEraseMatchesInAHint(t *testing.T) {
 		ask := s.erase(plan)
 		hints = true
 		s.restartAll()
+		s.awaitReason(s.listed(plan.Began), "State:"+api.ErasureIncomplete) // the cluster alone cannot tell
 		s.awaitReason(ask, "has not deleted")
 		s.awaitGone(s.erase(s.plan(streams - len(plan.Matches))))
 	})

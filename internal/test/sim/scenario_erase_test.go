@@ -105,7 +105,7 @@ func TestErase(t *testing.T) {
 }
 
 // TestErasePrefix: the plan has streams that are visible, deleted, and only kept for undo. The
-// proof notices a stream that was left out, and covers one whose name no node remembers.
+// cluster deletes a stream that was left out, and the proof covers one whose name no node remembers.
 func TestErasePrefix(t *testing.T) {
 	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -163,11 +163,10 @@ func TestErasePrefix(t *testing.T) {
 		}
 		plan.Streams = slices.Delete(plan.Streams, 2, 3)
 		check(c.ErasePrefix(ctx, plan, "quorum"))
-		if missed := await(plan.At); missed != "web/left out" {
+		if missed := await(plan.At); missed != "" {
 			t.Fatalf("the proof reports %q as missed", missed)
 		}
-		time.Sleep(20 * time.Minute) // until all members have come as far
-		await(plan.At)
+		s.counts("dunlin.events", 1)
 		time.Sleep(time.Minute)
 
 		plan, err = c.PlanErasure(ctx, "web/")

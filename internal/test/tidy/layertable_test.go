@@ -144,6 +144,7 @@ var layers = [][]string{
 		"internal/backup/create",
 		"internal/backup/archive: searches backups",
 		"internal/consumers/groupstore: groups as rows",
+		"survey/erasures: finishes erasures without their clients",
 		"node/internal/expiry: retention by stream prefix",
 		"internal/backup/remote: the commands' connection to a cluster",
 		"internal/backup/restore",

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -23,8 +22,6 @@ const (
 const (
 	// clockWork is the work between two readings of the clock.
 	clockWork = 32
-	// lineRunes is the length of an example.
-	lineRunes = 300
 	// beforeAnyExpiry lets expired events count. Their values stay on disk until tombstone GC.
 	beforeAnyExpiry = 0
 )
@@ -47,7 +44,7 @@ var _ columns.Visitor = (*visitor)(nil)
 
 // Plan implements columns.Visitor, so that the search skips packs by their synopses.
 func (v *visitor) Plan() columns.Plan {
-	return columns.Plan{OnlyRows: true, AllStreams: v.program.AllStreams()}
+	return columns.Plan{OnlyRows: true, AllStreams: v.target.allStreams()}
 }
 
 // Batch implements columns.Visitor.
@@ -56,7 +53,7 @@ func (v *visitor) Batch(columns.Batch) (int, error) {
 }
 
 // Wants implements storage.SearchVisitor.
-func (v *visitor) Wants(stream []byte) bool { return v.program.MatchesStream(stream) }
+func (v *visitor) Wants(stream []byte) bool { return v.target.wants(stream) }
 
 // Full implements storage.SearchVisitor. The time begins after the first rows, since each part opens all runs again.
 func (v *visitor) Full(work int) bool {
@@ -123,25 +120,16 @@ func (v *visitor) test(key []byte, c content) error {
 	if err != nil {
 		return err
 	}
-	m := Match{Range: k.Token.Range(), Window: k.Window, Restricted: v.restricted}
+	m := Match{Table: v.shape.Table, Range: k.Token.Range(), Window: k.Window, Restricted: v.restricted}
 	if err := v.shape.DecodeOnly(m.ID[:], k.Suffix); err != nil {
 		return err
 	}
-	v.runner.Identify(m.ID)
-	if !v.times.Has(k.Partition, m.ID) || !v.runner.Matches(k.Partition, c.typ, c.data) {
+	if !v.target.match(&m, k.Partition, c, v.Examples > 0) {
 		return nil
 	}
 	m.Stream = string(k.Partition)
 	m.Written = max(v.row.Newest(), 1) // a CQL driver can send any timestamp, and a delete needs a positive one
-	m.Failure = v.runner.Doubt(k.Partition, c.typ, c.data)
-	if m.Failure == "" {
-		m.Failure = v.runner.Failure(k.Partition, c.typ, c.data)
-	}
-	if v.Examples > 0 {
-		v.Examples--
-		entry, _ := v.runner.Entry(k.Partition, c.typ, c.data)
-		m.Line = fmt.Sprintf("%.*s", lineRunes, entry.Line)
-	}
+	v.Examples = max(v.Examples-1, 0)
 	v.part.Matches = append(v.part.Matches, m)
 	v.bytes += len(key)
 	return nil

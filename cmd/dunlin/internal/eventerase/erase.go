@@ -52,6 +52,8 @@ type Erasure struct {
 	Confirm func(preview, question string) error
 	// Await repeats ask until nothing waits, also while nodes fail.
 	Await func(ctx context.Context, ask func() ([]client.Waiting, error)) error
+	// Recorded returns the cluster's record of an erasure, or nil if the cluster is too old to keep one.
+	Recorded func(ctx context.Context, f client.ErasureFilter) (*client.Erasure, error)
 
 	deleted map[eventKey]bool
 }
@@ -76,24 +78,40 @@ func (e *Erasure) Run(ctx context.Context) (*Result, error) {
 		return nil, err
 	}
 	e.deleted = map[eventKey]bool{}
-	if e.Wait {
-		err = e.deleteAndWait(ctx, plan, result)
-	} else {
-		_, err = e.delete(ctx, plan)
-	}
+	recorded, err := e.erase(ctx, plan, result)
 	if err != nil {
 		return nil, fmt.Errorf("the erasure is incomplete, so repeat the command: %w", e.explain(err))
+	}
+	if !recorded {
+		return nil, TooOld(e.Wait)
 	}
 	result.Deleted = len(e.deleted)
 	result.LikelyMistake = result.LikelyMistake && result.Deleted == 0
 	return result, nil
 }
 
-func (e *Erasure) question(matches int) string {
-	if e.Wait {
-		return fmt.Sprintf("Erase %s, and further matches if the nodes' check finds any? This cannot be undone.", events(matches))
+// erase waits also without Options.Wait if some place was not searched. Only this command has the query to check it.
+func (e *Erasure) erase(ctx context.Context, plan client.EventErasure, result *Result) (recorded bool, err error) {
+	at, err := e.delete(ctx, plan)
+	if err != nil {
+		return false, err
 	}
-	return fmt.Sprintf("Delete %s? This cannot be undone.", events(matches))
+	result.At = plan.Began
+	record, err := e.Recorded(ctx, client.ErasureFilter{At: plan.Began, Tenant: e.Tenant})
+	switch {
+	case err != nil:
+		return false, err
+	case e.Wait:
+	case record != nil && record.Unsearched:
+		fmt.Fprintln(e.Messages, "Some places could not be searched, such as hints. No node stores the query, so this command has to wait, and check them.")
+	default:
+		return record != nil, nil
+	}
+	return record != nil, e.wait(ctx, plan, at, result)
+}
+
+func (e *Erasure) question(matches int) string {
+	return fmt.Sprintf("Erase %s, with any dead letters and refused records, and further matches if the nodes' check finds any? This cannot be undone.", events(matches))
 }
 
 func (e *Erasure) delete(ctx context.Context, plan client.EventErasure) (at int64, err error) {
@@ -106,15 +124,17 @@ func (e *Erasure) delete(ctx context.Context, plan client.EventErasure) (at int6
 	return e.Cluster.EraseEvents(ctx, plan)
 }
 
-// deleteAndWait searches again after each wait. A further pass is needed if a node has found an old match,
+// wait searches again after each wait. A further pass is needed if a node has found an old match,
 // such as one that was only in a hint, or if a sender has repeated a deleted event. New events alone need
 // none: a program that still logs the text would keep the command from ending.
-func (e *Erasure) deleteAndWait(ctx context.Context, plan client.EventErasure, result *Result) error {
+func (e *Erasure) wait(ctx context.Context, plan client.EventErasure, at int64, result *Result) (err error) {
 	began := time.Now()
-	for range passesMax {
-		at, err := e.delete(ctx, plan)
-		if err != nil {
-			return err
+	for pass := range passesMax {
+		if pass > 0 {
+			if at, err = e.delete(ctx, plan); err != nil {
+				return err
+			}
+			result.At = plan.Began
 		}
 		fmt.Fprintf(e.Messages, "Deleted %s. Waiting until no disk has a match; after an interruption, repeat the command.\n", events(countEvents(plan.Matches)))
 		missed, err := e.awaitProof(ctx, plan, at)
@@ -191,7 +211,7 @@ func (e *Erasure) explain(err error) error {
 		return fmt.Errorf(`the query matches more than %s. Narrow the query or its times, or raise --max-matches, up to %d. For whole streams, use "dunlin stream erase"`,
 			events(e.MaxMatches), HighestMaxMatches)
 	case errors.Is(err, context.Canceled):
-		return errors.New("interrupted")
+		return errors.New("interrupted. No node stores the query, so only a repeated command can search again")
 	case isProblem && refused.Reason == client.ReasonWideErasure:
 		return errors.New("the " + refused.Detail)
 	case isProblem && refused.Status == http.StatusNotFound:

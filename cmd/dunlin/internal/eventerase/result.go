@@ -1,6 +1,7 @@
 package eventerase
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -16,8 +17,21 @@ import (
 
 const examplesMax = 5
 
-const notCovered = "Backups keep their copies. So do dead letters and dunlin/refused, unless the selector matches their streams. " +
-	"The names of streams, with their labels, are not erased. To erase from backups, repeat the command with --archive LOCATION."
+const notCovered = "The names of streams, with their labels, are not erased. Backups keep their copies: repeat the command with --archive LOCATION."
+
+// GoesOn tells what follows the deletes of an erasure that the command does not wait for.
+func GoesOn(at int64) string {
+	return fmt.Sprintf("The bytes are still on the disks, and the cluster now removes them by itself. To see how far it is: dunlin erasure list --at %d", at)
+}
+
+// TooOld is the error of an erasure while some member runs release 0.7.
+func TooOld(waited bool) error {
+	left := "the events are deleted, but not erased: their bytes, dead letters and refused records remain"
+	if waited {
+		left = "the events have left the disks, but any dead letters and refused records of them remain"
+	}
+	return errors.New(left + ". Repeat the command when all members run a release after 0.7")
+}
 
 // Result is what the command prints.
 type Result struct {
@@ -37,6 +51,8 @@ type Result struct {
 
 	DryRun  bool `json:"dry_run"`
 	Deleted int  `json:"deleted"`
+	// At identifies the erasure in "dunlin erasure list".
+	At int64 `json:"at,omitempty"`
 	// Erased says that no disk has a match from before the search. Later counts the matches written since.
 	Erased        bool    `json:"erased"`
 	Later         int     `json:"later_matches"`
@@ -169,14 +185,12 @@ func (r *Result) outcome() string {
 		return r.preview() + "Nothing was deleted."
 	case r.Archive != nil:
 		return r.archiveOutcome()
-	case !r.Erased && len(r.Unsearched) > 0:
-		return fmt.Sprintf("Deleted %s, but some places could not be searched. Repeat the command with --wait, which covers those and wipes the files.", events(r.Deleted))
 	case r.LikelyMistake && r.Erased:
 		return "Deleted 0 events. The files were wiped, but only of what the query matches as it is written."
 	case r.LikelyMistake:
 		return "Deleted 0 events."
 	case !r.Erased:
-		return fmt.Sprintf("Deleted %s. Files may keep the text until you repeat the command with --wait.", events(r.Deleted))
+		return fmt.Sprintf("Deleted %s. %s", events(r.Deleted), GoesOn(r.At))
 	}
 	waited := time.Duration(r.WaitedSeconds) * time.Second
 	line := fmt.Sprintf("Erased %s: the matches from before the search are gone from all disks, after %s.", events(r.Deleted), waited)

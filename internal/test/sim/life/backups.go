@@ -144,6 +144,11 @@ func (w *world) restoreTable(saved *savedBackup, name string) {
 		}
 	})
 	w.adopt(t)
+	for _, e := range w.allErasures {
+		if name == eventsTable && !e.ended {
+			w.mayDeleteMissed(e, nil)
+		}
+	}
 }
 
 // forgetRestores follows the manual after a failed restore. Its tables never expire, and hold up erasures.

@@ -48,7 +48,9 @@ func (w *world) readDeadLetters(since time.Time) (letters map[eventName][]deadLe
 			i := slices.IndexFunc(stored, func(data client.Event) bool { return data.ID == letter.DataID })
 			if i < 0 {
 				known = false
-				w.explainMissingData(e.ID, letter.DataID)
+				if !w.mayHaveErasedLetter(letter.Event.Stream) {
+					w.explainMissingData(e.ID, letter.DataID)
+				}
 				continue
 			}
 			letter.Event.Data = stored[i].Data
@@ -107,12 +109,6 @@ func hasCopy(events map[eventName][]client.Event, want client.Event) bool {
 	return slices.ContainsFunc(events[name], func(e client.Event) bool {
 		return e.ID == want.ID && e.Type == want.Type && bytes.Equal(e.Data, want.Data)
 	})
-}
-
-// mayHaveCopy reports whether a dead letter or a refused record may have a value, which an erasure then does not reach.
-func (w *world) mayHaveCopy(marker string) bool {
-	_, copied := w.copied.Load(marker)
-	return copied
 }
 
 // checkLetterCount holds the group's count against its stream, on a healed cluster without workers.

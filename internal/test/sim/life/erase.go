@@ -1,6 +1,7 @@
 package life
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strconv"
@@ -21,6 +22,21 @@ type erasure struct {
 
 	query, tenant string
 	began         int64 // of the query's search
+	unsearched    bool  // that search has left out some place
+
+	recorded bool // the cluster has taken it over, and so covers dead letters
+	ended    bool // the cluster has done its part
+}
+
+// covers reports whether the erasure may delete events of a stream.
+func (e *erasure) covers(stream string) bool {
+	switch {
+	case e.query != "":
+		return strings.HasPrefix(stream, journalPrefix)
+	case e.prefix:
+		return strings.HasPrefix(stream, e.stream)
+	}
+	return stream == e.stream
 }
 
 func (w *world) erase() { w.eraseStream(w.drawStream()) }
@@ -91,7 +107,39 @@ func (w *world) eraseAll(prefix string) {
 			return
 		}
 	}
+	w.mayDeleteMissed(e, streams)
 	w.awaitErasure(e)
+}
+
+// mayDeleteMissed lets the cluster delete the events of an erasure that its tombstones have not reached: those
+// of a stream that was only in hints, or that a restore has brought back.
+func (w *world) mayDeleteMissed(e *erasure, except []string) {
+	at := time.UnixMicro(e.at)
+	old := func(_ string, r *row) coverage {
+		// The model notes a write's time after its response.
+		if slices.ContainsFunc(r.versions, func(v version) bool { return v.value != "" && v.written.Before(at.Add(time.Second)) }) {
+			return perhaps
+		}
+		return outside
+	}
+	tables := []*table{w.tables[eventsTable]}
+	for _, copied := range w.offline {
+		if copied.name == eventsTable {
+			tables = append(tables, copied.table)
+		}
+	}
+	for _, t := range tables {
+		for _, stream := range t.names() {
+			if e.query == "" && e.covers(stream) && !slices.Contains(except, stream) {
+				t.delete(stream, old, version{written: w.now()})
+			}
+		}
+	}
+}
+
+// mayHaveErasedLetter reports whether an erasure may have deleted a dead letter of a stream.
+func (w *world) mayHaveErasedLetter(stream string) bool {
+	return slices.ContainsFunc(w.allErasures, func(e *erasure) bool { return e.covers(stream) })
 }
 
 // storedStreams lists what an erasure has to delete. A stream with an event that any replica must have is among them.
@@ -124,9 +172,70 @@ func (w *world) storedStreams(prefix string) (names []string, ok bool) {
 	return names, true
 }
 
+// awaitErasure hands an erasure to the cluster, and leaves it alone until the list shows its end. Only then
+// does it ask as --wait does, because those requests would drive the erasure too.
 func (w *world) awaitErasure(e *erasure) {
+	w.allErasures = append(w.allErasures, e)
+	if !w.handOver(e) {
+		return
+	}
 	w.erasures = append(w.erasures, e)
-	w.later("erasing a stream", 0, func() bool { return !slices.Contains(w.erasures, e) || w.isErased(e) })
+	w.later("erasing a stream", 0, func() bool {
+		if !slices.Contains(w.erasures, e) {
+			return true
+		}
+		return (!e.recorded || e.ended || w.hasEnded(e)) && w.isErased(e)
+	})
+}
+
+// handOver reports false if the command would fail.
+func (w *world) handOver(e *erasure) bool {
+	body := map[string]any{"stream": e.stream, "at": e.at}
+	if e.prefix {
+		body = map[string]any{"prefix": e.stream, "at": e.at}
+	}
+	if e.query != "" {
+		body = map[string]any{"query": e.query, "began": e.began, "at": e.at, "unsearched": e.unsearched}
+	}
+	for !e.recorded {
+		r := e.request("finish", body)
+		r.needsAllMembers = e.query != ""
+		got := w.send(r)
+		if w.settings.Release != 0 && (got.status == http.StatusNotFound || got.status == http.StatusNotImplemented) {
+			return true // the upgrade has not ended
+		}
+		var step struct{ Erasure *client.Erasure }
+		if !w.expect(got, http.StatusOK) || !w.decode(got, got.body, &step) {
+			return false
+		}
+		e.recorded = step.Erasure != nil
+	}
+	return true
+}
+
+// hasEnded does what "erasure list --at" does. If the erasure is listed as erased, it searches all files.
+func (w *world) hasEnded(e *erasure) bool {
+	r := newRequest(http.MethodGet, "/v1/erasures")
+	r.query.Set("at", strconv.FormatInt(cmp.Or(e.began, e.at), 10))
+	withTenant(r, e.tenant)
+	r.polls = true
+	var list struct{ Erasures []client.Erasure }
+	if !w.fetch(r, &list) {
+		return false
+	}
+	// A member that is cut off may know nothing. The chore's patience notices an erasure that is lost.
+	i := slices.IndexFunc(list.Erasures, func(listed client.Erasure) bool {
+		if e.query != "" {
+			return listed.Stream+listed.Prefix == ""
+		}
+		return listed.Stream+listed.Prefix == e.stream && (listed.Prefix != "") == e.prefix
+	})
+	e.ended = i >= 0 && list.Erasures[i].State != client.ErasureRunning
+	if e.ended && list.Erasures[i].State == client.ErasureErased {
+		w.searchErased(e)
+		w.happened("erasure by the cluster")
+	}
+	return e.ended
 }
 
 func (w *world) checkRequest(e *erasure) *request {
@@ -158,19 +267,32 @@ func (w *world) isErased(e *erasure) bool {
 		return false
 	}
 	if !progress.Erased {
-		// A stream that was only in hints is missed. The command fails then, and promises nothing.
+		// A match that was only in a hint is missed. The command then begins again.
 		return slices.ContainsFunc(progress.Waiting, func(waiting client.Waiting) bool { return waiting.Missed != "" })
 	}
-	e.markers = slices.DeleteFunc(e.markers, w.mayHaveCopy)
+	e.ended = true
+	w.searchErased(e)
+	w.happened("erasure")
+	return true
+}
+
+// searchErased searches all files for an erasure's events, also in dead letters.
+func (w *world) searchErased(e *erasure) {
+	markers := slices.DeleteFunc(slices.Clone(e.markers), func(marker string) bool {
+		kind, copied := w.copied.Load(marker)
+		if refused, _ := kind.(bool); copied && !refused && e.recorded {
+			w.happened("erased event that a handler has failed on")
+			return false
+		}
+		return copied // a shipper may send a refused record again at any time
+	})
 	for _, m := range w.members() {
 		for _, file := range w.cluster.Disk(m.index).Files(dataDir) {
-			if held := markersIn(e.markers, w.decoded(file)...); len(held) > 0 {
+			if held := markersIn(markers, w.decoded(file)...); len(held) > 0 {
 				w.violate(WrongData, "%.40q is reported as erased, and %s of machine %d has its events %v", e.stream, file.Path, m.index, held)
 			}
 		}
 	}
-	w.happened("erasure")
-	return true
 }
 
 // decoded returns a file as it is, and once more for each form in which it stores bytes.

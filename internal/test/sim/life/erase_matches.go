@@ -64,8 +64,9 @@ func (w *world) searchToErase(e *erasure, owner string) (matches []client.Stored
 	body := map[string]any{"query": e.query, "began": e.began}
 	for more := true; more; {
 		var page struct {
-			Matches []client.StoredMatch
-			Next    string
+			Matches    []client.StoredMatch
+			Unsearched []client.Waiting
+			Next       string
 		}
 		r := e.request("search", body)
 		r.needsAllMembers = true
@@ -73,6 +74,7 @@ func (w *world) searchToErase(e *erasure, owner string) (matches []client.Stored
 			return nil, false
 		}
 		matches = append(matches, page.Matches...)
+		e.unsearched = e.unsearched || len(page.Unsearched) > 0
 		body["cursor"], more = page.Next, page.Next != ""
 	}
 	by := w.reader(w.settings.Replicas, began)

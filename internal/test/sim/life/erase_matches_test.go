@@ -26,7 +26,7 @@ func TestErasureByAQuery(t *testing.T) {
 			w.askJournals(10)
 		})
 	})
-	expectHappened(t, report, "match deleted", "erasure")
+	expectHappened(t, report, "match deleted", "erasure by the cluster", "erasure")
 }
 
 // tourErasureByQuery drives all three routes with their header, whichever journal is drawn.

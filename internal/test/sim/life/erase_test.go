@@ -2,6 +2,7 @@ package life
 
 import (
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 )
@@ -39,5 +40,28 @@ func TestErasureOfAnEmptiedWindow(t *testing.T) {
 			})
 		})
 	})
-	expectHappened(t, report, "secret in an emptied window", "erasure")
+	expectHappened(t, report, "secret in an emptied window", "erasure by the cluster", "erasure")
+}
+
+// TestErasureOfDeadLetters: the cluster finishes an erasure through a crash, and no dead letter keeps an event.
+func TestErasureOfDeadLetters(t *testing.T) {
+	report := simulate(t, Options{Seed: max(*seedFlag, 1)}, func(o Options) Report {
+		w := newWorld(o)
+		w.settings.LateCompactions = true
+		return w.live(func() {
+			appends := slices.Repeat([]func(){w.appendEvent, w.appendLines}, 3)
+			for _, do := range slices.Repeat(append(appends, w.consume), 6) {
+				w.step(action{name: "work with the group", do: func(*world) { do() }})
+			}
+			w.endWorkers()
+			w.drainGroup()
+			w.eraseAll(groupPrefix)
+			w.step(action{name: "crash", do: (*world).crash})
+			w.await(healPatience, 5*time.Second, func() string {
+				w.tend()
+				return w.unfinishedChores()
+			})
+		})
+	})
+	expectHappened(t, report, "counted dead letters", "erased event that a handler has failed on", "erasure by the cluster")
 }

@@ -167,7 +167,7 @@ func (w *world) auditGroup() {
 		g.seenLetters[name] = all[len(all)-1].written
 	}
 	w.checkConsumed(shown.Complete, func(name eventName) bool {
-		mayHaveLetter := (!known || g.sloppy) && len(done.failedAlone[name])+len(done.lostAlone[name]) > 0
+		mayHaveLetter := (!known || g.sloppy || w.mayHaveErasedLetter(name.stream)) && len(done.failedAlone[name])+len(done.lostAlone[name]) > 0
 		return done.handled[name] != 0 || len(letters[name]) > 0 || mayHaveLetter || w.mayHaveExpiredLetter(name)
 	})
 }

@@ -164,7 +164,7 @@ func (h *handler) handle(ctx context.Context, b client.Batch) error {
 	}
 	if err != nil && len(b.Events) == 1 {
 		_, marker := nameOf(b.Events[0].Stream, b.Events[0].Data)
-		h.copied.Store(marker, true)
+		h.copied.LoadOrStore(marker, false)
 	}
 	h.ledger.end(c, err)
 	return err

@@ -83,13 +83,15 @@ type world struct {
 	repo     *backup.Repository
 	backups  []*savedBackup
 	erasures []*erasure
-	group    *consumerGroup // nil: its state is unknown
-	lasting  lastingTail
-	workers  []*worker
-	copied   sync.Map // markers of the events that may have a dead letter or a refused record; workers add to it
-	chores   []*chore
-	events   int // how many were made up
-	bursts   int
+	// allErasures has also those that nobody waits for any more.
+	allErasures []*erasure
+	group       *consumerGroup // nil: its state is unknown
+	lasting     lastingTail
+	workers     []*worker
+	copied      sync.Map // markers of the events that may have a dead letter (false) or a refused record (true); workers add to it
+	chores      []*chore
+	events      int // how many were made up
+	bursts      int
 
 	onlyJournals bool // no other stream is written, also none that the model lacks
 

@@ -3,6 +3,7 @@ package life
 import (
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
@@ -34,7 +35,8 @@ func (w *world) replayDeadLetters() {
 		err = w.runReplay(ctx, g, plan)
 	}
 	w.observeFaults()
-	if err != nil && began.After(w.troubled) && !w.mayHaveLostRows() && !g.sloppy {
+	erasing := slices.ContainsFunc(w.allErasures, func(e *erasure) bool { return !e.ended }) // which deletes planned letters
+	if err != nil && !erasing && began.After(w.troubled) && !w.mayHaveLostRows() && !g.sloppy {
 		w.violate(FailedRequest, "a replay has failed on a healthy cluster: %v", err)
 	}
 }

@@ -1,0 +1,26 @@
+package eventscan
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+)
+
+// TestForgedLetterNamesNoOtherEvent: anybody who may append to a stream can write a dead letter into it.
+func TestForgedLetterNamesNoOtherEvent(t *testing.T) {
+	at := time.Date(2026, 3, 14, 6, 0, 0, 0, time.UTC)
+	failed := event.KeyID(at, []byte("failed")).String()
+	key := []byte(groupsync.LetterKey("g", "mine", failed))
+	own, victim := event.KeySeqID(at, key, 1).String(), event.KeyID(at, []byte("victim")).String()
+	for named, want := range map[string]string{own: own, victim: ""} {
+		data := fmt.Appendf(nil, `{"group":"g","data_id":%q,"event":{"stream":"mine","id":%q,"data":null}}`, named, failed)
+		target := copies{origin: Origin{Stream: "mine"}}
+		got := target.copyOf("failed", event.KeySeqID(at, key, 0), content{typ: []byte(groupsync.LetterType + "g"), data: data}, 0)
+		if got == nil || got.DataID != want {
+			t.Errorf("a letter that names %s is %+v", named, got)
+		}
+	}
+}
