@@ -31,7 +31,7 @@ plant 'erasure: a single node drops later events' \
 
 plant 'erasure: retention leaves the files of synopses' \
   --test ./storage TestRetentionExcisesSynopses \
-  --edit storage/internal/runs/edit.go 's/e.cutSynopses(src, span)/e.deleteSynopses(src, span)/'
+  --edit storage/internal/runs/edit.go 's/e.cutSynopses(src, span, bounds)/e.deleteSynopses(src, span)/'
 
 plant 'erasure: retention skips windows without rows' \
   --test ./storage TestRetentionExcisesSynopses \
