@@ -142,6 +142,9 @@ func printStatus(out io.Writer, s admin.Status) error {
 	if err := printKeyspaces(out, s.Keyspaces); err != nil {
 		return err
 	}
+	if err := printAvailability(out, s.Availability); err != nil {
+		return err
+	}
 	fmt.Fprintln(out)
 	return printTables(out, s.Tables)
 }
