@@ -49,10 +49,8 @@ func (r *review) checkPushedSelector(s *scan) {
 	var required []*syntax.Comparison
 	for _, m := range s.matchers {
 		switch {
-		case m.Name.Value == "detected_level" && m.Operator.Value == "=" && r.rules >= logql.Rules3:
-			r.warnEvident(r.unknownLevel(valueOf(m.String), r.rules))
-		case m.Name.Value == "detected_level" && m.Operator.Value == "=": // older rules may keep a sender's own value
-			r.warn(r.unknownLevel(valueOf(m.String), r.rules))
+		case m.Name.Value == "detected_level" && m.Operator.Value == "=":
+			r.checkPushedLevel(valueOf(m.String))
 		case m.Name.Value != "detected_level" && requires(m):
 			required = append(required, m)
 		}
@@ -94,6 +92,14 @@ func (q quoting) nothingPushed(tenant string, required []*syntax.Comparison) str
 }
 
 var pushedLevels = []string{"trace", "debug", "info", "warn", "error", "critical", "fatal", "unknown"}
+
+func (r *review) checkPushedLevel(level string) {
+	if r.rules >= logql.Rules3 {
+		r.warnEvident(r.unknownLevel(level, r.rules))
+	} else { // older rules may keep a sender's own value
+		r.warn(r.unknownLevel(level, r.rules))
+	}
+}
 
 func (q quoting) unknownLevel(level string, rules logql.Rules) string {
 	if level == "" || slices.Contains(pushedLevels, level) {

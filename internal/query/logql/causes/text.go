@@ -133,9 +133,22 @@ func (r *review) checkUse(s *scan, u use) {
 	}
 	if u.place == inFilter && s.empty && u.comparison.String != nil {
 		r.warn(r.starredPrefix(u.comparison)) // not evident: a field such as a route may well end in a star
+		r.checkLevelFilter(s, u.comparison)
 	}
 	if u.place == inFilter && u.comparison.Number != nil && r.rules == logql.Rules1 {
 		r.warn(r.inexactInteger(u.comparison))
+	}
+}
+
+// checkLevelFilter finds a label filter that requires a level which no event can have.
+func (r *review) checkLevelFilter(s *scan, c *syntax.Comparison) {
+	if c.Name.Value != "detected_level" || c.Operator.Value != "=" {
+		return
+	}
+	if level := valueOf(c.String); s.onLabels != nil {
+		r.checkPushedLevel(level)
+	} else if level != strings.ToLower(level) {
+		r.checkSpelling(level)
 	}
 }
 
