@@ -77,6 +77,11 @@ func TestArchiveLifeCycle(t *testing.T) {
 	}
 	u.backUp(dir)
 	expectAnswers("after a backup")
+	// Each selector is judged by its own events, and not by the result.
+	const twoSelectors = `sum(count_over_time({stream="shop/1"} != "\t" [9d])) or sum(count_over_time({stream="shop/*"} [9d])) or vector(0)`
+	if out := u.expect(0, `stream=~"shop/.*"`, "query", "--archive", dir, twoSelectors, "--since", "1d"); strings.Contains(out, "backquotes") {
+		t.Errorf("a selector that has matched gets a warning:\n%s", out)
+	}
 	u.expect(0, "", "cql", "-e", "TRUNCATE dunlin.events", "--node", u.node.host)
 	u.backUp(dir)
 	u.node.kill()
