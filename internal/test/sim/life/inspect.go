@@ -1,13 +1,17 @@
 package life
 
 import (
+	"bytes"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 )
 
 // inspect calls a route that only reports.
@@ -21,7 +25,7 @@ func (w *world) inspect() {
 	}
 	w.probeForData(m)
 	w.watchMerges()
-	route := oneOf(w.draw, "/", "/healthz", "/readyz", "/v1/status?members=all", "/v1/doctor", "/v1/doctor/safe-to-stop?node=self",
+	route := oneOf(w.draw, "/", "/healthz", "/readyz", clusterStatusPath, "/v1/doctor", "/v1/doctor/safe-to-stop?node=self",
 		"/v1/staleness?table=dunlin.events", "/v1/layout", "/v1/layout/change", "/v1/streams/top?by=writes", "/v1/streams/top?by=size",
 		"/v1/traffic", "/v1/traffic?history=true", "/v1/offline-tables", "/v1/hints", "/v1/repair", "/v1/users", "/metrics")
 	if w.extra.IntN(20) == 0 {
@@ -30,7 +34,40 @@ func (w *world) inspect() {
 	if w.settings.Protected && w.chance(15) {
 		route = "/v1/ca"
 	}
+	if route == clusterStatusPath {
+		w.inspectAvailability(m)
+		return
+	}
 	w.expect(w.send(adminRequest(m, http.MethodGet, route, nil)), http.StatusOK, http.StatusNoContent)
+}
+
+const clusterStatusPath = "/v1/status?members=all"
+
+// inspectAvailability returns what a node says still works. It must not count on a member that is down.
+func (w *world) inspectAvailability(m *machine) *doctor.Availability {
+	down := slices.DeleteFunc(slices.Clone(w.machines), func(other *machine) bool { return !other.down })
+	var status admin.Status
+	if !w.fetch(adminRequest(m, http.MethodGet, clusterStatusPath, nil), &status) {
+		return nil
+	}
+	for _, listed := range status.Members {
+		wasAsked := listed.HintsPending != nil
+		if !wasAsked || !slices.ContainsFunc(down, func(other *machine) bool { return other.down && other.id == listed.ID }) {
+			continue
+		}
+		if a := status.Availability; a == nil || countsOn(a, listed.ID) {
+			w.violate(BrokenPromise, "the status of machine %d counts on the node %s, which is down: %+v", m.index, listed.ID, a)
+		}
+		w.happened("status of an outage")
+	}
+	return status.Availability
+}
+
+func countsOn(a *doctor.Availability, id string) bool {
+	needs := func(l doctor.LevelAvailability) bool {
+		return slices.Contains(l.Reads.Needed, id) || slices.Contains(l.Writes.Needed, id)
+	}
+	return slices.ContainsFunc(a.Placements, func(p doctor.PlacementAvailability) bool { return slices.ContainsFunc(p.Levels, needs) })
 }
 
 func (w *world) hurry() {
@@ -78,7 +115,8 @@ func (w *world) scrape(m *machine) {
 	if !w.expect(got, http.StatusOK) {
 		return
 	}
-	if w.settings.Protected {
+	// The nodes run with --insecure, so one that has not joined yet needs no login.
+	if w.settings.Protected && !bytes.Contains(got.body, []byte(`cluster_id=""`)) {
 		if anonymous := w.exchange(w.http, adminRequest(m, http.MethodGet, "/metrics", nil)); anonymous.status == http.StatusOK {
 			w.violate(BrokenPromise, "the node of machine %d serves its metrics without a login", m.index)
 		}

@@ -88,4 +88,7 @@ func (w *world) judgeScrape(s *search, window time.Duration, found map[string]fl
 		}
 	}
 	w.happened("scrape")
+	if s.query.Has("tenant") {
+		w.happened("scrape with the parameter tenant")
+	}
 }

@@ -14,5 +14,5 @@ func TestScrapes(t *testing.T) {
 			w.scrape(w.connectedNode())
 		})
 	})
-	expectHappened(t, report, "scrape", "scrape with a mistake")
+	expectHappened(t, report, "scrape", "scrape with a mistake", "scrape with the parameter tenant")
 }

@@ -210,6 +210,9 @@ func (w *world) tour(done func() bool) {
 		}
 		switch {
 		case round == 0:
+			for range 60 { // once retention has a cutoff, most scrapes are refused
+				w.aside(w.scrapeEvents)
+			}
 			for _, change := range []func(){w.alterKeyspaces, w.resize} {
 				change()
 				w.await(time.Hour, time.Second, func() string {
