@@ -72,7 +72,7 @@ func (w *Writer) Scrub(ctx context.Context, rebuild Rebuilder, report func(Progr
 			return Scrubbed{}, err
 		}
 	}
-	r := &repair{repo: w.repo, store: store, rebuild: rebuild, result: &s.result, lost: w.lost}
+	r := &repair{repo: w.repo, store: store, rebuild: rebuild, partial: s.partial, result: &s.result, lost: w.lost}
 	if err := r.run(ctx, s.suspects); err != nil {
 		return Scrubbed{}, err
 	}
@@ -88,6 +88,7 @@ type scrub struct {
 
 	seen     map[string]spans // of each pack: backups share most chunks, which are read once
 	suspects []suspect
+	partial  bool // some backup has a table that is not checked
 	result   Scrubbed
 }
 
@@ -151,6 +152,7 @@ func (s *scrub) contents(ctx context.Context, b *Summary) ([]File, map[string]*T
 	for i := range m.Tables {
 		t := &m.Tables[i]
 		if len(s.only) > 0 && !slices.Contains(s.only, t.Name()) {
+			s.partial = true
 			continue
 		}
 		tables[t.Lineage] = t

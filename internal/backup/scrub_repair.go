@@ -23,6 +23,7 @@ type repair struct {
 	repo    *Repository
 	store   objstore.Patcher
 	rebuild Rebuilder
+	partial bool // the suspects may lack chunks of other tables
 
 	result *Scrubbed
 	lost   map[Chunk]bool // that stay damaged
@@ -66,13 +67,15 @@ func (r *repair) repairPack(ctx context.Context, pack string, suspects []suspect
 	var writeErr error
 	for _, c := range suspects {
 		data := rebuilt[c.Chunk]
-		if data == nil && c.Offset+c.Length > size {
-			break // a longer file would hide from the checks of sizes that this chunk is missing
+		isMissing := data == nil && c.Offset+c.Length > size
+		if isMissing || (r.partial && c.Offset > size) {
+			break // a longer file would hide from the checks of sizes that a chunk is missing
 		}
 		if data == nil {
 			continue
 		}
 		written = true
+		size = max(size, c.Offset+c.Length)
 		if writeErr = r.store.Patch(ctx, pack, c.Offset, data); writeErr != nil {
 			break
 		}

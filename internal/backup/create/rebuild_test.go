@@ -170,6 +170,28 @@ func TestALostChunkLeavesNoHole(t *testing.T) {
 	}
 }
 
+// A backup of all tables would take a hole for their chunks, and reuse them.
+func TestABackupOfOneTableLeavesNoHole(t *testing.T) {
+	f := newFixture(t, 0, "t", "u")
+	f.fill("t", 1, 0, 20)
+	f.fill("u", 1, 0, 20)
+	first, _ := f.backUp()
+	must(t, os.Remove(packsIn(f.dir)[0]))
+	for range runsToRepair {
+		_, err := Create(t.Context(), f.model, f.repo, Options{Tables: []string{"ks.u"}})
+		must(t, err)
+	}
+	if err := f.repo.CheckFiles(t.Context(), first.Manifest, []*backup.Table{&first.Tables[0]}); !errors.As(err, new(*backup.DamageError)) {
+		t.Errorf("the check of the other table's sizes ends with %v", err)
+	}
+	for range runsToRepair {
+		f.backUp()
+	}
+	if damaged := damagedBackups(t, f.dir); len(damaged) > 0 {
+		t.Errorf("%+v", damaged)
+	}
+}
+
 func TestDamagedIndexesAndManifestsAreReported(t *testing.T) {
 	for _, name := range []string{"index/000001", "manifest.json"} {
 		f := newFixture(t, 0, "t")
