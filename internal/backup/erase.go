@@ -215,7 +215,12 @@ func (e *Erasure) look(ctx context.Context) error {
 		return err
 	}
 	if len(all) == 0 {
-		return e.repo.NoBackupsError()
+		switch exist, err := e.versions.exist(ctx); {
+		case err != nil:
+			return err
+		case !exist:
+			return e.repo.NoBackupsError()
+		}
 	}
 	found, complete, err := e.search.run(ctx, all)
 	if err != nil {

@@ -54,6 +54,9 @@ func (s *packSearch) run(ctx context.Context, all []Summary) (found map[string]*
 	}
 	var due []objstore.Entry
 	for _, pack := range packs {
+		if s.searched[pack.Name] == nil && pack.Size > s.clean[pack.Name] { // a repair may have added chunks
+			delete(s.searched, pack.Name)
+		}
 		if _, done := s.searched[pack.Name]; !done {
 			due = append(due, pack)
 			s.progress.Total += pack.Size

@@ -45,6 +45,18 @@ func newVersionErasure(packs *packSearch) *versionErasure {
 	return v
 }
 
+// exist reports whether the location shows an old version of any backup's file.
+func (v *versionErasure) exist(ctx context.Context) (bool, error) {
+	if v.search == nil {
+		return false, nil
+	}
+	versions, _, err := v.search.list(ctx)
+	if isRefused(err) {
+		return false, nil
+	}
+	return len(versions) > 0, err
+}
+
 // lookAtVersions must follow a look, so that a pack that is deleted in between is seen by one of them.
 func (e *Erasure) lookAtVersions(ctx context.Context) error {
 	v := e.versions
@@ -94,6 +106,8 @@ func (e *Erasure) whyKept(f versionFinding, uses []packUses) string {
 		return fmt.Sprintf("the server refuses the read (%v). Allow s3:GetObjectVersion", f.unread)
 	case !isOurPack(f.Name):
 		return "Dunlin has not written the file, which has a match. Delete the version"
+	case len(e.state.all) == 0: // no prune deletes the last backup
+		return "the location has no current backup, so its old versions may be the only copies. Put the backups back, or delete the version"
 	case !f.matches && !e.options.DropDamaged:
 		return "a damaged chunk may have a match. Add --drop-damaged to remove the version"
 	case len(e.state.unreached) > 0:

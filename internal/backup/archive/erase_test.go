@@ -116,6 +116,23 @@ func withSecrets(t *testing.T) *cluster {
 	return c
 }
 
+// TestErasureSearchesARepairedPackAgain: a backup repairs the pack while the erasure waits for its confirmation.
+func TestErasureSearchesARepairedPackAgain(t *testing.T) {
+	c := withSecrets(t)
+	pack := c.filesWith(secret)[0]
+	intact := c.store.files[pack]
+	c.store.files[pack] = []byte{}
+	q, err := logql.Parse(everything + " |~ `" + strings.Trim(secret, `"`) + "`")
+	must(t, err)
+	e := NewErasure(t.Context(), c.repo(), q.Programs()[0], coverage.Since(0), 100, backup.EraseOptions{Now: c.now})
+	_, err = e.Search(t.Context())
+	must(t, err)
+	c.store.files[pack] = intact
+	_, err = e.Run(t.Context())
+	must(t, err)
+	c.expectGone(secret)
+}
+
 func TestErasureKeepsAllOtherEvents(t *testing.T) {
 	c := withSecrets(t)
 	want := c.contents(secret)

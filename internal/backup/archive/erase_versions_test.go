@@ -196,6 +196,22 @@ func TestErasureKeepsTheLastCopyOfAPack(t *testing.T) {
 	}
 }
 
+func TestErasureListsTheVersionsOfADeletedLocation(t *testing.T) {
+	c := withOldVersions(t)
+	for _, name := range c.store.names() {
+		must(t, c.store.Delete(t.Context(), name))
+	}
+	holders := c.versionsWith(secret)
+	done, err := c.tryErase(secret, backup.EraseOptions{})
+	if err != nil || len(done.Unreached) == 0 || len(done.KeptVersions) != len(holders) || len(c.versionsWith(secret)) != len(holders) {
+		t.Errorf("of %v, these stay: %v (%v)", holders, done.KeptVersions, err)
+	}
+	clear(c.store.old)
+	if _, err := c.tryErase(secret, backup.EraseOptions{}); err == nil || !strings.Contains(err.Error(), "has no backups") {
+		t.Errorf("in an empty location, the erasure ends with %v", err)
+	}
+}
+
 // TestErasureKeepsVersionsUntilTheirReplacementIsIntact: a replacement is damaged before the command is repeated.
 func TestErasureKeepsVersionsUntilTheirReplacementIsIntact(t *testing.T) {
 	c := withOldVersions(t)

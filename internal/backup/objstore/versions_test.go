@@ -2,6 +2,7 @@ package objstore
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -50,6 +51,38 @@ func TestOldVersionsAreListedReadAndRemoved(t *testing.T) {
 	}
 	if data, err := store.Get(ctx, "x/before"); string(data) != "current" {
 		t.Errorf("the current version is %q (%v)", data, err)
+	}
+}
+
+// A page ends between two versions of one object, and the first request for the next page fails.
+func TestOldVersionsAreListedAcrossPages(t *testing.T) {
+	isolate(t)
+	useKeys(t)
+	const version = "<Version><Key>a+b/x</Key><VersionId>%s</VersionId><IsLatest>%t</IsLatest></Version>"
+	pages := map[string]string{
+		"@": "<IsTruncated>true</IsTruncated><NextKeyMarker>a+b/x</NextKeyMarker><NextVersionIdMarker>2</NextVersionIdMarker>" +
+			fmt.Sprintf(version+version, "3", true, "2", false),
+		"a b/x@2": fmt.Sprintf(version, "1", false),
+	}
+	failed := false
+	store := mustOpen(t, "s3://backups/a b", fakeS3(t, func(w http.ResponseWriter, r *http.Request) bool {
+		switch query := r.URL.Query(); {
+		case query.Has("versioning"):
+			respond(200, "application/xml", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")(w, r)
+		case !query.Has("versions"):
+			return false
+		case query.Has("key-marker") && !failed:
+			failed = true
+			s3Error(503, "SlowDown", "")(w, r)
+		default:
+			page := pages[query.Get("key-marker")+"@"+query.Get("version-id-marker")]
+			respond(200, "application/xml", "<ListVersionsResult><EncodingType>url</EncodingType>"+page+"</ListVersionsResult>")(w, r)
+		}
+		return true
+	}))
+	versions, _, err := store.(VersionStore).OldVersions(t.Context(), anyName)
+	if want := []Version{{Name: "x", ID: "2"}, {Name: "x", ID: "1"}}; err != nil || !slices.Equal(versions, want) {
+		t.Errorf("the old versions are %v (%v), want %v", versions, err, want)
 	}
 }
 
