@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -108,6 +111,38 @@ func TestCutSeesDamageUnderARangeDeletion(t *testing.T) {
 				t.Errorf("%d keys outside the cut are lost", lost)
 			}
 		})
+	}
+}
+
+// TestWorkspaceRefusesAnExciseAtDamage: an excise that overlaps the memtable waits in the log, and each
+// recovery repeats it.
+func TestWorkspaceRefusesAnExciseAtDamage(t *testing.T) {
+	const keys, damaged = 1000, 500
+	key := func(n int) []byte { return fmt.Appendf(tableSpan(plainShape.Table).Lower, "%04d", n) }
+	dir, cfg := t.TempDir(), testConfig()
+	t.Chdir(dir)                          // for flipBitOf
+	cfg.Dir = filepath.Join(dir, cfg.Dir) // its lock is never released
+	fatal := make(chan error, 1)
+	env := testEnv(vfs.Default)
+	env.Simulated, env.Fatal = false, func(err error) { fatal <- err }
+	e, err := Open(cfg, env) // never closed, as by a process that exits
+	succeed(t, err)
+	for n := range keys {
+		succeed(t, e.rows.Set(key(n), incompressible(n), pebble.NoSync))
+	}
+	succeed(t, e.rows.Flush())
+	flipBitOf(t, e, vfs.Default, incompressible(damaged)[100:132])
+	succeed(t, e.rows.Set(key(450), nil, pebble.Sync))
+	e.rows.TestOnlyWaitForCleaning()                                                                    // so that no file vanishes during the copy
+	go func() { _ = e.rows.Excise(t.Context(), pebble.KeyRange{Start: key(400), End: key(damaged)}) }() // its flush fails
+	<-fatal
+	succeed(t, os.CopyFS("snapshot", os.DirFS("data")))
+
+	w, err := NewWorkspace()
+	succeed(t, err)
+	defer w.Close()
+	if _, err := w.Open("snapshot"); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "while part of it is removed") {
+		t.Errorf("the recovery ends with %v", err)
 	}
 }
 
