@@ -91,6 +91,7 @@ func (t *Table) same(o *Table) bool {
 		t.FirstID == o.FirstID && t.DefaultTTL == o.DefaultTTL && maps.Equal(t.Options, o.Options) && t.SizeLimit == o.SizeLimit &&
 		t.Offline.equal(o.Offline) && t.FirstKeyspace == o.FirstKeyspace && t.ContentTypes == o.ContentTypes && t.Restored == o.Restored &&
 		t.MergingUntil == o.MergingUntil && slices.EqualFunc(t.Indexes, o.Indexes, Index.Equal) && slices.Equal(t.StreamRules, o.StreamRules) &&
+		slices.EqualFunc(t.DroppedColumns, o.DroppedColumns, DroppedColumn.equal) &&
 		len(t.Columns) == len(o.Columns) && (len(t.Columns) == 0 || &t.Columns[0] == &o.Columns[0] || slices.EqualFunc(t.Columns, o.Columns, Column.equal))
 }
 

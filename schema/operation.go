@@ -126,6 +126,7 @@ func (s *Schema) alter(t *Table, a *Alteration) error {
 		case c.IsKey():
 			return fmt.Errorf("column %s is part of the primary key: it cannot be dropped", name)
 		}
+		t.rememberDropped(c)
 		t.Columns = slices.DeleteFunc(t.Columns, func(c Column) bool { return c.Name == name })
 	}
 	before := Table{Columns: slices.Clone(t.Columns)}
@@ -141,6 +142,9 @@ func (s *Schema) alter(t *Table, a *Alteration) error {
 			return fmt.Errorf("column %s: the primary key cannot be changed after the table is created", c.Name)
 		}
 		if err := s.addColumn(t, c); err != nil {
+			return err
+		}
+		if err := t.reuseName(t.ColumnNamed(c.Name)); err != nil {
 			return err
 		}
 	}

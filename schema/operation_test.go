@@ -3,6 +3,7 @@ package schema
 import (
 	"errors"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -106,7 +107,11 @@ func TestSameSeesEveryField(t *testing.T) {
 		case reflect.String:
 			f.SetString(f.String() + "x")
 		case reflect.Slice:
-			b.Columns[1].Desc = true
+			f.Set(reflect.MakeSlice(f.Type(), f.Len()+1, f.Len()+1))
+			if f.Type() == reflect.TypeFor[[]Column]() {
+				b.Columns = slices.Clone(a.Columns)
+				b.Columns[1].Desc = true
+			}
 		case reflect.Map:
 			b.Options = map[string]string{"comment": ""}
 		case reflect.Struct:

@@ -108,16 +108,24 @@ func (s *Schema) bytes() (n size) {
 				n.add(0, name, value)
 			}
 		}
-		for i := range t.Columns {
-			c := &t.Columns[i]
-			n.add(columnBytes, c.Name)
-			n.addType(c.Type)
-			if c.IsKey() {
-				n += keyBytes
-			}
-		}
+		n.addColumns(t)
 	}
 	return n
+}
+
+func (n *size) addColumns(t *Table) {
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		n.add(columnBytes, c.Name)
+		n.addType(c.Type)
+		if c.IsKey() {
+			*n += keyBytes
+		}
+	}
+	for _, c := range t.DroppedColumns {
+		n.add(columnBytes, c.Name)
+		n.addType(c.Type)
+	}
 }
 
 func (n *size) addType(t *types.Type) {

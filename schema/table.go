@@ -81,6 +81,9 @@ type Table struct {
 	// MergingUntil is the Unix second before which a merge may write older rows. The table keeps its
 	// tombstones until the GC horizon has reached it.
 	MergingUntil int64 `json:"merging_until,omitempty"`
+
+	// DroppedColumns are the last columns that were dropped and not added again, the oldest first.
+	DroppedColumns []DroppedColumn `json:"dropped_columns,omitempty"`
 }
 
 // Identity names a table for its whole life. ID names its rows, and changes when it is truncated.
@@ -207,7 +210,10 @@ func (t *Table) validate() error {
 	default:
 		return fmt.Errorf("schema: table %s: read_repair is %q: give blocking, async or off", t.FullName(), t.ReadRepair)
 	}
-	for _, check := range []func() error{t.validateColumns, t.validateKey, t.validateWindows, t.validateSizeLimit, t.validateOffline, t.validateIndexes, t.validateCounters, t.StreamRules.validate} {
+	for _, check := range []func() error{
+		t.validateColumns, t.validateDroppedColumns, t.validateKey, t.validateWindows, t.validateSizeLimit,
+		t.validateOffline, t.validateIndexes, t.validateCounters, t.StreamRules.validate,
+	} {
 		if err := check(); err != nil {
 			return fmt.Errorf("schema: table %s: %w", t.FullName(), err)
 		}

@@ -143,6 +143,7 @@ func TestSizeIsNeverTooSmall(t *testing.T) {
 			slices.Repeat(StreamRules{{text(), ruleDaysMax, math.MaxInt64, false}}, rapid.IntRange(0, streamRulesMax).Draw(t, "rules")),
 			rapid.SampledFrom([]SizeLimit{{}, {99, math.MaxInt64, true, math.MaxUint32, true, math.MaxUint32}}).Draw(t, "size limit"),
 			rapid.SampledFrom([]int64{0, math.MaxInt64}).Draw(t, "lease"),
+			slices.Repeat([]DroppedColumn{{text(), of}}, rapid.IntRange(0, droppedColumnsMax).Draw(t, "dropped")),
 		}
 		if rapid.Bool().Draw(t, "restored") {
 			table.Restored = Restored{"x" + text(), math.MaxUint32, true, true}

@@ -53,6 +53,9 @@ func (d Document) Define(change schema.Change) (_ Document, err error) {
 	if d.FeatureLevel() < schema.FeatureLateEvents {
 		d.Schema.Returns = nil // no cursor has a history yet
 	}
+	if d.FeatureLevel() < schema.FeatureDroppedColumns {
+		d.Schema = d.Schema.WithoutDroppedColumns()
+	}
 	d.followGrants(&before)
 	if !d.queues() {
 		return d.beginDefined(&before)

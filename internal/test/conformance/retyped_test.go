@@ -15,7 +15,7 @@ func TestAColumnThatCameBackIsShownWithItsType(t *testing.T) {
 		c := newCluster(t, 1)
 		conn, err := c.conn(endpoint{1, wire.V4})
 		c.check(err)
-		for _, text := range []string{"CREATE TABLE t (k int PRIMARY KEY, u int, v int)", "ALTER TABLE t DROP v", "ALTER TABLE t ADD v float"} {
+		for _, text := range []string{"CREATE TABLE t (k int PRIMARY KEY, u int, v int)", "ALTER TABLE t DROP v", "ALTER TABLE t ADD v varint"} {
 			_, err := conn.Do(t.Context(), driver.Query(text))
 			c.check(err)
 		}
