@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 // From, it keeps its cursors and created is false. That is also the result of a retry whose first
 // response was lost. Another configuration is a *Problem with status 409.
 func (c *Client) CreateGroup(ctx context.Context, name string, cfg GroupConfig) (g Group, created bool, err error) {
+	cfg.From = cmp.Or(cfg.From, "start") // a node of release 0.7 would begin at "now"
 	response, err := parsed[struct {
 		Group
 		Created bool `json:"created"`

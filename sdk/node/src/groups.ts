@@ -99,7 +99,7 @@ export async function create(cluster: Cluster, scope: Scope, now: Ticks, group: 
     prefix: checkText("prefix", options.prefix),
     type: optionalText("type", options.type),
     parts: parts === undefined ? undefined : checkInteger("parts", parts, 1),
-    from: from === undefined ? undefined : positionText("from", from, now),
+    from: from === undefined ? "start" : positionText("from", from, now), // a node of release 0.7 would begin at "now"
     r: optionalText("r", options.r),
     lease_seconds: lease === undefined ? undefined : Math.ceil(durationMs("lease", lease) / 1000),
     users: users?.map((user) => checkName("a user", user)),

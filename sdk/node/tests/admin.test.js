@@ -7,7 +7,7 @@ test("a program creates, shows, seeks and resumes a group", async (t) => {
   const group = { name: "g", lag_seconds: 3, created: true, warnings: ["no such user"] };
   const { db, calls } = await cluster(t, (call) => call.json(call.path.endsWith("resume") ? { parts: [2] } : group));
   const warnings = [];
-  await db.createGroup("g", { prefix: "orders/", parts: 2, from: "start", lease: "1m", users: ["u"], onWarning: (text) => warnings.push(text) });
+  await db.createGroup("g", { prefix: "orders/", parts: 2, lease: "1m", users: ["u"], onWarning: (text) => warnings.push(text) });
   assert.deepEqual([await db.showGroup("g"), await db.seekGroup("g", new Date(1000), { part: 2 }), await db.resumeGroup("g")], [group, group, [2]]);
   assert.deepEqual(warnings, group.warnings);
   assert.deepEqual(calls.map(({ method, path, body }) => `${method} ${path} ${body}`), [
