@@ -156,7 +156,8 @@ func (f *changeFlags) begin(cmd *cobra.Command, c *client.Admin, r client.Change
 }
 
 // refuseQuorumLoss shows the plan, and fails, if a change gives up writes that a quorum has acknowledged.
-// --yes is no consent to that, because scripts give it to every removal.
+// --yes is no consent to that, because scripts give it to every removal. The node would refuse too,
+// but only after the question, and not in release 0.7.
 func (f *changeFlags) refuseQuorumLoss(cmd *cobra.Command, c *client.Admin, r client.ChangeRequest) error {
 	givesUpNodes := r.Kind == client.KindRemove || r.Kind == client.KindReplace
 	if !givesUpNodes || r.AcceptDataLoss {

@@ -147,7 +147,7 @@ type ChangeRequest struct {
 	Factors  map[string]int `json:"factors,omitempty"` // by datacenter
 	Add      []string       `json:"add,omitempty"`     // zones of nodes that would join
 	Remove   []string       `json:"remove,omitempty"`  // ids of members that would leave
-	// AcceptDataLoss lets remove and replace give up ranges of which no replica survives.
+	// AcceptDataLoss lets remove and replace give up ranges of which the dead nodes hold a quorum, or all replicas.
 	AcceptDataLoss bool `json:"accept_data_loss,omitempty"`
 	// Strategy is the keyspace's new one, SimpleStrategy or NetworkTopologyStrategy; empty: it stays.
 	Strategy string `json:"strategy,omitempty"`

@@ -41,12 +41,23 @@ func remove(ctx context.Context, n layouter, ids ...ring.NodeID) error {
 	for _, id := range ids[1:] {
 		r.Nodes = append(r.Nodes, id.String())
 	}
-	return begin(ctx, n, r)
+	return giveUp(ctx, n, r)
 }
 
 // replace lets the next node that joins take a dead one's ranges.
 func replace(ctx context.Context, n layouter, id ring.NodeID) error {
-	return begin(ctx, n, api.ChangeRequest{Kind: api.KindReplace, Node: id.String()})
+	return giveUp(ctx, n, api.ChangeRequest{Kind: api.KindReplace, Node: id.String()})
+}
+
+// giveUp accepts the loss of a quorum once that was refused. It never accepts the loss of a last
+// replica, whose refusal comes first, and has no plan.
+func giveUp(ctx context.Context, n layouter, r api.ChangeRequest) error {
+	plan, err := n.Change(ctx, r)
+	if err == nil || len(plan.QuorumLosses) == 0 {
+		return err
+	}
+	r.AcceptDataLoss = true
+	return begin(ctx, n, r)
 }
 
 // moveZone changes a node's zone.

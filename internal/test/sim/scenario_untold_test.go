@@ -88,6 +88,7 @@ func (s *cqlStory) beginRestore(cluster *remote.Cluster, table string) (finish f
 }
 
 // TestPlanCountsTheRangesThatLoseAQuorum, also when the command is repeated during the removal.
+// Only an acceptance of that loss begins the removal.
 func TestPlanCountsTheRangesThatLoseAQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, 5, everyday)
@@ -109,7 +110,13 @@ func TestPlanCountsTheRangesThatLoseAQuorum(t *testing.T) {
 			t.Errorf("one node: %+v, %v", plan.QuorumLosses, err)
 		}
 		request.Nodes = []string{second.String()}
-		for range 2 {
+		o.logIn(0)
+		version := o.node(0).View().Version.Number
+		if _, err := o.changeLayout(0, request); err == nil || !strings.Contains(err.Error(), "accept_data_loss") {
+			t.Errorf("without the acceptance: %v", err)
+		}
+		o.unchanged(version)
+		for _, request.AcceptDataLoss = range []bool{true, false} {
 			plan, err := o.node(0).Change(t.Context(), request)
 			counted := slices.Equal(plan.QuorumLosses, []api.QuorumLoss{{Keyspace: schema.BuiltinKeyspace, Ranges: want}})
 			if err != nil || !counted || !strings.Contains(strings.Join(plan.Warnings, ""), fmt.Sprintf("in %d of 1024 ranges", want)) {

@@ -161,6 +161,11 @@ func warnOfLostQuorums(plan *apitypes.LayoutPlan, doc *document.Document, dead [
 	return nil
 }
 
+func errQuorumLoss(losses []apitypes.QuorumLoss) error {
+	return document.Conflictf("the dead nodes may have the only copies of writes that a quorum acknowledged, as in keyspace %s (the plan lists all): "+
+		"start one of them from its disk, or give up those writes with accept_data_loss (--accept-data-loss)", losses[0].Keyspace)
+}
+
 // planned names what is planned.
 func planned(r apitypes.ChangeRequest) string {
 	switch {
@@ -228,6 +233,9 @@ func (t *Manager) Change(ctx context.Context, r apitypes.ChangeRequest) (apitype
 	}
 	if t.env.Driver == nil {
 		return plan, ErrStill
+	}
+	if len(plan.QuorumLosses) > 0 && !r.AcceptDataLoss {
+		return plan, errQuorumLoss(plan.QuorumLosses)
 	}
 	r.AcceptDataLoss = len(plan.Losses) > 0 // only then have the others confirmed that the nodes are dead
 	if err := t.env.Catalog.Change(ctx, &r, t.env.Alive); err != nil {
