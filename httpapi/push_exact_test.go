@@ -51,7 +51,11 @@ func TestLongLabelsAreFoundAndListed(t *testing.T) {
 		labels := fmt.Sprintf(`{"app":"db","first":%q,"namespace":"prod","sql":%q}`, value[:1], value)
 		f.wantText(f.do(pushRoute, pushJSON(labels, "x"), jsonType), 204, "")
 	}
-	f.wantText(f.do(pushRoute, pushJSON(`{"job":"prod","namespace":"`+a+`"}`, "y"), jsonType), 204, "")
+	// Release 0.7 stored a long namespace outside its prefix. A push does not, but such lines are still found.
+	f.wantText(f.do(pushRoute, pushJSON(`{"job":"prod","namespace":"`+a+`"}`, "refused"), jsonType), 200, "cannot be shortened")
+	const groupless = `loki/default/-/{__overflow__="0123456789abcdef job namespace",service_name="prod"}`
+	stored := fmt.Sprintf(`{"stream":%q,"time":%s,"data":["y",{"job":"prod","namespace":%q}]}`, groupless, pushAt, a)
+	f.wantText(f.do("POST /v1/events?time_format=ns", stored, "Content-Type: "+ingest.MediaType), 200, `"accepted":1`)
 	sent := `{"app":"db","first":"b","namespace":"prod","service_name":"db","sql":"` + b + `"`
 	for _, c := range [][3]string{
 		{"query_range", `{sql="` + b + `"}`, `"result":[{"stream":` + sent + `,"detected_level":"unknown"},"values":[["` + pushAt + `","x"]]}]`},

@@ -83,7 +83,7 @@ func (c *converter) setLabels(labels []labelset.Label) {
 		short, overflow, ok := labelset.Shorten(c.Tenant, labels)
 		if !ok || len(short) > c.NameBytes {
 			c.refuseLabels([]byte(name), problem.BadInput("labels", fmt.Sprintf(
-				"make a stream name of %d bytes, which cannot be shortened to limits.key_bytes, %d: send fewer labels, and long values as structured metadata",
+				"make a stream name of %d bytes, which cannot be shortened to limits.key_bytes, %d: send fewer labels, a shorter namespace or job, and long values as structured metadata",
 				len(name), c.NameBytes)))
 			return
 		}

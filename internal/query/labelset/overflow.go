@@ -31,8 +31,8 @@ const (
 	MaxBytes  = 64 << 10 // of all names and values
 )
 
-// MaxFixedGroup is the length up to which the label of the group never moves. It is that of the
-// longest namespace in Kubernetes.
+// MaxFixedGroup is the length up to which the label of the group is always in the name. Releases up to 0.7
+// could move a longer one, and gave that stream no group.
 const MaxFixedGroup = 63
 
 const (
@@ -45,27 +45,19 @@ const (
 
 // Shorten returns a name of at most 1 KiB for labels that Name accepts and that all have a value, and
 // the labels that this name lacks. It returns false if the labels exceed a limit.
+//
+// The label of the group never moves: the stream would escape its namespace's permissions and retention.
 func Shorten(tenant string, labels []Label) (name string, moved []Label, ok bool) {
 	if len(labels) > MaxLabels || sizeOf(labels...) > MaxBytes {
 		return "", nil, false
 	}
 	group := groupLabelOf(labels)
-	name, moved, ok = shorten(tenant, labels, group.Name, nil)
-	if ok || len(group.Value) <= MaxFixedGroup {
-		return name, moved, ok
-	}
-	// The stream gets no group. The next candidate would put it under the prefix of another owner.
-	return shorten(tenant, labels, "", groupLabels[:])
-}
-
-// shorten moves the labels that must move, and then the longest ones, until the name fits.
-func shorten(tenant string, labels []Label, mustStay string, mustMove []string) (name string, moved []Label, ok bool) {
 	var fixed, movable []Label
 	for _, l := range labels {
-		switch {
-		case l.Name == mustStay:
+		switch l.Name {
+		case group.Name:
 			fixed = append(fixed, l)
-		case l.Name == OverflowLabel, slices.Contains(mustMove, l.Name):
+		case OverflowLabel:
 			moved = append(moved, l)
 		default:
 			movable = append(movable, l)

@@ -30,6 +30,7 @@ func TestOverflowKeepsLongNamesApart(t *testing.T) {
 }
 
 // Loki accepts 15 labels with names of 1,024 bytes and values of 2,048, and adds service_name.
+// A set stays in its group, or is refused if that group is long.
 func TestSetsWithinLokisLimitsComeBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := func(letters string, lengths ...int) string {
@@ -46,14 +47,15 @@ func TestSetsWithinLokisLimitsComeBack(t *testing.T) {
 		}
 		tenant := text("t", 1, maxTenant)
 		name, moved, ok := Shorten(tenant, labels)
-		if !ok || len(name) > shortNameBytes || !strings.HasPrefix(name, Prefix(tenant)) {
+		group := groupLabelOf(labels).Value
+		if !ok && len(group) > MaxFixedGroup {
+			return
+		}
+		if !ok || len(name) > shortNameBytes || !strings.HasPrefix(name, GroupPrefix(tenant, group)) {
 			t.Fatalf("the name is %q", name)
 		}
 		if again, _, _ := Shorten(tenant, rapid.Permutation(labels).Draw(t, "order")); again != name {
 			t.Fatalf("the names are %s and %s", name, again)
-		}
-		if group := groupLabelOf(labels).Value; len(group) <= MaxFixedGroup && !strings.HasPrefix(name, GroupPrefix(tenant, group)) {
-			t.Fatalf("%s has left its group", name)
 		}
 		inName, _ := AppendLabels(nil, []byte(name))
 		got := map[string]string{}
