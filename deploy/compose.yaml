@@ -84,7 +84,7 @@ services:
 
   prometheus:
     image: prom/prometheus:v3.5.0
-    ports: ["127.0.0.1:9090:9090"]
+    # No port is published: it has no login, and the metrics name users, tables and groups. Grafana shows them.
     volumes:
       - ./compose/prometheus.yaml:/etc/prometheus/prometheus.yml:ro
       - ./prometheus/alerts.yaml:/etc/prometheus/alerts.yaml:ro

@@ -17,6 +17,7 @@ import (
 type composeService struct {
 	Command     []string
 	Environment map[string]string
+	Ports       []struct{ Target int }
 	Volumes     []struct{ Type, Source, Target string }
 }
 
@@ -47,6 +48,9 @@ func TestDeployCompose(t *testing.T) {
 	grafana := project.Services["grafana"].Environment
 	if grafana["GF_AUTH_ANONYMOUS_ENABLED"] != "" || grafana["GF_SECURITY_ADMIN_PASSWORD"] != "ffeeddcc" {
 		t.Errorf("Grafana shows events without the operator's password: %v", grafana)
+	}
+	if ports := project.Services["prometheus"].Ports; len(ports) > 0 {
+		t.Errorf("Prometheus shows the protected cluster's metrics without a login, at %v", ports)
 	}
 
 	w := deployNetwork(t, 3)
