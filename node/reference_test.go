@@ -267,6 +267,9 @@ func unknownMetrics(page string, metrics []metricInfo) (unknown []string) {
 		if strings.Contains(pattern, "_linux_") || pattern == "dunlin_node" {
 			continue // the name of a release artifact, or of the fixture for pytest
 		}
+		if pattern == "dunlin_scrape_warnings" {
+			continue // a query's scrape has it, and /metrics does not
+		}
 		matches := func(m metricInfo) bool {
 			names := []string{m.name}
 			if m.kind == "histogram" {
