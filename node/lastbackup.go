@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"time"
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/internal/measure/metric"
@@ -15,6 +16,9 @@ func (n *Node) RecordBackup(ctx context.Context, r apitypes.BackupReport) error 
 		return document.Conflictf("report the backup to another node: %v", err)
 	}
 	backup := document.Backup{ID: r.ID, Destination: r.Destination, Endpoint: r.Endpoint, Finished: n.wall.Now().UTC()}
+	if r.LeftDamage {
+		backup.DamageFound = backup.Finished
+	}
 	return n.catalog.Propose(ctx, func(d document.Document) (document.Document, error) {
 		return d.RecordBackup(backup)
 	})
@@ -30,12 +34,20 @@ func (n *Node) LastBackup() *apitypes.LastBackup {
 }
 
 func (n *Node) exportLastBackup() {
-	metric.MustSet(n.env.Registry, "dunlin_backup_").GaugeFunc("last_success_seconds",
-		"Unix time at which the last backup of the whole cluster finished; 0 if there has been none. It is the same on all nodes.", func() float64 {
+	seconds := func(of func(*apitypes.LastBackup) time.Time) func() float64 {
+		return func() float64 {
 			last := n.LastBackup()
-			if last == nil {
+			if last == nil || of(last).IsZero() {
 				return 0
 			}
-			return float64(last.Finished.Unix())
-		})
+			return float64(of(last).Unix())
+		}
+	}
+	set := metric.MustSet(n.env.Registry, "dunlin_backup_")
+	set.GaugeFunc("last_success_seconds",
+		"Unix time at which the last backup of the whole cluster finished; 0 if there has been none. It is the same on all nodes.",
+		seconds(func(b *apitypes.LastBackup) time.Time { return b.Finished }))
+	set.GaugeFunc("last_damage_seconds",
+		"Unix time at which a backup of the whole cluster last found damage in earlier backups that it could not repair; 0 if none has.",
+		seconds(func(b *apitypes.LastBackup) time.Time { return b.DamageFound }))
 }

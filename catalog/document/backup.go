@@ -11,6 +11,9 @@ type Backup struct {
 	Destination string    `json:"destination"`
 	Endpoint    string    `json:"endpoint,omitempty"`
 	Finished    time.Time `json:"finished"` // by the clock of the node that it was reported to
+	// DamageFound is when this backup or an earlier one last left a damaged file unrepaired. Later
+	// backups carry it on, since they check other files.
+	DamageFound time.Time `json:"damage_found,omitzero"`
 }
 
 // RecordBackup makes b the last backup. The last report wins, and not the latest time, so that a
@@ -18,6 +21,9 @@ type Backup struct {
 func (d Document) RecordBackup(b Backup) (Document, error) {
 	if last := d.LastBackup; last != nil && last.ID == b.ID && last.Destination == b.Destination {
 		return d, ErrUnchanged
+	}
+	if last := d.LastBackup; last != nil && b.DamageFound.IsZero() {
+		b.DamageFound = last.DamageFound
 	}
 	d.LastBackup = &b
 	return d, nil

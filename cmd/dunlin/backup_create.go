@@ -135,7 +135,7 @@ func (c *backupCreate) run(cmd *cobra.Command, location string) error {
 
 // repeatBackups starts a backup at each interval, until ctx ends. An error of the first one ends
 // it, since that is likely a mistake in the command. Later errors are logged, and retried soon.
-// Damage in earlier backups is only logged: the new one is complete.
+// Damage in earlier backups is logged without a retry: the new one is complete, and an alert shows the damage.
 func repeatBackups(ctx context.Context, interval time.Duration, log io.Writer, create func() error) error {
 	for first := true; ; first = false {
 		next := time.Now().Add(interval)
@@ -206,6 +206,7 @@ func (c *backupCreate) report(ctx context.Context, cluster *remote.Cluster, repo
 	defer cancel()
 	return cluster.Report(ctx, client.BackupReport{
 		ID: result.ID, Destination: absoluteLocation(repo.String()), Endpoint: c.location.options.Endpoint, Tables: result.Only,
+		LeftDamage: len(result.Scrubbed.Unrepaired) > 0,
 	})
 }
 
@@ -249,6 +250,9 @@ func (c *backupCreate) print(cmd *cobra.Command, repo *backup.Repository, result
 	summary := result.Summary()
 	for _, warning := range summary.Warnings {
 		fmt.Fprintln(cmd.ErrOrStderr(), "Warning:", warning)
+	}
+	if result.First { // a mistyped name begins a new location
+		fmt.Fprintf(cmd.ErrOrStderr(), "This is the first backup in %s.\n", repo)
 	}
 	if result.ColdPacks > 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: %s in a cold storage class, such as Glacier, so this backup has stored those rows again. Remove the lifecycle rule that moves them.\n",

@@ -360,6 +360,21 @@ groups:
           description: "The last backup of cluster {{ $labels.cluster_name }} finished {{ $value | humanizeDuration }} ago."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinbackupold
 
+      # Daily backups check each file once a week, so damage that lasts keeps this alert firing.
+      - alert: DunlinBackupDamaged
+        expr: |
+          time() - max by (cluster_name, cluster_id) (
+            (dunlin_backup_last_damage_seconds > 0)
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) < 8 * 86400
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Earlier backups have damage that could not be repaired.
+          description: "A backup of cluster {{ $labels.cluster_name }} found damage in earlier backups, which do not restore whole."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinbackupdamaged
+
       - alert: DunlinBackupMissing
         expr: |
           max by (cluster_name, cluster_id) (

@@ -572,6 +572,24 @@ tests:
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinbackupold
       - {alertname: DunlinBackupOld, eval_time: 1610m}
 
+  - name: DunlinBackupDamaged
+    interval: 1m
+    input_series:
+      - *a-n1
+      - *b-n1
+      - {series: 'dunlin_backup_last_damage_seconds{namespace="a",instance="n1"}', values: 0x9 600x30}
+      - {series: 'dunlin_backup_last_damage_seconds{namespace="b",instance="n1"}', values: 0x40}
+    alert_rule_test:
+      - {alertname: DunlinBackupDamaged, eval_time: 9m}
+      - alertname: DunlinBackupDamaged
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a}
+            exp_annotations:
+              summary: Earlier backups have damage that could not be repaired.
+              description: "A backup of cluster dunlin found damage in earlier backups, which do not restore whole."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinbackupdamaged
+
   - name: DunlinBackupMissing
     interval: 1m
     input_series:

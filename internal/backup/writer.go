@@ -88,6 +88,9 @@ func (w *Writer) Expiries() (_ expiry.Records, complete bool) {
 	return slices.Clone(w.expiries), w.ttlsKnown
 }
 
+// IsFirst reports whether the location had no backup when this one began.
+func (w *Writer) IsFirst() bool { return len(w.earlier) == 0 }
+
 // ColdPacks is the number of earlier packs that Reuse has refused for their storage class.
 func (w *Writer) ColdPacks() int { return len(w.coldPacks) }
 

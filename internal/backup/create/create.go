@@ -59,6 +59,8 @@ type Result struct {
 	SkippedRows, SkippedBytes int64
 	// ColdPacks is how many packs of earlier backups were in a cold storage class. Their rows were stored again.
 	ColdPacks int
+	// First says that the location had no backup.
+	First bool
 	// Scrubbed is the check of earlier backups. Damage that stays in those is no error of Create.
 	Scrubbed backup.Scrubbed
 }
@@ -308,7 +310,7 @@ func (j *job) commit(ctx context.Context, names []string) (*Result, error) {
 	p := &j.progress
 	return &Result{
 		Manifest: manifest, ReusedBytes: p.reused, SkippedRows: p.skippedRows, SkippedBytes: p.skippedBytes,
-		ColdPacks: j.writer.ColdPacks(), Scrubbed: j.scrubbed,
+		ColdPacks: j.writer.ColdPacks(), First: j.writer.IsFirst(), Scrubbed: j.scrubbed,
 	}, nil
 }
 

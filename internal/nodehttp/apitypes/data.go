@@ -177,6 +177,8 @@ type BackupReport struct {
 	Endpoint    string `json:"endpoint,omitempty"` // of an S3 server, if --endpoint named one
 	// Tables are the only tables in the backup. If it is empty, the backup has the whole cluster.
 	Tables []string `json:"tables,omitempty"`
+	// LeftDamage says that the backup found damaged files of earlier backups, and could not repair them.
+	LeftDamage bool `json:"left_damage,omitempty"`
 }
 
 // LastBackup is the last backup of the whole cluster.
@@ -185,6 +187,8 @@ type LastBackup struct {
 	Destination string    `json:"destination"`
 	Endpoint    string    `json:"endpoint,omitempty"`
 	Finished    time.Time `json:"finished"`
+	// DamageFound is when a backup last left a damaged file of earlier backups unrepaired.
+	DamageFound time.Time `json:"damage_found,omitzero"`
 }
 
 // BackupRecorded is the response to a BackupReport.

@@ -48,6 +48,17 @@ func (u locationUser) backUpForAWeek(dir string) map[int][]string {
 	return outputs
 }
 
+// hasRecordedDamage reports whether the metric of DunlinBackupDamaged has a time.
+func (u locationUser) hasRecordedDamage() bool {
+	u.t.Helper()
+	_, metrics := get(u.node.admin() + "/metrics")
+	value := regexp.MustCompile(`(?m)^dunlin_backup_last_damage_seconds (\S+)$`).FindStringSubmatch(metrics)
+	if value == nil {
+		u.t.Fatal("the metric is missing")
+	}
+	return value[1] != "0"
+}
+
 func TestBackupsRepairThemselves(t *testing.T) {
 	u, dir := newLocationUser(t, 66), t.TempDir()
 	u.runCQL(`CREATE TABLE dunlin.calls (port text, n int, harbour text STATIC, tags set<text>, crew map<text, int>, log list<text>, PRIMARY KEY (port, n));
@@ -68,6 +79,9 @@ func TestBackupsRepairThemselves(t *testing.T) {
 	if len(outputs[0]) != runsToRepair || !strings.Contains(fmt.Sprint(outputs), first+"/packs/000001") {
 		t.Fatalf("the runs, by exit code: %v", outputs)
 	}
+	if u.hasRecordedDamage() {
+		t.Error("repaired damage is recorded for the alert")
+	}
 	u.expect(0, "ok", "backup", "verify", dir, "--read")
 	u.expect(0, "100   0        restored and verified", "restore", dir, "--backup", first, "--table", "dunlin.events", "--as", "dunlin.back", "--yes")
 }
@@ -75,7 +89,7 @@ func TestBackupsRepairThemselves(t *testing.T) {
 func TestABackupThatCannotRepairFails(t *testing.T) {
 	u, dir := newLocationUser(t, 66), t.TempDir()
 	u.load(100)
-	u.backUp(dir)
+	u.expect(0, "This is the first backup in "+dir, "backup", "create", dir, "--data-dir", u.node.dir)
 	u.runCQL("TRUNCATE dunlin.events")
 	u.backUp(dir)
 	u.expect(0, "Archived the events", "backup", "prune", dir, "--keep", "0", "--keep-events", "365d")
@@ -86,6 +100,12 @@ func TestABackupThatCannotRepairFails(t *testing.T) {
 	if len(outputs[0]) != runsToRepair-1 || len(outputs[5]) != 1 || !strings.Contains(outputs[5][0], extract+"/packs/000001 is damaged") {
 		t.Fatalf("the runs, by exit code: %v", outputs)
 	}
+	if strings.Contains(fmt.Sprint(outputs), "first backup") {
+		t.Errorf("a later backup is called the first: %v", outputs)
+	}
+	if !u.hasRecordedDamage() {
+		t.Error("the damage is not recorded for the alert")
+	}
 	made := regexp.MustCompile(`Backup (\S+) is complete`).FindStringSubmatch(outputs[5][0])[1]
 	u.expect(0, "ok", "backup", "verify", dir, "--read", "--backup", made)
 
@@ -95,6 +115,9 @@ func TestABackupThatCannotRepairFails(t *testing.T) {
 	}
 	if outputs := u.backUpForAWeek(dir); len(outputs[0]) != runsToRepair {
 		t.Errorf("after the events were given up, the runs by exit code: %v", outputs)
+	}
+	if !u.hasRecordedDamage() {
+		t.Error("runs that found no damage have erased the time of the last damage")
 	}
 }
 
