@@ -77,8 +77,9 @@ With --key line, each event's id is derived from its time, line number and conte
 file can then be appended again, also after it has grown, without doubling its lines.
 
 If a file of text has changed in the last 10 minutes, a last line without a line end may be
-half written. It is not stored, and the exit code is 1. Without --key, no line is stored.
---final stores that line, and --growing leaves it out with exit code 0.
+half written. Unless it is a whole object or array in JSON, it is not stored, and the exit
+code is 1. Without --key, no line is stored then. --final stores that line, and --growing
+leaves it out with exit code 0.
 
 ` + inputHelp + `
 

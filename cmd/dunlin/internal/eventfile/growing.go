@@ -6,6 +6,8 @@ import (
 	"os"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/input/charset"
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
 	"github.com/dunlindb/dunlin/internal/input/textfile"
 )
 
@@ -19,7 +21,7 @@ type Ending int
 const (
 	UnknownEnding Ending = iota // a file of text that has just changed may still grow
 	Final                       // the last line is whole
-	Growing                     // a last line without a line end is not whole
+	Growing                     // a last line without a line end is not whole, unless it is whole JSON
 )
 
 // GrowingPeriod is how long after its last change a file may still grow.
@@ -31,15 +33,30 @@ const EndingAdvice = "Add --final if the line is whole, or --growing to leave it
 // endText ends the records, after the splitter has returned all that have a line end.
 func (s *Source) endText() {
 	s.ended = true
-	if s.inLine && s.mayGrow() {
-		rest := s.split.Rest()
-		if s.o.Format == Lines || len(bytes.TrimSpace(rest.Text)) > 0 {
-			s.count(func(c *Counts) { c.HeldBack = rest.Line })
-		}
+	rest := s.split.Rest()
+	mayBeHalf := s.inLine && !isWhole(rest.Text, s.o.Format)
+	if mayBeHalf && s.mayGrow() {
+		s.count(func(c *Counts) { c.HeldBack = rest.Line })
 		return
 	}
 	s.split.End()
-	s.count(func(c *Counts) { c.Unterminated = s.inLine && s.o.Format == Lines })
+	s.count(func(c *Counts) { c.Unterminated = mayBeHalf && s.o.Format == Lines })
+}
+
+// isWhole reports whether the end of a text shows by itself that nothing of it is missing.
+func isWhole(rest []byte, format string) bool {
+	const space, aroundEvents = " \t\r\n" + charset.BOM, "[],"
+	rest = bytes.Trim(rest, space)
+	if format != Lines {
+		if rest = bytes.Trim(rest, space+aroundEvents); len(rest) == 0 {
+			return true
+		}
+	}
+	isObject := bytes.HasPrefix(rest, []byte("{"))
+	// Many lines of logs begin with one number in brackets, such as [1234] or [ 12.345].
+	isArray := bytes.HasPrefix(rest, []byte("[")) && bytes.ContainsAny(rest, `,"{`)
+	end, err := loosejson.Check(rest)
+	return (isObject || isArray) && err == nil && end == len(rest)
 }
 
 func (s *Source) mayGrow() bool {
