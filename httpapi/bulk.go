@@ -63,6 +63,9 @@ func (a *API) serveText(w *answer, r *http.Request, q *request, free int64, bulk
 		return err
 	}
 	text.HolesEndLines = bulk.Lines == nil // ids that are made from lines have their numbers
+	if bulk.Mapping != nil {
+		bulk.Transcoded = text.Transcoded
+	}
 	bulk.ClosingWarnings = func() []string { return textWarnings(text.Zeros(), q.times.Sequence) }
 	return a.serveBulk(w, r, body, bulk)
 }

@@ -60,7 +60,7 @@ func (a *API) postLogs(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	request, err := otlp.Decode(body, otlp.Options{JSON: isJSON, EventBytes: a.cfg.EventBytes, Times: q.times, TimeFormat: q.query["time_format"] != ""})
+	request, err := otlp.Decode(body, otlp.Options{JSON: isJSON, Transcoded: transcode, EventBytes: a.cfg.EventBytes, Times: q.times, TimeFormat: q.query["time_format"] != ""})
 	if err != nil {
 		return err
 	}

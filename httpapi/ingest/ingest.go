@@ -108,6 +108,9 @@ type Request struct {
 
 	// Mapping reads any JSON as events; nil: each line is one in Dunlin's own form.
 	Mapping *rows.Mapping
+	// Transcoded, which may be nil, reports whether the body has been converted to UTF-8. Bytes that are
+	// still invalid then count as U+FFFD in every id. It needs Mapping.
+	Transcoded func() bool
 	// Array is the path of the array that has the records, in each object of the body; empty: the
 	// objects are the records. With SuggestArray, the summary names an array that seems to be meant.
 	// Both need Mapping.

@@ -9,10 +9,11 @@ import (
 func (b *bulk) parseRecord(r Record, l *line) (stream, text []byte, err error) {
 	text = r.Text
 	hasInvalidBytes := false
-	if r.Repaired {
+	if r.Repaired || (b.request.Transcoded != nil && b.request.Transcoded()) {
 		text, hasInvalidBytes = loosejson.ReplaceInvalid(r.Text)
 	}
 	if stream, err = b.parse(text, l); err == nil && hasInvalidBytes {
+		l.notes.Repaired = true
 		err = b.keepBytes(r.Text)
 	}
 	return stream, text, err
@@ -22,7 +23,8 @@ func (b *bulk) parseRecord(r Record, l *line) (stream, text []byte, err error) {
 // escapes. That event was read from the record with U+FFFD in their place. The error is the line's.
 func (b *bulk) keepBytes(text []byte) error {
 	if b.request.Mapping != nil {
-		b.request.Mapping.KeepBytes(text, &b.event)
+		repaired, _ := loosejson.Repair(nil, text)
+		b.request.Mapping.KeepBytes(repaired, &b.event)
 		if len(b.event.Data) > b.g.limits.EventBytes {
 			return b.tooLarge()
 		}

@@ -15,6 +15,7 @@ import (
 
 // Options say how to read a request.
 type Options struct {
+	Transcoded bool // the body has been converted to UTF-8, apart from the bytes that its charset lacks
 	JSON       bool // what its Content-Type says; the content decides
 	EventBytes int
 	Times      timeparse.Parser
@@ -125,6 +126,6 @@ func (r *Request) Lines(sender string) *rows.Lines {
 	if r.records < 2 {
 		return nil
 	}
-	sum := sha256.Sum256(r.body)
+	sum := sha256.Sum256(replaced(r.body, r.options.Transcoded))
 	return rows.NewLines(sender + "\x00" + string(sum[:]))
 }

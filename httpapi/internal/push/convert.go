@@ -21,6 +21,8 @@ import (
 type Options struct {
 	Tenant    string // "" for a request without labelset.Header
 	NameBytes int    // the limit of a stream's name
+	// Transcoded says that JSON has been converted to UTF-8, apart from the bytes that its charset lacks.
+	Transcoded bool
 }
 
 // entry is a line as the formats have it in common.

@@ -162,6 +162,8 @@ func (w *jsonWalk) text(value []byte) []byte {
 	if hasInvalidEscape(value) {
 		value, _ = loosejson.Repair(nil, value)
 		value, _ = loosejson.ReplaceInvalid(value)
+	} else if w.Transcoded { // there each invalid byte counts as U+FFFD, and elsewhere each run of them
+		value, _ = loosejson.ReplaceInvalid(value)
 	}
 	return jsontext.Text(value, &w.scratch)
 }

@@ -26,7 +26,7 @@ func Declared(name string) (encoding.Encoding, error) {
 	return enc, err
 }
 
-// utf8First decodes by a table only the bytes that are not UTF-8.
+// utf8First decodes by a table only the bytes that are not UTF-8. A byte that the table lacks passes through.
 type utf8First struct {
 	*charmap.Charmap
 	transform.NopResetter
@@ -46,7 +46,12 @@ func (u utf8First) Transform(dst, src []byte, atEOF bool) (written, read int, er
 		if written+utf8.RuneLen(r) > len(dst) {
 			return written, read, transform.ErrShortDst
 		}
-		written += utf8.EncodeRune(dst[written:], r)
+		if r == utf8.RuneError && size == 1 {
+			dst[written] = src[read]
+			written++
+		} else {
+			written += utf8.EncodeRune(dst[written:], r)
+		}
 		read += size
 	}
 	return written, read, nil

@@ -120,6 +120,34 @@ func invalidLogs() []invalidInput {
 	}
 }
 
+// invalidInCharset has bytes that the declared charset lacks.
+func invalidInCharset() []invalidInput {
+	const who = "M\xfc\x81\x8d"
+	headers := []string{"Content-Type", "application/json; charset=iso-8859-1"}
+	kept := []string{`"Mü\\x81\\x8D"`}
+	record := `{"timeUnixNano":"1767323045000000000","body":{"stringValue":"` + who + `"}}`
+	return []invalidInput{
+		{
+			name: "ingest by lines, with a charset", path: "/v1/ingest?time=at&stream=a&sender=a&key=line", headers: headers,
+			body: `{"at":"` + invalidAt + `","who":"` + who + `","n":NaN}`, kept: append(kept, `"NaN"`), identity: "a b282c080-e787-11f0-92ba-b437b85923e5",
+		},
+		{
+			name: "ingest by a field, with a charset", path: "/v1/ingest?time=at&stream=b&sender=a&key=who", headers: headers,
+			body: `{"at":"` + invalidAt + `","who":"` + who + `","n":1}`, kept: kept, identity: "b b282c080-e787-11f0-b474-16765ae6d244",
+		},
+		{
+			name: "OTLP with a charset", path: "/v1/logs?sender=a", headers: headers,
+			body: `{"resourceLogs":[{"scopeLogs":[{"logRecords":[` + record + `,` + record + `]}]}]}`,
+			kept: kept, identity: "unknown_service b282c080-e787-11f0-8b37-543b8390dcf6",
+		},
+		{
+			name: "a push with a charset", path: "/loki/api/v1/push", headers: headers,
+			body: `{"streams":[{"stream":{"app":"run"},"values":[["1767323045000000000","` + who + `"]]}]}`,
+			kept: kept, identity: `loki/default/-/{app="run",service_name="run"} b282c080-e787-11f0-8082-1afaf0829d68`,
+		},
+	}
+}
+
 func (in invalidInput) send(t *testing.T, n *node) {
 	t.Helper()
 	if in.command != nil {
@@ -146,7 +174,7 @@ func (in invalidInput) send(t *testing.T, n *node) {
 func TestInvalidBytesAreKeptAndIDsStay(t *testing.T) {
 	n := startAll(newNodesIn(t, 143, 1, 1))[0]
 	var earlier []string
-	for _, in := range slices.Concat(invalidFiles(), invalidShipments(), invalidLogs()) {
+	for _, in := range slices.Concat(invalidFiles(), invalidShipments(), invalidLogs(), invalidInCharset()) {
 		in.send(t, n)
 		all := slices.Collect(strings.Lines(resultOf(t, "event", "export", "--node", n.host)))
 		added := slices.DeleteFunc(slices.Clone(all), func(line string) bool { return slices.Contains(earlier, line) })
