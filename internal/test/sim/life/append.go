@@ -44,6 +44,7 @@ type draft struct {
 	kind                string
 	data                string    // JSON
 	time                time.Time // zero: the node chooses
+	expires             time.Time // zero: never
 	id                  string    // empty: the node chooses
 	exact               bool      // the node must keep data byte for byte
 	invalid             bool
@@ -109,6 +110,9 @@ func (w *world) encode(d *draft, r *request, withStream bool) string {
 	if d.kind != "" {
 		fields += `,"type":` + mustJSON(d.kind)
 	}
+	if !d.expires.IsZero() {
+		fields += `,"expires":` + mustJSON(d.expires)
+	}
 	switch form := w.draw.IntN(6); {
 	case d.invalid:
 		return w.spoil(fields)
@@ -148,6 +152,7 @@ func (w *world) stored(d *draft, p promise, began time.Time) {
 	}
 	v := w.version(d.marker, p)
 	v.kind = d.kind
+	v.expires = d.expires
 	v.line = d.line
 	v.journal = d.journal
 	// All attempts have the same marker, which dunlin/refused keeps if any of them was refused.

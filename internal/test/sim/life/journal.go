@@ -115,18 +115,21 @@ func (w *world) amendJournal() {
 	}
 }
 
-// appendExpiring writes an event with a TTL, which is often sealed before it expires.
+// appendExpiring writes an event with a TTL, by HTTP or CQL. It is often sealed before it expires.
 func (w *world) appendExpiring(stream string) {
 	began, ttl := w.now(), oneOf(w.draw, 30*time.Second, 3*time.Minute)
 	d := w.newJournalDraft(stream, began, w.drawSecrets())
 	d.kind = "INFO"
+	d.expires = began.Add(ttl).UTC()
+	if w.chance(2) {
+		w.sendToJournal(d)
+		w.happened("append with the field expires")
+		return
+	}
 	text := fmt.Sprintf("INSERT INTO %s (stream, id, type, data) VALUES (%s, %s, %s, %s) USING TTL %d",
 		eventsTable, quote(d.stream), d.id, quote(d.kind), quote(d.data), ttl/time.Second)
 	got := w.execute(statement{text: text, level: w.drawLevel(), partition: keyOf(eventsTable, d.stream)})
-	t := w.table(eventsTable)
-	w.stored(d, w.promiseOf(got, t), began)
-	versions := t.row(d.stream, d.key).versions
-	versions[len(versions)-1].expires = began.Add(ttl)
+	w.stored(d, w.promiseOf(got, w.table(eventsTable)), began)
 }
 
 func (w *world) eraseJournal() {
