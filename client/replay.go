@@ -52,7 +52,8 @@ func (r *Replay) Handle(ctx context.Context, handle func(context.Context, Batch)
 }
 
 // Append writes each letter's event to its stream again, with its id. A stream therefore gets no
-// duplicate, but every group and tail receives the event again, and a deleted or erased event returns.
+// duplicate, but every group and tail receives the event again, and a deleted event returns.
+// An event keeps its TTL. The letter of one that has expired fails.
 func (r *Replay) Append(ctx context.Context) (ReplayResult, error) {
 	group, err := r.c.Group(ctx, r.group)
 	if err != nil {

@@ -4,34 +4,42 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/dunlindb/dunlin/event"
 )
 
-// appendAgain writes a dead letter's event to its stream. A letter does not have its event's TTL, so that
-// comes from the stored event, which the append would otherwise make permanent.
+var errEventExpired = errors.New("the event's TTL has ended, so the event is not appended: replay the letter to a program, or dismiss it")
+
+// appendAgain writes a dead letter's event to its stream, with the TTL that it has there. If the event is
+// gone, the letter has its TTL, unless a worker or node of release 0.7 has left that out.
 func (c *Client) appendAgain(ctx context.Context, ev *Event) error {
-	expires, err := c.expiryOf(ctx, ev)
+	again := Event{ID: ev.ID, Type: ev.Type, Data: ev.Data, Expires: ev.Expires}
+	stored, isStored, err := c.storedEvent(ctx, ev)
 	if err != nil {
 		return err
 	}
-	again := Event{ID: ev.ID, Type: ev.Type, Data: ev.Data, Expires: expires}
+	if isStored {
+		again.Expires = stored.Expires
+	} else if end, err := time.Parse(time.RFC3339, ev.Expires); err == nil && !end.After(c.cfg.Now()) {
+		return letterFailure{errEventExpired}
+	}
 	_, err = c.Append(ctx, ev.Stream, again, "quorum")
-	if p, ok := errors.AsType[*Problem](err); ok && p.Field == "expires" {
+	if p, ok := errors.AsType[*Problem](err); ok && isStored && p.Field == "expires" {
 		again.Expires = "" // the user may only append, so the stored event and its TTL stay
 		_, err = c.Append(ctx, ev.Stream, again, "quorum")
 	}
 	return err
 }
 
-// expiryOf returns "" also for an event that is gone, or that the user may not read.
-func (c *Client) expiryOf(ctx context.Context, ev *Event) (string, error) {
+// storedEvent also finds nothing if the user may not read the event.
+func (c *Client) storedEvent(ctx context.Context, ev *Event) (stored Event, found bool, err error) {
 	if _, err := event.ParseID(ev.ID); err != nil {
-		return "", nil // the append says what is wrong
+		return Event{}, false, nil // the append says what is wrong
 	}
-	stored, err := c.Event(ctx, ev.Stream, ev.ID, "quorum")
+	stored, err = c.Event(ctx, ev.Stream, ev.ID, "quorum")
 	if p, ok := errors.AsType[*Problem](err); ok && (p.Status == http.StatusNotFound || p.Denied()) {
-		return "", nil
+		return Event{}, false, nil
 	}
-	return stored.Expires, err
+	return stored, err == nil, err
 }

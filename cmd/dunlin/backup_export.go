@@ -32,9 +32,9 @@ particular order. No cluster is needed.
   dunlin.kv       bucket, key, the value in hexadecimal after 0x, and its content_type
   other tables    rows as INSERT JSON takes them; NaN and infinities are strings
 
-What has expired is left out. An event with a TTL has the field "expires", and keeps its
-TTL when it is loaded. Write timestamps, and the TTLs of other rows, are not exported:
-"dunlin restore" keeps those. If the output is incomplete, the exit code is 1.
+What has expired is left out. An event or a value with a TTL has the field "expires", by
+which a load keeps an event's TTL. Write timestamps, and the TTLs of other rows, are not
+exported: "dunlin restore" keeps those. If the output is incomplete, the exit code is 1.
 "dunlin event export" reads events from a live cluster.
 
 With --since or --until, the events of those times come from all backups that supply them,

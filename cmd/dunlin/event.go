@@ -167,13 +167,14 @@ func writeEvent(out *bufio.Writer, ev client.Event) error {
 // writeMatch is writeEvent with the line that a query has formatted, if any.
 func writeMatch(out *bufio.Writer, ev client.Match) error {
 	head, err := json.Marshal(struct {
-		Stream string  `json:"stream,omitempty"`
-		ID     string  `json:"id"`
-		Time   string  `json:"time"`
-		Type   string  `json:"type,omitempty"`
-		Line   *string `json:"line,omitempty"`
-		Error  string  `json:"__error__,omitempty"`
-	}{ev.Stream, ev.ID, ev.Time, ev.Type, ev.Line, ev.Error})
+		Stream  string  `json:"stream,omitempty"`
+		ID      string  `json:"id"`
+		Time    string  `json:"time"`
+		Expires string  `json:"expires,omitempty"`
+		Type    string  `json:"type,omitempty"`
+		Line    *string `json:"line,omitempty"`
+		Error   string  `json:"__error__,omitempty"`
+	}{ev.Stream, ev.ID, ev.Time, ev.Expires, ev.Type, ev.Line, ev.Error})
 	if err != nil {
 		return err
 	}

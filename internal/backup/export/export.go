@@ -34,7 +34,7 @@ type Options struct {
 type Counts struct {
 	Lines    int64
 	Expired  int64 // rows that were left out
-	Expiring int64 // lines with a TTL, which they do not show; an event shows its own
+	Expiring int64 // lines with a TTL, which they do not show; events and values show theirs
 	Inexact  int64 // lines with a value that INSERT JSON refuses or changes
 	Long     int64 // rows that are too long for one INSERT JSON, at the default limits.cql_row_bytes
 }
@@ -128,7 +128,7 @@ func (e *exporter) write(l line) error {
 	if len(text) > statementBytes && !hasEvents(e.table.Definition) {
 		e.counts.Long++
 	}
-	if (hasTTL(l.row) || hasTTL(l.static)) && !hasEvents(e.table.Definition) {
+	if (hasTTL(l.row) || hasTTL(l.static)) && !hasEvents(e.table.Definition) && !e.table.Definition.HasContentTypes() {
 		e.counts.Expiring++
 	}
 	_, err = e.out.Write(text)

@@ -2,6 +2,7 @@ package export
 
 import (
 	"slices"
+	"time"
 
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/record"
@@ -53,7 +54,7 @@ func appendEvent(dst []byte, l *line) ([]byte, error) {
 }
 
 // rowFormat writes the columns of SELECT JSON *. A value of dunlin.kv is followed by its
-// content_type, which CQL does not show.
+// content_type, which CQL does not show, and by the end of its TTL.
 type rowFormat struct {
 	columns      []*schema.Column
 	keys         [][]byte // what precedes the value of each
@@ -78,6 +79,9 @@ func (f *rowFormat) append(dst []byte, l *line) (_ []byte, err error) {
 		}
 		dst = append(c.Type.AppendJSON(dst, data), `, "content_type": `...)
 		dst = event.AppendString(dst, []byte(contentType))
+		if cell := l.row.Cell(schema.KVValue); cell.TTL > 0 {
+			dst = append(event.AppendTime(append(dst, `, "expires": "`...), time.Unix(cell.Expiry, 0)), '"')
+		}
 	}
 	l.inexact = f.values.inexact
 	return append(dst, "}\n"...), nil

@@ -49,6 +49,8 @@ func TestFormat1IsExported(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		// That value has a TTL of a day, which the cluster's output does not show.
+		want = []byte(strings.Replace(string(want), `"text/html"}`, `"text/html", "expires": "2026-12-27T05:17:40Z"}`, 1))
 		var got strings.Builder
 		_, err = Table(t.Context(), repo, m, &got, Options{Table: table.Name(), Now: m.Finished})
 		if err != nil || sorted(got.String()) != sorted(string(want)) {
@@ -57,7 +59,7 @@ func TestFormat1IsExported(t *testing.T) {
 	}
 }
 
-// An export does not show timestamps, TTLs and ingest times.
+// An export does not show timestamps, ingest times and most TTLs.
 func TestFormat1HasItsStamps(t *testing.T) {
 	repo, m := openFormat1(t)
 	for table, want := range map[string][]string{

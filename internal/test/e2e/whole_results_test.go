@@ -1,3 +1,5 @@
+//go:build linux
+
 package e2e
 
 import (
@@ -16,6 +18,7 @@ func TestExitCodeZeroMeansAWholeResult(t *testing.T) {
 		"a file is no stream": fileIsNoStream,
 		"half a line":         halfLineIsNoEvent,
 		"a query into a pipe": queryIntoPipeIsWhole,
+		"replays keep TTLs":   replaysKeepTTLs,
 		"exports keep TTLs":   exportsKeepTTLs,
 	} {
 		t.Run(name, func(t *testing.T) { test(locationUser{t, n}) })
@@ -88,6 +91,10 @@ func halfLineIsNoEvent(u locationUser) {
 
 	save(`{"data":1}` + "\n" + `{"data":2`)
 	u.expect(0, "1 stored, 0 refused", "event", "append", "json", path, "--growing")
+	save(`{"data":1}` + "\n" + `{"data":2}`)
+	u.expect(0, "2 stored", "event", "append", "json", path)
+	u.expect(0, "2 stored", "event", "append", "json", path, "--growing")
+	appendTo("json", 0, "2 stored")
 }
 
 func queryIntoPipeIsWhole(u locationUser) {
@@ -95,13 +102,21 @@ func queryIntoPipeIsWhole(u locationUser) {
 	if got := strings.Count(resultOf(u.t, "query", `{stream="orders"}`, "--node", u.node.host), "\n"); got != 500 {
 		u.t.Errorf("the query has printed %d of 500 matches", got)
 	}
+	s := typeLine(u.t, `dunlin query '{stream="orders"}' -o ndjson --node `+u.node.host+`; echo END`)
+	await(u.t, readyDeadline, "the end of a query on a terminal", func() bool { return strings.Contains(s.out.String(), "END") })
+	if got := strings.Count(s.out.String(), `"data"`); got != 100 {
+		u.t.Errorf("a terminal has got %d matches", got)
+	}
+	await(u.t, readyDeadline, "a remark on the limit", func() bool { return strings.Contains(s.log.String(), "Stopped at --limit 100") })
 }
 
 func exportsKeepTTLs(u locationUser) {
 	cql := func(statement string) string { return u.expect(0, "", "cql", "--host", u.node.host, "-e", statement) }
 	cql(`INSERT INTO dunlin.events (stream, id, data) VALUES ('visits', now(), '1') USING TTL 3600`)
+	resultOf(u.t, "kv", "put", "sessions", "ada", writeFile(u.t, "1"), "--ttl", "1h", "--node", u.node.host)
 	dir := u.t.TempDir()
 	u.expect(0, "", "backup", "create", dir)
+	u.expect(0, `, "expires": "`, "backup", "export", dir, "--table", "dunlin.kv")
 	hasTTL := regexp.MustCompile(`\b3[0-6]\d\d\b`)
 	var first string
 	for _, export := range [][]string{
@@ -128,4 +143,21 @@ func exportsKeepTTLs(u locationUser) {
 	u.expect(0, "1 expired event was left out", "event", "append", "expired", writeFile(u.t, `{"expires":"2020-01-01T00:00:00Z","data":1}`))
 	u.expect(1, "expires must be the time", "event", "append", "expired", writeFile(u.t, `{"expires":3600,"data":1}`))
 	u.expectData("expired", "")
+}
+
+// replaysKeepTTLs replays letters whose events are gone.
+func replaysKeepTTLs(u locationUser) {
+	resultOf(u.t, "group", "create", "shoppers", "carts*", "--node", u.node.host)
+	replay := func(expires string, code int, says string) {
+		u.t.Helper()
+		event := `{"stream":"carts","id":"b282c080-e787-11f0-8080-8080c9871006","expires":"` + expires + `","data":1}`
+		letter := `{"type":"dunlin.dead_letter/shoppers","data":{"event":` + event + `}}`
+		u.expect(0, "1 stored", "event", "append", expires, writeFile(u.t, letter))
+		u.expect(code, says, "group", "replay", "shoppers", "--dead-letter", expires, "--append", "--yes", "--node", u.node.host)
+	}
+	replay("2020-01-01T00:00:00Z", 1, "TTL has ended")
+	u.expectData("carts", "")
+	expires := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
+	replay(expires, 0, "Replayed: 1")
+	u.expect(0, `"expires":"`+expires+`"`, "event", "read", "carts")
 }
