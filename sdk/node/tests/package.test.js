@@ -73,6 +73,7 @@ test("pino's transport stores all lines at a signal, which still ends the progra
       const waiting = setInterval(() => {
         if (process.listenerCount("${signal}") > 0) {
           clearInterval(waiting);
+          require("node:assert").equal(require("node:inspector").url(), undefined, "a debugger's port is open");
           for (let i = 0; i < 500; i++) log.info({ i });
           process.kill(process.pid, "${signal}");
           setInterval(() => {}, 1000);

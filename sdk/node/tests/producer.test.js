@@ -140,6 +140,21 @@ test("a lost log line goes to stderr, and fails no close", async (t) => {
   }
 });
 
+test("an outage does not keep a program from exiting after a logger's flush", async (t) => {
+  const { urls } = await cluster(t, (call) => call.refuse(503));
+  const code = `
+    const timeout = AbortSignal.timeout;
+    AbortSignal.timeout = (ms) => timeout(ms / 1000);
+    const running = setTimeout(() => process.exit(9), 30_000);
+    const destination = db.logDestination("logs");
+    destination.write("fatal\\n");
+    destination.flush((error) => {
+      console.error(error.name);
+      clearTimeout(running);
+    });`;
+  assert.match(await runProgram(urls[0], code), /^AbortError\n.*\n"fatal"\n$/);
+});
+
 test("a finished program stores its log lines after a short outage, and prints them in a long one", async (t) => {
   const code = 'db.logDestination("logs").write("a\\nb\\n");';
   const short = await cluster(t, (call, i) => (i < 2 ? call.refuse(503) : call.acknowledge()));

@@ -5,6 +5,8 @@ import { Producer, type ProducerHost, type ProducerOptions } from "./producer.js
 
 /** How long an outage delays the end of a program. pino waits ten seconds for a transport. */
 export const lingerMs = 5000;
+/** Programs exit in the callback of a flush, and pino passes no signal that could end the wait. */
+const flushMsMax = 60_000;
 
 export interface LogOptions extends Omit<ProducerOptions, "onError"> {
   /** The type of all events. */
@@ -61,9 +63,12 @@ export class LogDestination {
     return true;
   }
 
-  /** Serves pino's `logger.flush(callback)`. The callback gets an error if the producer has given up on a line. */
+  /**
+   * Serves pino's `logger.flush(callback)`. The callback gets an error if the producer has given up on a line,
+   * or if lines still wait after a minute. Those stay in the buffer.
+   */
   flush(callback?: (error?: Error) => void): void {
-    this.#producer.flush().then(
+    this.#producer.flush({ signal: AbortSignal.timeout(flushMsMax) }).then(
       () => notify(callback, undefined),
       (error: Error) => notify(callback, error),
     );
