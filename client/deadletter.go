@@ -68,10 +68,10 @@ type deadLetter struct {
 }
 
 // appendDeadLetter writes two events if the data is as large, or as deeply nested, as a node accepts.
-// The data comes first, so that a dead letter never lacks it.
+// The data comes first, so that a dead letter never lacks it. Both expire with the failed event.
 func (c *Client) appendDeadLetter(ctx context.Context, stream string, l groupsync.Letter, d deadLetter, bad Event) error {
 	put := func(place uint32, kind string, data []byte) error {
-		_, err := c.Append(ctx, stream, Event{ID: letterID(l, place), Type: kind + d.Group, Data: data}, "quorum")
+		_, err := c.Append(ctx, stream, Event{ID: letterID(l, place), Type: kind + d.Group, Data: data, Expires: bad.Expires}, "quorum")
 		return err
 	}
 	err := put(0, deadLetterType, d.encode(&bad))

@@ -23,8 +23,8 @@ type Event struct {
 	Seq    *uint64         `json:"seq,omitempty"` // place among events of the same time, such as an offset; needs Key
 	Type   string          `json:"type,omitempty"`
 	Data   json.RawMessage `json:"data"`
-	// Expires is when the event's TTL ends, in RFC 3339; empty: it has none. Reads set it, but tails and
-	// queries do not. To append it, a user needs the permission to write.
+	// Expires is when the event's TTL ends, in RFC 3339; empty: it has none. Reads and tails set it,
+	// but queries do not. To append it, a user needs the permission to write.
 	Expires string `json:"expires,omitempty"`
 }
 

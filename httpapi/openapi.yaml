@@ -2138,7 +2138,7 @@ components:
       properties:
         id: {type: string, format: uuid}
         time: {type: string, format: date-time}
-        expires: {type: string, format: date-time, description: "when the event's TTL ends, if it has one. Tails and queries leave it out"}
+        expires: {type: string, format: date-time, description: "when the event's TTL ends, if it has one. Queries leave it out"}
         type: {type: string}
         data: {}
     ReadResult:

@@ -115,7 +115,7 @@ func (b *batch) add(t *schema.TableView, changed []coordinator.Changed) error {
 			return err
 		}
 		kind, data := rows.Cell(&c.Row.Row, schema.EventsType), rows.Cell(&c.Row.Row, schema.EventsData)
-		b.text = event.AppendLine(b.text, c.Partition, id, kind, data)
+		b.text = event.AppendExpiringLine(b.text, c.Partition, id, rows.Expires(&c.Row.Row), kind, data)
 		if !bytes.Equal(dataOf(b.text, len(data)), data) {
 			b.keepStored(data)
 		}

@@ -3,10 +3,12 @@
 package e2e
 
 import (
+	"encoding/json"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/dunlindb/dunlin/client"
 )
@@ -59,6 +61,37 @@ func (w *workerCase) throughAReplay() {
 	replay(1, "outside the group's prefix", "--again", "--append", "--yes")
 	if got := outputOf(w.t, "", "event", "export", "replay/0", "--http", w.url); got != exported {
 		w.t.Errorf("the stream has %.400s, want %.400s", got, exported)
+	}
+}
+
+// withATTL follows an event's TTL into its dead letter, and into that of a failed replay.
+func (w *workerCase) withATTL() {
+	const stream = "failed/ttl"
+	expires := client.FormatTime(time.Now().Add(time.Hour))
+	if _, err := w.c.Append(w.t.Context(), w.name+"/0", client.Event{Data: []byte("1"), Expires: expires}, ""); err != nil {
+		w.t.Fatal(err)
+	}
+	worker := w.start("--park-code 65 --dead-letter "+stream, "exit 65", "")
+	awaitCommittedBy(w.t, w.c, w.name)
+	stopWorker(worker)
+	w.wantCommand(1, "Failed: 1.", "replay", "--", "false")
+
+	var letters []client.Event
+	for line := range strings.Lines(outputOf(w.t, "", "event", "export", stream, "--http", w.url)) {
+		var ev client.Event
+		if json.Unmarshal([]byte(line), &ev) == nil && ev.Type == "dunlin.dead_letter/"+w.name {
+			letters = append(letters, ev)
+		}
+	}
+	if len(letters) != 2 {
+		w.t.Fatalf("got %d letters, want 2", len(letters))
+	}
+	want, _ := time.Parse(time.RFC3339, expires)
+	for _, letter := range letters {
+		// A TTL has whole seconds.
+		if got, err := time.Parse(time.RFC3339, letter.Expires); err != nil || got.Sub(want).Abs() > 2*time.Second {
+			w.t.Errorf("a letter expires at %q, and its event at %s", letter.Expires, expires)
+		}
 	}
 }
 

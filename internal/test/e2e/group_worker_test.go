@@ -43,6 +43,7 @@ func TestWorkerEnds(t *testing.T) {
 		"closed": (*workerCase).withAClosedOutput,
 		"replay": (*workerCase).throughAReplay,
 		"outage": (*workerCase).throughAnOutage,
+		"ttl":    (*workerCase).withATTL,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

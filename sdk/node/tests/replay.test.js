@@ -60,6 +60,15 @@ test("an event that fails again gets a new letter with its text, and fails the r
   await replay(([event], { attempt }) => assert.deepEqual([event.json, attempt], [dataOf(1), 7]));
 });
 
+test("a new letter expires with its event, and so does its separate data", async (t) => {
+  const expires = "2030-01-02T03:04:05Z";
+  const refuseWhole = (call) => call.body.includes('"event"') && !call.body.includes("data_id") && (call.refuse(413), true);
+  const { replay, stored } = await start(t, [letterOf(0).replace('"stream"', `"expires":"${expires}","stream"`)], refuseWhole);
+  await failure(replay(throwAt(0, new Error("still bad"))));
+  const [, data, letter] = [...stored.values()].map((line) => JSON.parse(line));
+  assert.deepEqual([data.expires, letter.expires, letter.data.event.expires], [expires, expires, expires]);
+});
+
 test("RetryLater ends a replay, and leaves the letter as it is", async (t) => {
   const { replay, waiting } = await start(t);
   const error = await failure(replay(throwAt(1, new RetryLater())));

@@ -26,9 +26,9 @@ class Dead:
         self.lines[line.id] = line.text
         return line.id
 
-    def letter(self, data, **fields):
+    def letter(self, data, expires=None, **fields):
         head = json.dumps({"part": 3, "attempts": 5, "error": ',"event":{"data":0}'} | fields).encode()[:-1]
-        event = _codec.assemble("in/1", _ids.new(0), "placed", data).text.strip()
+        event = _codec.assemble("in/1", _ids.new(0), "placed", data, expires).text.strip()
         return self.add("dunlin.dead_letter/g", b'%b,"event":%b}' % (head, event))
 
     async def _serve(self, request, serve):
@@ -95,6 +95,16 @@ async def test_the_handler_and_a_new_letter_get_the_stored_bytes(cluster, db, la
         with pytest.raises(ReplayFailed):
             await db.replay("g", handle, "dead")
     assert calls == [("in/1", "placed", True, 3, 0, attempt) for attempt in (6, 7)]
+
+
+async def test_a_new_letter_expires_with_its_event(cluster, db):
+    expires = "2030-01-02T03:04:05Z"
+    dead = Dead(cluster)
+    dead.letter(b"1", expires)
+    with pytest.raises(ReplayFailed):
+        await db.replay("g", Recorder(bad=[1]).handle, "dead")
+    _, letter, _ = map(json.loads, dead.lines.values())
+    assert letter["expires"] == letter["data"]["event"]["expires"] == expires
 
 
 async def test_broken_letters_fail_and_spare_the_others(db, dead):

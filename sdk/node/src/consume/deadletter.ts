@@ -91,14 +91,16 @@ export class DeadLetterStream {
 
   /**
    * Takes step 2. It writes two events if the data is as large, or as deeply nested, as a node accepts.
-   * The data comes first, so that a dead letter never lacks it.
+   * The data comes first, so that a dead letter never lacks it. Both expire with the failed event.
    */
   async append(scope: Scope, letter: Letter, bad: EventLine, facts: Facts): Promise<void> {
     const { appender, encoder } = this.connection;
-    const put = (place: 0 | 1, type: string, data: unknown) =>
-      appender.append(scope, encoder.encode(this.name, data, { id: letterId(letter, place), type: type + this.group }), "quorum");
+    const put = (place: 0 | 1, type: string, data: unknown) => {
+      const encoded = encoder.encode(this.name, data, { id: letterId(letter, place), type: type + this.group });
+      return appender.append(scope, { ...encoded, expires: bad.expires }, "quorum");
+    };
     const head = { group: this.group, ...facts, hops: facts.hops || undefined };
-    const event = { stream: bad.stream, id: bad.id, time: bad.time, type: bad.type, data: new RawJson(bad.json) };
+    const event = { stream: bad.stream, id: bad.id, time: bad.time, expires: bad.expires, type: bad.type, data: new RawJson(bad.json) };
     try {
       await put(0, letterType, { ...head, event });
     } catch (error) {

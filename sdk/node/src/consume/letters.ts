@@ -71,9 +71,10 @@ export function decodeLetter(json: string): WholeLetter | undefined {
     return undefined;
   }
   const data = members(members(json).get("event")!).get("data")!;
+  const expires = textOf(event.expires) || undefined;
   return {
     facts: { part: countOf(letter.part), attempts: countOf(letter.attempts), error: textOf(letter.error), hops: countOf(letter.hops) },
-    event: { stream, id, time: textOf(event.time), type: textOf(event.type) || undefined, json: data, line: undefined, error: undefined },
+    event: { stream, id, time: textOf(event.time), expires, type: textOf(event.type) || undefined, json: data, line: undefined, error: undefined },
     dataId: textOf(letter.data_id),
   };
 }

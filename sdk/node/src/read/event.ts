@@ -7,6 +7,8 @@ export interface EventLine {
   stream: string;
   id: string;
   time: string;
+  /** When the event's TTL ends. */
+  expires: string | undefined;
   type: string | undefined;
   json: string;
   line: string | undefined;
@@ -73,5 +75,5 @@ export function decodeEventLine(text: string, stream = ""): EventLine | undefine
   if (time === undefined || json === undefined) {
     throw new SyntaxError(`the event ${id} has no time or no data`);
   }
-  return { stream: string("stream") ?? stream, id, time, type: string("type"), json, line: string("line"), error: string("__error__") };
+  return { stream: string("stream") ?? stream, id, time, expires: string("expires"), type: string("type"), json, line: string("line"), error: string("__error__") };
 }

@@ -47,6 +47,8 @@ export interface Encoded {
   bytes: number;
   /** The caller has given the id or a key, so the event may have other versions. */
   mayReplace?: boolean;
+  /** When its TTL ends, in RFC 3339. */
+  expires?: string | undefined;
 }
 
 /** About what the names of the fields and an id take. */
@@ -128,7 +130,8 @@ function exactText(dataText: string, saved: string | undefined): string {
 export function eventJson(event: Encoded, withStream: boolean): string {
   const stream = withStream ? `"stream":${JSON.stringify(event.stream)},` : "";
   const type = event.type === undefined ? "" : `"type":${JSON.stringify(event.type)},`;
-  return `{${stream}"id":"${event.id}",${type}"data":${event.json}}`;
+  const expires = event.expires === undefined ? "" : `"expires":${JSON.stringify(event.expires)},`;
+  return `{${stream}"id":"${event.id}",${expires}${type}"data":${event.json}}`;
 }
 
 export function appended({ id }: Encoded): Appended {

@@ -145,9 +145,11 @@ def _identify(id: str | UUID | None, at: int | None, key: Name | None, seq: int 
     return id
 
 
-def assemble(stream: Name, id: str, type: Name | None, data: bytes) -> Line:
+def assemble(stream: Name, id: str, type: Name | None, data: bytes, expires: str | None = None) -> Line:
     stream = check_name(stream, "stream")
     head = f'{{"stream":{_encoder.encode(stream)},"id":"{id}",'
+    if expires:
+        head += f'"expires":{_encoder.encode(expires)},'
     if type := optional_name(type, "type"):
         head += f'"type":{_encoder.encode(type)},'
     return Line(stream, id, b'%b"data":%b}\n' % (head.encode(), data))

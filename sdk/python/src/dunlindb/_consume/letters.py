@@ -82,10 +82,15 @@ async def store(session: Session, line: _codec.Line) -> None:
 
 
 async def append(session: Session, stream: str, key: str, time: int, fields: dict[str, Any], bad: Event) -> None:
-    """Appends a letter. Data that is as large or as deeply nested as a node accepts goes into an event of its own."""
+    """Appends a letter. Data that is as large or as deeply nested as a node accepts goes into an event of its own.
+
+    Both expire with the failed event.
+    """
+    expires = _codec.loads(bad.raw).get("expires")
 
     async def put(place: int, type: str, data: bytes) -> None:
-        await store(session, _codec.assemble(stream, _ids.of_key(time, key, place), type + fields["group"], data))
+        id = _ids.of_key(time, key, place)
+        await store(session, _codec.assemble(stream, id, type + fields["group"], data, expires))
 
     def letter(fields: dict[str, Any], event: bytes) -> bytes:
         return b'%b,"event":%b}' % (_codec.dumps(fields)[:-1], event)

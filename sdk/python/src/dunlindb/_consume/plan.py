@@ -90,7 +90,8 @@ def is_letter(data: Any) -> bool:
 def event_of(letter: Event, large_data: Event | None) -> Event:
     """Returns a letter's event, whose `raw` has the stored bytes of the data."""
     data = _verbatim(large_data.raw, "data") if large_data else _verbatim(letter.raw, "data", "event", "data")
-    head = {name: value for name, value in letter.data["event"].items() if name in ("stream", "id", "time", "type")}
+    kept = ("stream", "id", "time", "expires", "type")
+    head = {name: value for name, value in letter.data["event"].items() if name in kept}
     raw = b'%b,"data":%b}' % (_codec.dumps(head)[:-1], data)
     return _codec.to_event(_codec.loads(raw), raw)
 
