@@ -160,6 +160,8 @@ func finishProblem(err error) error {
 	switch {
 	case errors.Is(err, erasures.ErrAhead):
 		return problem.BadInput("at", "lies in the future: it must be the timestamp of the deletes")
+	case errors.Is(err, erasures.ErrEnded):
+		return &problem.ConflictError{Field: "began", Reason: "belongs to an erasure that has ended: each query needs its own value from /v1/erasure/begin"}
 	case errors.Is(err, survey.ErrNoClock):
 		return errDistrustedClock
 	case errors.Is(err, erasures.ErrTooMany), errors.Is(err, erasures.ErrNotStored):

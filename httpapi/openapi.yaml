@@ -539,6 +539,7 @@ paths:
 
         Send `stream` or `prefix`, or else the query, the times and `began` of a search. The rights are those of `/v1/erasure/begin`, or of the search.
         No node stores a query, so its copies are searched within these requests: repeat the request while the response has `more`.
+        Each query needs its own `began`. The status is 409 once the erasure with that value has ended.
         If a member is down meanwhile, the erasure has `unsearched`. The status is 501 during an upgrade from 0.7.
       parameters: [{$ref: "#/components/parameters/tenant"}]
       requestBody:

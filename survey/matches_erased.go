@@ -35,8 +35,8 @@ type DeletedMatches struct {
 	// DataStreams, in order, have the deleted data of large dead letters. No word finds that data, so
 	// every old version in these streams is dropped.
 	DataStreams []string `json:"data_streams,omitempty"`
-	// AlsoWipe is a table whose old versions may quote the events; 0: none.
-	AlsoWipe uint32 `json:"also_wipe,omitempty"`
+	// AlsoWipe has the tables whose old versions may quote the events.
+	AlsoWipe []uint32 `json:"also_wipe,omitempty"`
 }
 
 // matchSweepTime is how long one sweep may keep Step from other erasures. It exceeds the interval at which
@@ -153,8 +153,8 @@ func (s *matchSweep) advance(ctx context.Context) (waiting []Waiting, spans []st
 	if err != nil {
 		return nil, nil, err
 	}
-	if s.AlsoWipe != 0 {
-		spans = append(spans, tablesSpan(s.AlsoWipe, s.AlsoWipe))
+	for _, table := range s.AlsoWipe {
+		spans = append(spans, tablesSpan(table, table))
 	}
 	deadline := time.Now().Add(matchSweepTime)
 	for _, t := range slices.Concat(uncovered, covered) {

@@ -20,7 +20,7 @@ erasures that you could have begun. The list never has a query.
 
   running     The events are deleted. The cluster is removing their copies, and rewriting
               its files. The list says what it waits for.
-  erased      No member's files hold the events, or a copy of them.
+  erased      No member's files hold the events, or a copy that names their stream.
   incomplete  The search of "event erase" could not see some place, and the command was
               interrupted before it could check that place. Repeat the command.
 

@@ -29,7 +29,8 @@ more than --max-matches events match. An interrupted command can be repeated.
 It refuses a query that probably matches more than you mean: a matcher that the selector
 ignores, a value that is empty or matches the empty text, and a filter without its parser.
 Write =~".+" for any value, and !~".+" for a missing label. Line filters also find text
-that JSON has escaped. If nothing matches, the last line names a likely cause.
+that JSON has escaped. If nothing matches, the last line names a likely cause. The exit
+code is then 1 if the query's text proves the mistake.
 
 No node logs, lists or stores the query. To keep it out of the shell's history and the
 list of processes too, leave it out or give -, and type or pipe it in. Examples and

@@ -108,3 +108,7 @@ plant 'erasure: the dead letter of a later event is deleted' \
 plant 'erasure: the data of a large dead letter stays in its pack' \
   --test ./internal/test/sim TestErasureOfAnOldClientCoversCopies \
   --edit survey/matches_erased.go 's/if len(s.DataStreams) > 0 {/if len(s.DataStreams) < 0 {/'
+
+plant 'erasure: a stall on a dead letter stays' \
+  --test ./internal/test/sim TestErasureCoversAStallOnADeadLetter \
+  --edit survey/erasures/copies.go 's/range search.held {/range search.held[:0] {/'

@@ -3,6 +3,7 @@ package erasures
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/survey"
@@ -22,6 +24,10 @@ var errTableGone = errors.New("a table has changed during the search")
 // deletesAtOnce limits one write.
 const deletesAtOnce = 500
 
+// surelyLater is how long after an erasure both an event's time and its dead letter must lie, to show that the
+// event was written later. A letter lacks the event's timestamp, and a producer's clock may be ahead.
+const surelyLater = time.Hour
+
 // copySearch is the position of a search for copies, and what has happened so far. It has no query.
 type copySearch struct {
 	cursor     []byte
@@ -30,6 +36,7 @@ type copySearch struct {
 	unsearched bool          // some place was not
 	deleted    hlc.Timestamp // when the last delete was accepted
 	used       time.Time
+	held       []string // streams with deleted copies, which workers may still have
 }
 
 // copies selects the copies of a record's streams. For an erasure by a query it selects none.
@@ -59,15 +66,46 @@ func (f *Finisher) deleteCopies(ctx context.Context, search *copySearch, s surve
 	if err := f.noteDataStreams(ctx, doomed); err != nil {
 		return err
 	}
+	for _, m := range doomed {
+		if !slices.Contains(search.held, m.Stream) {
+			search.held = append(search.held, m.Stream)
+		}
+	}
+	// Also before the deletes: after an interruption, no search finds these streams again.
+	if err := f.release(ctx, search); err != nil {
+		return err
+	}
 	for some := range slices.Chunk(doomed, deletesAtOnce) {
 		if err := f.deleteMatches(ctx, search, some); err != nil {
 			return err
 		}
 	}
+	if err := f.release(ctx, search); err != nil {
+		return err
+	}
+	search.held = nil
 	search.cursor = page.Next
 	search.done = page.Next == nil
 	search.silent = search.silent || page.Silent
 	search.unsearched = search.unsearched || len(page.Unsearched) > 0
+	return nil
+}
+
+// release takes the copies from the groups that read them. Such a group's stall may quote a copy, and so its event.
+func (f *Finisher) release(ctx context.Context, search *copySearch) error {
+	for _, stream := range search.held {
+		now := f.env.Coordinator.Clock()
+		if now == 0 {
+			return survey.ErrNoClock
+		}
+		released, err := f.env.Groups.Release(ctx, group.Erasure{Stream: stream, Deleted: now.Time()})
+		if released.Changed {
+			search.deleted = max(search.deleted, now, f.env.Coordinator.Clock())
+		}
+		if err != nil {
+			return fmt.Errorf("take the copies from the workers of consumer groups: %w", err)
+		}
+	}
 	return nil
 }
 
@@ -89,7 +127,12 @@ func (f *Finisher) covers(ctx context.Context, s survey.Selection, of Subject, m
 	case of.ByQuery():
 		return true, nil
 	}
-	// A later letter may still be of an erased event, which a worker had read before.
+	// A later letter may still be of an erased event, which a worker had read before. But it may also be all
+	// that retention has left of a later event.
+	later := of.At.Time().Add(surelyLater)
+	if id, err := event.ParseID(m.Copy.ID); err == nil && id.Time().After(later) && hlc.Timestamp(m.Timestamp).Time().After(later) {
+		return false, nil
+	}
 	data, err := f.read(ctx, s.Table, m.Copy.Stream, m.Copy.ID)
 	return data == nil && err == nil, err
 }

@@ -28,7 +28,8 @@ type Survey interface {
 // Groups is *groupstore.Store.
 type Groups interface {
 	Release(ctx context.Context, e group.Erasure) (group.Release, error)
-	TableID() uint32
+	StalledForUndo(ctx context.Context, e group.Erasure) (*schema.TableView, error)
+	TableIDs() []uint32
 }
 
 // Env is what a Finisher uses of the node around it. Every field but Panics is needed.
@@ -71,6 +72,7 @@ func New(env Env) (*Finisher, error) {
 var (
 	ErrTooMany = errors.New(`too many erasures are running: repeat this one when "dunlin erasure list" shows fewer`)
 	ErrAhead   = errors.New("the erasure's timestamp lies in the future")
+	ErrEnded   = errors.New("an erasure with this timestamp has ended")
 )
 
 // newRecord checks that an erasure can be accepted.

@@ -53,6 +53,6 @@ func (f *Finisher) copiesErased(ctx context.Context, d survey.DeletedMatches) ([
 	}
 	slices.Sort(d.DataStreams)
 	d.DataStreams = slices.Compact(d.DataStreams)
-	d.AlsoWipe = f.env.Groups.TableID()
+	d.AlsoWipe = f.env.Groups.TableIDs()
 	return f.env.Survey.MatchesErased(ctx, d)
 }

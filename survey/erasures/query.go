@@ -37,9 +37,9 @@ const (
 // page it records the erasure. Until then, the caller has to call again: on any node, though each node has
 // its own position.
 func (f *Finisher) SubmitQuery(ctx context.Context, q *Query) (r Record, recorded bool, err error) {
-	if r, known := f.journal.get(q.Subject()); known {
-		r, err = f.store(ctx, r)
-		return r, err == nil, err
+	// A record does not tell a repeated request from another query with the same timestamp, so both search.
+	if r, known := f.journal.get(q.Subject()); known && r.Ended != 0 {
+		return r, false, ErrEnded
 	}
 	if r, err = f.newRecord(q.Subject(), q.At); err != nil {
 		return r, false, err
@@ -115,7 +115,10 @@ func (f *Finisher) CheckQuery(ctx context.Context, q *Query) ([]survey.Waiting, 
 	d := q.DeletedMatches
 	d.At = max(d.At, r.Deleted)
 	d.WithCopies = true
-	waiting, err := f.copiesErased(ctx, d)
+	waiting, err := f.stallsForUndo(ctx, &r)
+	if len(waiting) == 0 && err == nil {
+		waiting, err = f.copiesErased(ctx, d)
+	}
 	switch {
 	case err != nil:
 		return nil, err

@@ -32,6 +32,7 @@ const (
 	whyQueued  = "has older erasures to finish first"
 	whyWorkers = `waits for the workers of a consumer group, which may have read the events: see "dunlin group list"`
 	whyMissed  = "has found events or copies that had no tombstone, and deletes them"
+	whyUndo    = `keeps consumer groups for undo, whose errors may quote the events: wait, or run "dunlin table forget %s --id %d"`
 )
 
 // progress is what the member that takes the steps remembers. Another member would begin again.
@@ -177,8 +178,21 @@ func (t *turn) removeCopies(ctx context.Context) ([]survey.Waiting, error) {
 	return nil, nil
 }
 
+// stallsForUndo waits for a dropped or truncated table of groups whose stalls may quote the events.
+func (f *Finisher) stallsForUndo(ctx context.Context, r *Record) ([]survey.Waiting, error) {
+	t, err := f.env.Groups.StalledForUndo(ctx, group.Erasure{Stream: r.Stream, Prefix: r.Prefix, Deleted: r.Submitted.Time()})
+	if t == nil || err != nil {
+		return nil, err
+	}
+	return f.here(whyUndo, t.ClientName(), t.ID), nil
+}
+
 // prove asks the members about the copies, and about the streams.
 func (t *turn) prove(ctx context.Context) (waiting []survey.Waiting, err error) {
+	if waiting, err = t.stallsForUndo(ctx, t.Record); len(waiting) > 0 || err != nil {
+		t.progress.released = false // an undrop brings the stalls back
+		return waiting, err
+	}
 	d := survey.DeletedMatches{Selection: t.copies(), At: t.Deleted, AllVersions: t.ByQuery()}
 	if d.Table, err = t.eventsTable(); err != nil {
 		return nil, err

@@ -51,6 +51,17 @@ func (s *State) Release(e Erasure, at Stamp) (r Release) {
 	return r
 }
 
+// MayQuote reports whether the error of a stall may quote the deleted events.
+func (s *State) MayQuote(e Erasure) bool {
+	for i := range s.Parts {
+		p := &s.Parts[i]
+		if p.Stall != nil && p.Stall.Error != "" && e.reaches(s.Config.Prefix, cursor.Part{Number: i + 1, Of: len(s.Parts)}) && p.mayHold(e.Deleted) {
+			return true
+		}
+	}
+	return false
+}
+
 func (e Erasure) reaches(prefix string, part cursor.Part) bool {
 	if e.Stream == "" {
 		return strings.HasPrefix(e.Prefix, prefix) || strings.HasPrefix(prefix, e.Prefix)

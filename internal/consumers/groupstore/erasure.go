@@ -16,17 +16,53 @@ const releaseTimeout = 5 * time.Second
 
 var errUnchanged = errors.New("groupstore: the group needs no change")
 
-// TableID returns 0 if the cluster has no table of groups.
-func (s *Store) TableID() uint32 {
-	if t, _ := tableIn(s.Catalog.View()); t != nil {
-		return t.ID
+// TableIDs lists the table of groups, and its copies that are kept for undo.
+func (s *Store) TableIDs() (ids []uint32) {
+	v := s.Catalog.View()
+	if t, _ := tableIn(v); t != nil {
+		ids = append(ids, t.ID)
 	}
-	return 0
+	for _, t := range tablesForUndo(v) {
+		ids = append(ids, t.ID)
+	}
+	return ids
+}
+
+func tablesForUndo(v *schema.View) (found []*table) {
+	if v == nil {
+		return nil
+	}
+	for _, t := range v.Tables() {
+		if !t.Undoable() || t.ClientKeyspace() != schema.BuiltinKeyspace || t.Name != TableName {
+			continue
+		}
+		if groups, err := asGroups(v, t); err == nil {
+			found = append(found, groups)
+		}
+	}
+	return found
+}
+
+// StalledForUndo returns a copy for undo with a stall that may quote deleted events, or nil. Release does not
+// change such a copy.
+func (s *Store) StalledForUndo(ctx context.Context, e group.Erasure) (found *schema.TableView, err error) {
+	for _, t := range tablesForUndo(s.Catalog.View()) {
+		err = s.scan(ctx, t, coordinator.ReadOptions{Level: quorum.All, Timeout: releaseTimeout}, func(row *Row) {
+			if row.Unreadable == nil && row.State.MayQuote(e) {
+				found = t.TableView
+			}
+		})
+		if found != nil || err != nil {
+			break
+		}
+	}
+	return found, err
 }
 
 // Release is group.State.Release for all groups.
 func (s *Store) Release(ctx context.Context, e group.Erasure) (all group.Release, err error) {
-	if v := s.Catalog.View(); v != nil && v.TableNamed(schema.BuiltinKeyspace, TableName) != nil && s.TableID() == 0 {
+	v := s.Catalog.View()
+	if t, _ := tableIn(v); t == nil && v != nil && v.TableNamed(schema.BuiltinKeyspace, TableName) != nil {
 		return all, nil // a user's table has the name, so there are no groups
 	}
 	t, err := s.table(ctx)

@@ -44,6 +44,11 @@ func tableIn(v *schema.View) (*table, error) {
 	if t == nil {
 		return nil, nil
 	}
+	return asGroups(v, t)
+}
+
+// asGroups checks the columns of a table.
+func asGroups(v *schema.View, t *schema.TableView) (*table, error) {
 	isText := func(name string, role schema.Role) bool {
 		c := t.ColumnNamed(name)
 		return c != nil && c.Role == role && c.Type.String() == types.Text.String()

@@ -53,8 +53,8 @@ func TestEventEraseMistakes(t *testing.T) {
 	erase(2, "minutes or months", `{stream="users"}`, "--until", "6m")
 	erase(0, "Times: all before 2020-01-01T00:00:00", `{stream="users"}`, "--until", "2020-01-01T00:00:00Z", "--dry-run")
 	erase(0, "Cluster: ", `{stream="users"}`, "--dry-run")
+	erase(1, "add | json", `{stream="users"} | user="`+password+`"`)
 	for query, cause := range map[string]string{
-		`{stream="users"} | user="` + password + `"`:   "add | json",
 		`{namespace="prod"} | user="` + password + `"`: "put | json",
 		`{stream="` + password + `"}`:                  "selector itself matches no event",
 	} {

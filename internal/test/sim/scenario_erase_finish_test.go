@@ -37,6 +37,25 @@ func (s letterStory) consume(group, prefix string, o api.ConsumeOptions) (stop f
 	}
 }
 
+// stall runs a worker until its stall quotes the password.
+func (s letterStory) stall(group, prefix string) (stop func()) {
+	stop = s.consume(group, prefix, api.ConsumeOptions{})
+	s.await("a stall", func() bool {
+		g, err := s.api.Group(s.t.Context(), group)
+		return err == nil && g.Positions[0].Stall != nil && strings.Contains(g.Positions[0].Stall.Error, s.password)
+	})
+	return stop
+}
+
+// failOnce gives a new event with the password a dead letter in the stream failed.
+func (s letterStory) failOnce() api.Event {
+	e := s.leak("shop/ada", 0)
+	s.append("all", e)
+	defer s.consume("first", "shop/", api.ConsumeOptions{DeadLetter: "failed"})()
+	s.await("a letter", func() bool { return len(s.texts("failed")) == 1 })
+	return e
+}
+
 // texts returns the data of a stream's events.
 func (s letterStory) texts(stream string) (all []string) {
 	for e, err := range s.api.Events(s.t.Context(), stream, api.ReadOptions{Level: "quorum"}) {
@@ -75,12 +94,7 @@ func runLetterStory(t *testing.T, nodes int, story func(letterStory)) {
 		s.refuse("shop/ada", s.password)
 		s.refuse("shop/bob", s.other)
 
-		stopStalled := s.consume("stalled", "shop/ada", api.ConsumeOptions{})
-		s.await("a stall", func() bool {
-			g, err := s.api.Group(s.t.Context(), "stalled")
-			return err == nil && g.Positions[0].Stall != nil && strings.Contains(g.Positions[0].Stall.Error, s.password)
-		})
-		stopStalled()
+		s.stall("stalled", "shop/ada")()
 		story(s)
 		for _, stream := range []string{"failed/1", "nested", "dunlin/refused"} {
 			if left := s.texts(stream); len(left) != 1 || !strings.Contains(left[0], s.other) {
@@ -113,6 +127,8 @@ func TestClusterFinishesErasures(t *testing.T) {
 		},
 		"a query": func(s letterStory) int64 {
 			plan := s.plan(2)
+			// A program has used the timestamp for another query.
+			s.erase(api.EventErasure{EventSelection: api.EventSelection{Query: `{stream="none"}`}, Began: plan.Began})
 			s.erase(plan)
 			s.c.Stop(2)
 			return plan.Began
@@ -149,6 +165,48 @@ func TestErasureOfAnOldClientCoversCopies(t *testing.T) {
 		stop()
 		s.awaitGone(func() ([]api.Waiting, error) { return s.api.Erased(s.t.Context(), "shop/ada", at) })
 		if len(s.texts("failed/2")) != 1 {
+			s.t.Error("the dead letter of a later event is gone")
+		}
+	})
+}
+
+// TestErasureCoversAStallOnADeadLetter: the stalled group does not read the erased stream itself.
+func TestErasureCoversAStallOnADeadLetter(t *testing.T) {
+	runLeakStory(t, 1, everyday, func(leak leakStory) {
+		s := letterStory{leakStory: leak}
+		s.failOnce()
+		s.stall("alerts", "failed")()
+		at, err := s.api.EraseStream(s.t.Context(), "shop/ada", "")
+		s.check(err)
+		s.awaitGone(s.listed(at))
+	})
+}
+
+func TestErasureWaitsForAStallThatIsKeptForUndo(t *testing.T) {
+	runLeakStory(t, 1, everyday, func(leak leakStory) {
+		s := letterStory{leakStory: leak}
+		s.append("all", s.leak("shop/ada", 0))
+		s.stall("stalled", "shop/")()
+		s.run("TRUNCATE dunlin.consumer_groups")
+		at, err := s.api.EraseStream(s.t.Context(), "shop/ada", "")
+		s.check(err)
+		s.awaitReason(s.listed(at), "table forget dunlin.consumer_groups")
+		s.administer(http.MethodPost, "/v1/tables/dunlin.consumer_groups/forget", api.ForgetOptions{})
+		s.awaitGone(s.listed(at))
+	})
+}
+
+// TestRepeatedErasureSparesTheLetterOfALaterEvent: that event is gone, so its letter is the only copy.
+func TestRepeatedErasureSparesTheLetterOfALaterEvent(t *testing.T) {
+	runLeakStory(t, 1, everyday, func(leak leakStory) {
+		s := letterStory{leakStory: leak}
+		erased := time.Now().Add(-2 * time.Hour).UnixMicro()
+		s.check(s.api.DeleteEvent(s.t.Context(), "shop/ada", s.failOnce().ID, "all"))
+		s.await("the erasure", func() bool {
+			waiting, err := s.api.Erased(s.t.Context(), "shop/ada", erased)
+			return err == nil && len(waiting) == 0
+		})
+		if len(s.texts("failed")) != 1 {
 			s.t.Error("the dead letter of a later event is gone")
 		}
 	})

@@ -55,6 +55,9 @@ func (e *ArchiveErasure) Run(ctx context.Context) (*Result, error) {
 	erasure := archive.NewErasure(ctx, e.Repository, query.Programs()[0], e.span(), e.MaxMatches, files)
 
 	result, err := e.search(ctx, erasure, query.Programs()[0])
+	if err == nil {
+		err = e.checkEmpty(result.Matches)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("nothing was deleted: %w", e.explain(err))
 	}

@@ -67,6 +67,9 @@ func (e *Erasure) Run(ctx context.Context) (*Result, error) {
 	if err == nil {
 		err = checkFailures(plan.Matches)
 	}
+	if err == nil {
+		err = e.checkEmpty(len(plan.Matches))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("nothing was deleted: %w", e.explain(err))
 	}

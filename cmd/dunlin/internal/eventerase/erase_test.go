@@ -112,10 +112,33 @@ func TestRun(t *testing.T) {
 	}
 }
 
+// TestEvidentMistakeFails has nothing match. The queries without a cause may be those of repeated erasures.
+func TestEvidentMistakeFails(t *testing.T) {
+	for query, cause := range map[string]string{
+		`{stream="s"} | hunter2="42"`:     "| json",
+		`{stream="hunter2/*"}`:            "a mistake",
+		`{stream="hunter2"} |= "$SECRET"`: "variable",
+		`{stream="s"} |~ "pa$hunter2"`:    "end of the line",
+		`{stream="s"} |= "hunter2"`:       "",
+		`{stream="s"} |= "$hunter2"`:      "",
+		`{stream="s"} |= "hunter2*"`:      "",
+		`{user="hunter2"}`:                "",
+	} {
+		cluster := &script{searches: []string{""}}
+		e := Erasure{Cluster: cluster, Messages: new(strings.Builder), Confirm: func(_, _ string) error { return nil }, Recorded: cluster.recorded}
+		e.Query, e.MaxMatches = query, 3
+		_, err := e.Run(t.Context())
+		said, fails := fmt.Sprint(err), cause != ""
+		if (err != nil) != fails || (len(cluster.calls) == 0) != fails || !strings.Contains(said, cause) || strings.Contains(said, "hunter2") {
+			t.Errorf("%s: the calls are %q, and the error is %v", query, cluster.calls, err)
+		}
+	}
+}
+
 // TestLastLineOfAMistake has a node that sends no warnings, as in release 0.6.
 func TestLastLineOfAMistake(t *testing.T) {
 	for _, o := range []Options{{}, {Wait: true}, {DryRun: true}, {ShowText: true}} {
-		o.Query, o.MaxMatches = `{stream="s"} | hunter2="42"`, 3
+		o.Query, o.MaxMatches = `{stream="s"} |= "hunter2|42"`, 3
 		var out strings.Builder
 		cluster := &script{searches: []string{"", ""}}
 		e := Erasure{Options: o, Cluster: cluster, Messages: &out, Confirm: func(_, _ string) error { return nil }, Await: askOnce, Recorded: cluster.recorded}
@@ -124,7 +147,7 @@ func TestLastLineOfAMistake(t *testing.T) {
 			t.Fatal(err)
 		}
 		lines := strings.Split(strings.TrimSpace(out.String()), "\n")
-		if last := lines[len(lines)-1]; !strings.HasPrefix(last, "WARNING: nothing matched") || !strings.Contains(last, "| json") {
+		if last := lines[len(lines)-1]; !strings.HasPrefix(last, "WARNING: nothing matched") || !strings.Contains(last, "use |~") {
 			t.Errorf("%+v: the last line is %q", o, last)
 		}
 		if strings.Contains(out.String(), "No hidden copies") || strings.Contains(out.String(), "hunter2") != o.ShowText {

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/input/textfile"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
 	"github.com/dunlindb/dunlin/internal/query/logql"
@@ -22,14 +23,14 @@ func ReadQuery(ctx context.Context, in io.Reader, terminal bool, prompt io.Write
 	if terminal {
 		fmt.Fprintln(prompt, "Type the query, then Enter and Ctrl-D (on Windows, Ctrl-Z and Enter):")
 	}
-	var text []byte
+	var typed []byte
 	done := make(chan error, 1)
 	go func() { // a read cannot be interrupted: after Ctrl-C this ends with the process
 		if !terminal {
 			in = textfile.NewReader(in, nil)
 		}
 		var err error
-		text, err = io.ReadAll(io.LimitReader(in, logql.MaxText+1))
+		typed, err = io.ReadAll(io.LimitReader(in, logql.MaxText+1))
 		done <- err
 	}()
 	select {
@@ -39,7 +40,7 @@ func ReadQuery(ctx context.Context, in io.Reader, terminal bool, prompt io.Write
 		if err != nil {
 			return "", fmt.Errorf("read the query: %w", err)
 		}
-		return string(text), nil
+		return string(typed), nil
 	}
 }
 
@@ -70,6 +71,27 @@ func (o *Options) CheckQuery() error {
 		return fmt.Errorf("the query may match more than you mean, at line %d, column %d: %s", mistake.Line, mistake.Column, mistake.Message)
 	}
 	return err
+}
+
+// checkEmpty fails if nothing has matched because of a mistake that the query's text proves. Other causes
+// are only warnings, since a repeated erasure finds nothing either.
+func (o *Options) checkEmpty(matches int) error {
+	if matches > 0 {
+		return nil
+	}
+	query, err := logql.NewestRules.ParseFor(o.Tenant, o.Query)
+	if err != nil {
+		return errors.New("the query is invalid") // CheckQuery has the reason, which may quote it
+	}
+	mistake := causes.ErasureMistake(query.Programs()[0], o.Tenant)
+	if mistake.Text == "" {
+		return nil
+	}
+	why := mistake.Redacted
+	if o.ShowText {
+		why = mistake.Text
+	}
+	return fmt.Errorf("the query has a mistake, and matches nothing. %s", text.Plain(why))
 }
 
 // ownWarnings stands in for a node of release 0.6, which sends none.

@@ -17,7 +17,8 @@ import (
 
 const examplesMax = 5
 
-const notCovered = "The names of streams, with their labels, are not erased. Backups keep their copies: repeat the command with --archive LOCATION."
+const notCovered = "The names of streams, with their labels, are not erased, nor are records in dunlin/refused that name no stream. " +
+	"Backups keep their copies: repeat the command with --archive LOCATION."
 
 // GoesOn tells what follows the deletes of an erasure that the command does not wait for.
 func GoesOn(at int64) string {

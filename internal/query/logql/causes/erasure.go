@@ -25,8 +25,8 @@ type Warning struct {
 func ErasureWarnings(program *logql.Program, result Result) (warnings []Warning) {
 	result.Sample = remembered(result.Sample)
 	result.HasPushed = remembered(result.HasPushed)
-	texts := erasureWarnings(program, &result, quoted)
-	redactedTexts := erasureWarnings(program, &result, redacted)
+	texts := reviewErasure(program, &result, quoted).warnings
+	redactedTexts := reviewErasure(program, &result, redacted).warnings
 	for i, text := range texts {
 		warnings = append(warnings, Warning{Text: text, Redacted: redactedTexts[i]})
 	}
@@ -37,6 +37,16 @@ func ErasureWarnings(program *logql.Program, result Result) (warnings []Warning)
 	}
 	return warnings
 }
+
+// ErasureMistake is Mistake for an erasure that has matched nothing. A warning that a repeated erasure may
+// get too is none.
+func ErasureMistake(program *logql.Program, tenant string) Warning {
+	result := &Result{Tenant: tenant}
+	return Warning{Text: reviewErasure(program, result, quoted).mistake, Redacted: reviewErasure(program, result, redacted).mistake}
+}
+
+// shellVariable is a string's source that is only $NAME or ${name}. A password such as $ecret is none.
+var shellVariable = regexp.MustCompile(`^.\$([A-Z_]+|\{\w+\}).$`)
 
 const nothingSelected = "The selector itself matches no event in these times. Unless its events are erased already, check its names and values, the tenant and the times."
 
@@ -54,22 +64,26 @@ func remembered[T any](ask func(string) T) func(string) T {
 	}
 }
 
-// erasureWarnings keeps repeats, since two warnings may differ only in what they quote.
-func erasureWarnings(program *logql.Program, result *Result, q quoting) []string {
-	r := review{rules: program.Rules(), result: result, quoting: q, keepsRepeats: true, samples: map[string]*sample{}}
+// reviewErasure keeps repeats, since two warnings may differ only in what they quote.
+func reviewErasure(program *logql.Program, result *Result, q quoting) *review {
+	r := &review{rules: program.Rules(), result: result, quoting: q, keepsRepeats: true, samples: map[string]*sample{}}
 	scans := r.check(program.Text())
 	_, suffixes, err := partsOf(program)
 	if err != nil {
-		return r.warnings
+		return r
 	}
 	if !result.empty() {
 		r.checkExclusions(scans[0])
 		r.checkSomeAreSpared(program, scans[0], suffixes)
-		return r.warnings
+		return r
 	}
 	for _, l := range scans[0].literals {
+		warn := r.warn
+		if shellVariable.MatchString(l.source) {
+			warn = r.warnEvident
+		}
 		if strings.Contains(l.source, "${") || variable.MatchString(l.source) {
-			r.warn(fmt.Sprintf("The string %s seems to have a variable. A shell replaces none inside single quotes.", r.clip(l.source)))
+			warn(fmt.Sprintf("The string %s seems to have a variable. A shell replaces none inside single quotes.", r.clip(l.source)))
 		}
 	}
 	for _, u := range scans[0].uses {
@@ -83,7 +97,7 @@ func erasureWarnings(program *logql.Program, result *Result, q quoting) []string
 			r.checkLogfmt(scans[0])
 		}
 	}
-	return r.warnings
+	return r
 }
 
 // checkExclusions warns of a negated comparison whose label no sampled event has, as after a typing error.
@@ -148,10 +162,10 @@ func (r *review) checkEmptyLineFilter(s *scan, f *syntax.LineFilter) {
 		isOutsideLine := func(field logql.Field) bool { return field.Parser == "" && p.Match([]byte(field.Value)) }
 		switch {
 		case isNegated(f.Operator) && matchesAnyLine(p):
-			r.warn("A negated line filter has an empty text or alternative, as after an unset variable, so it passes no line.")
+			r.warnEvident("A negated line filter has an empty text or alternative, as after an unset variable, so it passes no line.")
 		case isNegated(f.Operator):
 		case isRegexp(f.Operator) && innerAnchor.MatchString(value):
-			r.warn(fmt.Sprintf("In the regular expression %s, $ is the end of the line, so nothing can follow it. For a plain text, use |=.", r.clip(l.String.Value)))
+			r.warnEvident(fmt.Sprintf("In the regular expression %s, $ is the end of the line, so nothing can follow it. For a plain text, use |=.", r.clip(l.String.Value)))
 		case s.onLabels != nil && r.sampleHas(s, isOutsideLine):
 			r.warn(`The text of a line filter is in a label or in structured metadata, which a selector on labels does not count as the line. Use a label filter, or the selector {stream=~".+"}.`)
 		case !isRegexp(f.Operator) && wildcard.MatchString(value):
