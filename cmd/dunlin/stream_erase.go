@@ -161,10 +161,18 @@ func (e *eraser) eraseStream(ctx context.Context, name string) (err error) {
 		return err
 	}
 	line := result.deleted(false) + ". " + eventerase.GoesOn(result.At)
+	if result.Visible != nil && !seen {
+		line = result.deleted(false) + ". " + nothingSeen("name", result.At)
+	}
 	if e.wait {
 		line = fmt.Sprintf("%s, after %s", result.gone(), time.Since(began).Round(time.Second))
 	}
 	return e.print(result, line)
+}
+
+// nothingSeen takes the place of eventerase.GoesOn if no stream was found.
+func nothingSeen(what string, at int64) string {
+	return fmt.Sprintf("Unless the events were deleted before, check the %s. The cluster now removes any hidden bytes: dunlin erasure list --at %d", what, at)
 }
 
 // requireRecord fails unless the cluster has taken over the erasure. An older cluster leaves copies.

@@ -50,6 +50,9 @@ func (e *eraser) erasePrefix(ctx context.Context) error {
 		if err := e.requireRecord(ctx, plan.At); err != nil {
 			return err
 		}
+		if len(plan.Streams) == 0 {
+			return e.print(result, deleted+". "+nothingSeen("prefix", plan.At))
+		}
 		return e.print(result, deleted+". "+eventerase.GoesOn(plan.At))
 	}
 	return e.awaitPrefix(ctx, result, deleted, gone)

@@ -100,7 +100,7 @@ func TestStreamErase(t *testing.T) {
 		{line: "--prefix old/ --yes", refuses: map[string]int{unbegun: 501}, deleted: "old/a", out: "Deleted 1 stream"},
 		{line: "web/a --wait --at 1773468031000007", out: `Any events under exactly the name "web/a" up to the deletion are gone from all disks`},
 		{line: "s --wait --at 1773468031000007 -ojson", out: "{\n  \"stream\": \"s\",\n  \"at\": 1773468031000007,\n  \"erased\": true\n}\n"},
-		{line: "typo", deleted: "typo", out: `No events were visible under exactly the name "typo"`},
+		{line: "typo", deleted: "typo", out: `No events were visible under exactly the name "typo". Wrote a tombstone for hidden copies. Unless the events were deleted before, check the name`},
 		{line: "web/", deleted: "web/", out: "No events were visible", loud: "--prefix 'web/'"},
 		{line: "typo --wait", deleted: "typo", out: `No events were visible under exactly the name "typo"`, loud: "No events were visible"},
 		{line: "web/a", refuses: map[string]int{unreadable: 403}, deleted: "web/a", out: "Wrote a tombstone", loud: "Cannot check"},
