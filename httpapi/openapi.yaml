@@ -2128,7 +2128,7 @@ components:
           type: [string, "null"]
           format: date-time
           description: |
-            when the event is deleted, cut to seconds, and at most 20 years ahead. It needs the permission `--write`.
+            when the event is deleted, rounded up to seconds, and at most 20 years ahead. It needs the permission `--write`.
             An event whose time has passed is stored for up to a second.
         type: {type: [string, "null"], description: null means no type}
         data: {description: any JSON value; stored byte for byte}
