@@ -89,7 +89,9 @@ func (w *Writer) Expiries() (_ expiry.Records, complete bool) {
 }
 
 // IsFirst reports whether the location had no backup when this one began.
-func (w *Writer) IsFirst() bool { return len(w.earlier) == 0 }
+func (w *Writer) IsFirst() bool {
+	return !slices.ContainsFunc(w.earlier, func(b Summary) bool { return b.ID != w.header.ID })
+}
 
 // ColdPacks is the number of earlier packs that Reuse has refused for their storage class.
 func (w *Writer) ColdPacks() int { return len(w.coldPacks) }
