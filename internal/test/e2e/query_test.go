@@ -147,7 +147,8 @@ func TestQueryCommand(t *testing.T) {
 		`dunlin query 'sum by (type) (count_over_time({stream=~".+"}[1m]))' --since 1h --step 1m`: "" +
 			`{"labels":{"type":"ERROR"},"time":"…Z","value":1}` + "\n" + `{"labels":{"type":"INFO"},"time":"…Z","value":6000}` + "\n",
 		`dunlin query '{stream=~".+"}' --limit 0 > all; wc -l < all; sort -u all | wc -l`:  "6001\n6001\n",
-		`dunlin query '{stream=~".+"}' | wc -l`:                                            "Stopped at --limit 100: …\n100\n",
+		`dunlin query '{stream=~".+"}' --since 1h | wc -l`:                                 "6001\n",
+		`dunlin query '{stream=~".+"}' --since 1h --limit 100 | wc -l`:                     "Stopped at --limit 100: …\n100\n",
 		`dunlin query '{stream=~".+"}' --limit 0 | head -1 | wc -l; echo ${PIPESTATUS[0]}`: "1\n141\n",
 		`dunlin query '{stream=~".+"}' --since 1m`:                                         "No events match from …\n",
 		`dunlin query '{stream="shop/pay"} | json | line_format "{{.m}}"'`:                 `{…"type":"ERROR","line":"timeout","data":{…}}` + "\n",
