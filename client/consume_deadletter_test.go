@@ -69,7 +69,7 @@ func TestDeadLettersKeepTheirEvents(t *testing.T) {
 		if w.logged("event own ") != 0 || g.read()["failed"].Hops != 1 {
 			t.Errorf("the log is %q, and the other group's letter is copied as %+v", w.log, g.read()["failed"])
 		}
-		if events, _ := l.count(); events != 96 || g.part(1).After != "100" || len(g.letters) != 4 {
+		if events, _ := l.count(); events != 96 || g.part(1).After != "100" || len(g.letters) != 5 {
 			t.Fatalf("%d events handled, cursor %s, dead letters %v", events, g.part(1).After, g.letters)
 		}
 		a, b := g.read()["a"], g.read()["b"]
@@ -79,6 +79,16 @@ func TestDeadLettersKeepTheirEvents(t *testing.T) {
 		}
 		if data := g.letters[b.DataID]; b.Event.ID != "same" || string(data.Data) != large || data.Type != "dunlin.dead_letter_data/g" {
 			t.Errorf("the dead letter of the large event is %+v, with %+v", b, data)
+		}
+		origins := 0
+		for _, stored := range g.letters {
+			text := string(stored.Data)
+			if stored.Type == "dunlin.dead_letter_data/g" && strings.Contains(text, b.DataID) && strings.Contains(text, `"error":""`) {
+				origins++
+			}
+		}
+		if origins != 1 {
+			t.Errorf("%d events name the origin of the large event's data: %v", origins, g.letters)
 		}
 		if left := g.part(1).DeadLetters; left.InARow != 0 || len(left.Begun) != 0 {
 			t.Errorf("the row keeps %+v", left)

@@ -48,7 +48,7 @@ func hopsOf(failed *Event) int {
 
 func letterKey(group string, ev *Event) string { return groupsync.LetterKey(group, ev.Stream, ev.ID) }
 
-// letterID is the id of a dead letter (0) or of the event with its data (1).
+// letterID is the id of a dead letter (0), of the event with its data (1), or of that data's origin (2).
 func letterID(l groupsync.Letter, place uint32) string {
 	return event.KeySeqID(l.Time, []byte(l.Key), place).String()
 }
@@ -67,8 +67,9 @@ type deadLetter struct {
 	DataID string `json:"data_id,omitempty"`
 }
 
-// appendDeadLetter writes two events if the data is as large, or as deeply nested, as a node accepts.
-// The data comes first, so that a dead letter never lacks it. Both expire with the failed event.
+// appendDeadLetter writes three events if the data is as large, or as deeply nested, as a node accepts.
+// The origin comes first, so that an erasure finds the data even without the letter. The letter comes
+// last, so that it never lacks its data. All expire with the failed event.
 func (c *Client) appendDeadLetter(ctx context.Context, stream string, l groupsync.Letter, d deadLetter, bad Event) error {
 	put := func(place uint32, kind string, data []byte) error {
 		_, err := c.Append(ctx, stream, Event{ID: letterID(l, place), Type: kind + d.Group, Data: data, Expires: bad.Expires}, "quorum")
@@ -79,12 +80,18 @@ func (c *Client) appendDeadLetter(ctx context.Context, stream string, l groupsyn
 	if !refused || !slices.Contains([]int{http.StatusRequestEntityTooLarge, http.StatusBadRequest}, p.Status) {
 		return err
 	}
+	d.DataID = letterID(l, 1)
+	withoutData := bad
+	withoutData.Data = []byte("null")
+	origin := d
+	origin.Error = "" // it may quote the data
+	if err := put(2, deadLetterDataType, origin.encode(&withoutData)); err != nil {
+		return err
+	}
 	if err := put(1, deadLetterDataType, bad.Data); err != nil {
 		return err
 	}
-	d.DataID = letterID(l, 1)
-	bad.Data = []byte("null")
-	return put(0, deadLetterType, d.encode(&bad))
+	return put(0, deadLetterType, d.encode(&withoutData))
 }
 
 // encode keeps the event's data byte for byte, which encoding/json would not.

@@ -81,8 +81,9 @@ test("a part's next owner gives a begun dead letter the same id, and splits one 
   const judge = ({ data }) => (data.event?.data ? problem(413) : undefined);
   const group = await start(t, failOn([0]), { count: 1, attempts: 1, deadLetter: "dead", row: { dead_letters: { begun: [begun] } }, judge });
   await group.finish();
-  assert.deepEqual(group.letters.map(({ id }) => id), [0, 1, 0].map((place) => letterId(begun, place)));
-  assert.deepEqual([group.letters[1].type, group.letters[2].data.data_id], ["dunlin.dead_letter_data/g", letterId(begun, 1)]);
+  assert.deepEqual(group.letters.map(({ id }) => id), [0, 2, 1, 0].map((place) => letterId(begun, place)));
+  assert.deepEqual([group.letters[2].type, group.letters[3].data.data_id], ["dunlin.dead_letter_data/g", letterId(begun, 1)]);
+  assert.deepEqual([group.letters[1].type, group.letters[1].data], ["dunlin.dead_letter_data/g", { ...group.letters[3].data, error: "" }]);
 });
 
 test("a part waits at the dead-letter limit, and at a dead letter that is refused", async (t) => {

@@ -65,8 +65,8 @@ test("a new letter expires with its event, and so does its separate data", async
   const refuseWhole = (call) => call.body.includes('"event"') && !call.body.includes("data_id") && (call.refuse(413), true);
   const { replay, stored } = await start(t, [letterOf(0).replace('"stream"', `"expires":"${expires}","stream"`)], refuseWhole);
   await failure(replay(throwAt(0, new Error("still bad"))));
-  const [, data, letter] = [...stored.values()].map((line) => JSON.parse(line));
-  assert.deepEqual([data.expires, letter.expires, letter.data.event.expires], [expires, expires, expires]);
+  const [, origin, data, letter] = [...stored.values()].map((line) => JSON.parse(line));
+  assert.deepEqual([origin.expires, data.expires, letter.expires, letter.data.event.expires], [expires, expires, expires, expires]);
 });
 
 test("RetryLater ends a replay, and leaves the letter as it is", async (t) => {

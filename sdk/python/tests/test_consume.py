@@ -209,7 +209,8 @@ async def test_large_data_precedes_its_dead_letter(cluster, db, group):
     cluster.refuse_line = lambda request, _: problem(413) if len(request.body) > 5500 else None
     async with working(db, Recorder(bad=["x" * 5000]).handle, dead_letter="dead"):
         await until(lambda: group.parts[1]["after"] != "0")
-    _, data, letter = cluster.events.values()
+    _, origin, data, letter = cluster.events.values()
+    assert (origin["type"], origin["data"]) == ("dunlin.dead_letter_data/g", letter["data"] | {"error": ""})
     assert (data["type"], data["data"]) == ("dunlin.dead_letter_data/g", "x" * 5000)
     assert (letter["data"]["data_id"], letter["data"]["event"]["data"]) == (data["id"], None)
 

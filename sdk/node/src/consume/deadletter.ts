@@ -95,7 +95,7 @@ export class DeadLetterStream {
    */
   async append(scope: Scope, letter: Letter, bad: EventLine, facts: Facts): Promise<void> {
     const { appender, encoder } = this.connection;
-    const put = (place: 0 | 1, type: string, data: unknown) => {
+    const put = (place: 0 | 1 | 2, type: string, data: unknown) => {
       const encoded = encoder.encode(this.name, data, { id: letterId(letter, place), type: type + this.group });
       return appender.append(scope, { ...encoded, expires: bad.expires }, "quorum");
     };
@@ -107,8 +107,11 @@ export class DeadLetterStream {
       if (!refusesContent(error)) {
         throw error;
       }
+      const withoutData = { ...head, data_id: letterId(letter, 1), event: { ...event, data: null } };
+      // The origin lets an erasure find the data even without the letter. An error may quote the data.
+      await put(2, dataType, { ...withoutData, error: "" });
       await put(1, dataType, event.data);
-      await put(0, letterType, { ...head, data_id: letterId(letter, 1), event: { ...event, data: null } });
+      await put(0, letterType, withoutData);
     }
   }
 }

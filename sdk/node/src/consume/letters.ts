@@ -57,7 +57,7 @@ export function letterKey(group: string, event: Pick<EventLine, "id" | "stream">
 }
 
 /** The id of a dead letter (0), or of the event with its data (1). */
-export function letterId(letter: Letter, place: 0 | 1): string {
+export function letterId(letter: Letter, place: 0 | 1 | 2): string {
   return keyedId(parseTime("a dead letter's time", letter.time), letter.key, place);
 }
 

@@ -100,6 +100,9 @@ async def append(session: Session, stream: str, key: str, time: int, fields: dic
     except DunlinError as error:
         if error.status not in (400, 413):
             raise
-        await put(1, _DATA_TYPE, data_text(bad.raw).encode())  # first, so that a dead letter never lacks its data
         without_data = _codec.dumps(_codec.loads(bad.raw) | {"data": None})
-        await put(0, LETTER_TYPE, letter(fields | {"data_id": _ids.of_key(time, key, 1)}, without_data))
+        split = fields | {"data_id": _ids.of_key(time, key, 1)}
+        # The origin lets an erasure find the data even without the letter. An error may quote the data.
+        await put(2, _DATA_TYPE, letter(split | {"error": ""}, without_data))
+        await put(1, _DATA_TYPE, data_text(bad.raw).encode())
+        await put(0, LETTER_TYPE, letter(split, without_data))  # last, so that a dead letter never lacks its data
