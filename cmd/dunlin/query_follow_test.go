@@ -48,7 +48,7 @@ func TestFollowPrintsEachMatchOnce(t *testing.T) {
 	}))
 	defer node.Close()
 	var out, loud bytes.Buffer
-	code := run(ctx, []string{"query", someLogs, "--follow", "--tenant", "shop", "--http", node.URL}, &out, &loud)
+	code := run(ctx, []string{"query", someLogs, "--follow", "--limit", "100", "--tenant", "shop", "--http", node.URL}, &out, &loud)
 	got := strings.Join(regexp.MustCompile(`line \d`).FindAllString(out.String(), -1), ", ")
 	if code != 0 || got != "line 0, line 1, line 2, line 3, line 4, line 5" || loud.Len() > 0 {
 		t.Errorf("%d, %s, %q", code, got, &loud)
