@@ -168,7 +168,10 @@ func (g *fakeGroup) append(r *http.Request) *http.Response {
 		g.t.Errorf("a dead letter goes to %s", r.URL)
 	}
 	begun := g.parts[0].DeadLetters
-	if begun == nil || !slices.ContainsFunc(begun.Begun, func(l groupsync.Letter) bool { return ev.ID == letterID(l, 0) || ev.ID == letterID(l, 1) }) {
+	isOf := func(l groupsync.Letter) bool {
+		return slices.Contains([]string{letterID(l, 0), letterID(l, 1), letterID(l, 2)}, ev.ID)
+	}
+	if begun == nil || !slices.ContainsFunc(begun.Begun, isOf) {
 		g.t.Errorf("the dead letter %s is appended before its time is committed", ev.ID)
 	}
 	g.letters[ev.ID] = ev
