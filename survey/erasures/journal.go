@@ -92,13 +92,13 @@ func (j *journal) get(s Subject) (r Record, known bool) {
 // list returns the wanted records, oldest first, and their stored size.
 func (j *journal) list(wanted func(*Record) bool) (records []Record, size int) {
 	j.mu.Lock()
+	defer j.mu.Unlock()
 	for _, e := range j.entries {
 		if wanted(&e.Record) {
 			records = append(records, e.Record)
 			size += len(e.text)
 		}
 	}
-	j.mu.Unlock()
 	slices.SortFunc(records, oldestFirst)
 	return records, size
 }
