@@ -11,7 +11,7 @@ plant 'consumers: an ordinary hint gets a new ingest time' \
 
 plant 'consumers: an event that is too large for its dead letter is dropped' \
   --test ./internal/test/sim/life TestWorkersHandleOrDeadLetterEachEvent \
-  --edit client/deadletter.go 's/return put(0, deadLetterType, d.encode(&bad))/return nil/'
+  --edit client/deadletter.go 's/return put(0, deadLetterType, d.encode(&withoutData))/return nil/'
 
 plant 'consumers: an event that replicas get behind a watermark is never delivered' \
   --life 4 'has never got event' --fault 'pause machines' \
