@@ -136,6 +136,9 @@ func TestErasureFromAVersionedBucket(t *testing.T) {
 	if len(holders) != 2 {
 		t.Fatalf("%d versions of packs have the address", len(holders))
 	}
+	if holders[0].IsLatest { // the ids of two backups of one second are in no order
+		slices.Reverse(holders)
+	}
 	b.erase(0, "--dry-run", "Found 2 events", "The bucket is versioned", "also removes 1 old version,", "GLACIER_IR, for which Amazon charges")
 
 	denied.Store(regexp.MustCompile(`GET .*version(ing|s)=`))
