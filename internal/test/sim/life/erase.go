@@ -63,18 +63,20 @@ func (w *world) erasePrefix() {
 
 func (w *world) eraseTenant() {
 	w.lastBatch = nil // a retry would bring erased lines back
-	prefix := w.drawTenantPrefix()
+	tenant := w.drawTenant()
+	prefix := tenantPrefix(tenant) + oneOf(w.draw, "", "p/")
 	w.eraseAll(prefix)
-	w.beginErasure(prefix)
+	w.beginErasure(prefix, tenant)
 }
 
 // beginErasure asks for an erasure's timestamp. The erasures of a life take the true time instead, which the
 // model can compare with its writes.
-func (w *world) beginErasure(prefix string) {
+func (w *world) beginErasure(prefix, tenant string) {
 	if w.settings.Release != 0 && !w.upgraded {
 		return
 	}
 	r := new(erasure).request("begin", map[string]any{"prefix": prefix})
+	withTenant(r, tenant)
 	r.needsAllMembers = true
 	got := w.send(r)
 	if got.status == http.StatusConflict { // a wrong clock has stamped an event

@@ -181,7 +181,12 @@ func TestEverythingIsDriven(t *testing.T) {
 		w.settings.UndoWindow = day
 		return w.live(func() {
 			w.liveClockEpisode(clockEpisode{machines: w.members()[:1], off: year, how: byStep, lasts: 20 * time.Second})
-			w.tour(func() bool { return len(s.pending) == 0 })
+			w.tour(func() bool {
+				if len(s.pending) < 10 {
+					t.Logf("not driven yet: %q", slices.Sorted(maps.Keys(s.pending)))
+				}
+				return len(s.pending) == 0
+			})
 		})
 	})
 	for _, name := range slices.Sorted(maps.Keys(s.pending)) {
@@ -205,8 +210,10 @@ func (w *world) tour(done func() bool) {
 		w.inspect()
 		w.manageAccess()
 		w.hurry()
-		for range 8 { // one action serves seven routes, so some of their options would take hundreds of rounds
+		for range 8 { // these actions serve ten routes, so some of their options would take hundreds of rounds
 			w.aside(w.listLabels)
+			w.aside(w.measureVolume)
+			w.aside(w.fillPicker)
 		}
 		switch {
 		case round == 0:
@@ -237,6 +244,11 @@ func (w *world) tour(done func() bool) {
 			w.aside(w.tourErasureByQuery)
 			w.empty(eventsTable) // keeps reads short
 			w.erase()
+			for _, e := range w.erasures { // as --wait does: the truncated tables keep them from ending
+				for range 4 {
+					w.isErased(e)
+				}
+			}
 		}
 	}
 }
