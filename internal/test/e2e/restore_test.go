@@ -62,7 +62,7 @@ func TestRestoreIntoAnotherCluster(t *testing.T) {
 	source.loadEvents(2000)
 	_, cursor := tailUntilNow(t, source, "start")
 	source.loadEvents(100)
-	later, _ := tailUntilNow(t, source, cursor)
+	all, _ := tailUntilNow(t, source, "start")
 	secret := addUser(t, source, "ada", "--read", "table:shop.orders", "--read", "harbour/*")
 	addUser(t, source, "bob", "--read", "keyspace:*")
 	source.runCQL(`INSERT INTO shop.readings (sensor, at, value) VALUES ('brief', toTimestamp(now()), 1) USING TTL 4`)
@@ -107,7 +107,7 @@ func TestRestoreIntoAnotherCluster(t *testing.T) {
 	list := func(n *node) []string { return sortedLines(outputOf(t, "", "event", "export", "--node", n.host)) }
 	requireSameLines(t, "the streams", list(target), list(source))
 	resumed, _ := tailUntilNow(t, target, cursor)
-	requireSameLines(t, "the tail from a cursor of the old cluster", resumed, later)
+	requireSameLines(t, "the tail from a cursor of the old cluster, which goes back to its first position", resumed, all)
 
 	// Running it again leaves later writes alone.
 	target.runCQL(`INSERT INTO shop.orders (region, customer, n) VALUES ('new', 1, 1)`)
