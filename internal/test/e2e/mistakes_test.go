@@ -299,15 +299,11 @@ func (u *shellUser) readLayout() string {
 	for _, m := range status.Members {
 		members = append(members, m.ID+" "+m.State)
 	}
-	var layout admin.Layout
-	if _, body := get(u.n.admin() + "/v1/layout"); json.Unmarshal([]byte(body), &layout) != nil {
-		u.t.Fatalf("the layout is %q", body)
+	if len(status.Keyspaces) == 0 { // unlike /v1/layout, the status needs no majority
+		u.t.Fatalf("the status has no keyspaces: %+v", status)
 	}
-	factors := map[string]int{}
-	for _, k := range layout.Keyspaces {
-		factors[k.Keyspace] = k.ReplicationFactor
-	}
-	return fmt.Sprintln(members, status.Generation, status.Change, status.Replacing, status.ReplicationChanges, factors)
+	factors, _ := json.Marshal(status.Keyspaces) // they were decoded from JSON
+	return fmt.Sprintln(members, status.Generation, status.Change, status.Replacing, status.ReplicationChanges, string(factors))
 }
 
 // readLostRanges describes what "repair accept-loss" would give up.
