@@ -59,17 +59,21 @@ func (f *Finisher) ask(ctx context.Context, q request) (members.Replies[response
 	}
 	poll := members.Poll{Timeout: askTimeout, Panics: f.env.Panics}
 	return members.Ask(ctx, poll, members.Of(v.Ring), func(ctx context.Context, id ring.NodeID) (response, error) {
-		if id == f.env.Self {
+		switch {
+		case id != f.env.Self:
+			return members.Decode[response](f.env.Ask(ctx, id, Call, body))
+		case q.List != nil:
 			return members.Decode[response](f.Respond(ctx, body))
 		}
-		return members.Decode[response](f.env.Ask(ctx, id, Call, body))
+		// No deadline ends a write to this node's disk, which may hang. So the next Step stores the records.
+		return response{Records: f.journal.merge(q.Records...)}, nil
 	}), nil
 }
 
 // attendance is who has responded to an exchange.
 type attendance struct {
 	present, silent []ring.NodeID // in the order of the ring
-	stored          bool          // some member has the records on disk
+	stored          bool          // another member has the records on disk
 }
 
 // exchange gives some records to all members, and learns what these know of them.
@@ -91,10 +95,10 @@ func (f *Finisher) exchange(ctx context.Context, records ...Record) (a attendanc
 // ErrNotStored says that an erasure was not recorded.
 var ErrNotStored = errors.New(`no member could store the erasure: see "dunlin doctor"`)
 
-// store puts a record on the disk of each member that responds. The others get it when they return.
+// store puts a record on the disk of each other member that responds, or else on this node's. The rest get it later.
 func (f *Finisher) store(ctx context.Context, r Record) (Record, error) {
 	a, err := f.exchange(ctx, r)
-	if err == nil && !a.stored {
+	if err == nil && !a.stored && f.journal.sync(ctx) != nil {
 		err = ErrNotStored
 	}
 	if merged, known := f.journal.get(r.Subject); known {

@@ -89,7 +89,7 @@ func runLetterStory(t *testing.T, nodes int, story func(letterStory)) {
 
 		large := fmt.Appendf(nil, `"%s %s"`, s.password, strings.Repeat("x", node.DefaultConfig().Limits.EventBytes-200))
 		s.append("all", api.Event{Stream: "shop/ada", Data: large})
-		s.await("a letter of two events", func() bool { return len(s.texts("failed/1")) == 4 })
+		s.await("a letter of three events", func() bool { return len(s.texts("failed/1")) == 5 })
 		stopFirst()
 		s.refuse("shop/ada", s.password)
 		s.refuse("shop/bob", s.other)
@@ -209,5 +209,30 @@ func TestRepeatedErasureSparesTheLetterOfALaterEvent(t *testing.T) {
 		if len(s.texts("failed")) != 1 {
 			s.t.Error("the dead letter of a later event is gone")
 		}
+	})
+}
+
+// TestErasureThroughANodeWhoseDiskHangs: the other members record it.
+func TestErasureThroughANodeWhoseDiskHangs(t *testing.T) {
+	runLeakStory(t, 3, everyday, func(s leakStory) {
+		s.append("all", s.leak("shop/ada", 0))
+		deleted := s.client.do(s.t.Context(), request{method: http.MethodDelete, path: "/v1/stream", query: url.Values{"stream": {"shop/ada"}}})
+		at := time.Now().UnixMicro()
+		if deleted.status != http.StatusOK {
+			s.t.Fatalf("the delete has got %+v", deleted)
+		}
+		const hangs = time.Minute
+		s.c.Disk(0).Hang(hangs)
+		route := "http://" + s.c.machines[0].address.String() + ":7480/v1/erasure/finish"
+		for i := range int64(3) { // the disk syncs once more before it hangs
+			began := time.Now()
+			got, err := s.client.http.Post(route, "application/json", strings.NewReader(fmt.Sprintf(`{"stream":"shop/ada","at":%d}`, at+i)))
+			s.check(err)
+			s.check(got.Body.Close())
+			if took := time.Since(began); got.StatusCode != http.StatusOK || took > hangs/4 {
+				s.t.Errorf("status %d after %s", got.StatusCode, took)
+			}
+		}
+		time.Sleep(hangs)
 	})
 }
