@@ -5,7 +5,7 @@ import { inTab, launch, screenshot } from "./browser.js";
 import { Cluster } from "./cluster.js";
 
 const markup = `<img src=x onerror=alert(1)>"'\\\`} |= &amp;</script>`;
-const oddTenant = "港/a|b%";
+const oddTenant = "港/a+b%";
 const cluster = new Cluster(20);
 let browser;
 

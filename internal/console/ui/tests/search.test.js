@@ -189,27 +189,6 @@ browserTest("LogQL finds events, draws metrics, and shows where it is wrong", as
   await see(page, "No event matches");
 });
 
-browserTest("a chart over days shows a burst between two points, or says that it skips time", async (page) => {
-  await cluster.append(Array.from({ length: 50 }, (_, n) => ({ stream: "burst", time: "2026-03-12T09:17:00Z", data: n })));
-  const q = 'sum(count_over_time({stream="burst"}[1m]))';
-  const theWeek = { from: "2026-03-08", to: "2026-03-15" };
-  await open(page, "search", { q, ...theWeek });
-  await see(page, "the chart uses [2h] in place of [1m]");
-  assert.deepEqual(JSON.parse(await download(page)), { labels: {}, time: "2026-03-12T10:00:00.000Z", value: 50 });
-  assert.match(await page.locator("path.dots").getAttribute("d"), /^M[^M]+$/);
-  await screenshot(page, "search-fitted");
-  await button(page, "Keep [1m]").click();
-  await see(page, "This chart skips time: its points are 2h apart, and [1m] covers only 0.833% of that.");
-  await see(page, "No event matches");
-  await screenshot(page, "search-skipping");
-  await button(page, "Use [2h]").click();
-  await see(page, "1 series");
-
-  // The window that is sent is shorter as text, and an error still points into what was typed.
-  await open(page, "search", { q: `${q.replace("1m", "1m30s")} + oops(1)`, ...theWeek });
-  assert.equal(await page.getByRole("alert").locator("mark").textContent(), "oops");
-});
-
 browserTest("a newer search cancels the older, and so does Cancel", async (page) => {
   // These requests are held back, as a long scan would hold them.
   await page.route("**/query_range", (route) => route.request().postData().includes("slow") || route.continue());
@@ -322,4 +301,26 @@ browserTest("a result names its likely cause, and marks the events that a stage 
   await see(page, "The list has 2 events marked with LabelFilterErr");
   assert.equal(await rows(page).getByText("LabelFilterErr").count(), 2);
   await screenshot(page, "search-warnings");
+});
+
+// This test comes last, because its stream would change the totals of the others.
+browserTest("a chart over days shows a burst between two points, or says that it skips time", async (page) => {
+  await cluster.append(Array.from({ length: 50 }, (_, n) => ({ stream: "burst", time: "2026-03-12T09:17:00Z", data: n })));
+  const q = 'sum(count_over_time({stream="burst"}[1m]))';
+  const theWeek = { from: "2026-03-08", to: "2026-03-15" };
+  await open(page, "search", { q, ...theWeek });
+  await see(page, "the chart uses [2h] in place of [1m]");
+  assert.deepEqual(JSON.parse(await download(page)), { labels: {}, time: "2026-03-12T10:00:00.000Z", value: 50 });
+  assert.match(await page.locator("path.dots").getAttribute("d"), /^M[^M]+$/);
+  await screenshot(page, "search-fitted");
+  await button(page, "Keep [1m]").click();
+  await see(page, "This chart skips time: its points are 2h apart, and [1m] covers only 0.833% of that.");
+  await see(page, "No event matches");
+  await screenshot(page, "search-skipping");
+  await button(page, "Use [2h]").click();
+  await see(page, "1 series");
+
+  // The window that is sent is shorter as text, and an error still points into what was typed.
+  await open(page, "search", { q: `${q.replace("1m", "1m30s")} + oops(1)`, ...theWeek });
+  assert.equal(await page.getByRole("alert").locator("mark").textContent(), "oops");
 });
