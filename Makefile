@@ -37,13 +37,13 @@ build: ## build bin/dunlin
 run: build ## run a three-node cluster on this machine, with sample events in it
 	$(BIN) dev --sample
 
-CONSOLE := internal/console/ui
+CONSOLE := internal/frontend/console/ui
 $(CONSOLE)/node_modules: $(CONSOLE)/package-lock.json
 	.ci/need npm
 	npm ci --prefix $(CONSOLE) --loglevel error --no-audit --no-fund --ignore-scripts
 	touch $@
 
-# The bundle goes into internal/console/static.
+# The bundle goes into internal/frontend/console/static.
 .PHONY: console console-lint console-test
 console: $(CONSOLE)/node_modules ## build the web console, which is committed; console-lint and console-test check it (need Node 20.19)
 	npm run --silent --prefix $(CONSOLE) build
@@ -112,16 +112,16 @@ audit: ## known vulnerabilities, by govulncheck and npm audit; fails without the
 	VULNDB='$(VULNDB)' bash scripts/audit.sh
 
 # The simulator is missing because it runs on one thread, and internal/test/e2e because its nodes are processes.
-CONCURRENT := ./admin ./antientropy/... ./batchlog ./bench ./bounds ./catalog ./certs ./client ./cmd/dunlin/... ./coordinator \
-  ./coordinator/pace ./cql ./cql/driver ./cql/exec ./cql/system ./hinted ./hlc ./httpapi/... ./internal/diagnose/copyguard \
-  ./internal/backup ./internal/backup/source ./internal/test/conformance ./internal/console ./internal/backup/datadir ./internal/backup/create \
-  ./internal/backup/archive ./internal/backup/objstore ./internal/backup/remote ./internal/panics ./node/internal/... ./internal/backup/restore ./storage/internal/runs/... ./internal/measure/sampling ./internal/test/sim/disk ./internal/test/sim/network \
-  ./internal/diagnose/diskwatch ./internal/diagnose/stalecheck ./internal/measure/headroom ./internal/measure/soak ./internal/measure/tablemetrics ./internal/measure/usage ./internal/conc/... ./login ./membership ./node ./rebalance/... ./replica/... \
-  ./internal/query ./internal/replication/members ./scrub ./storage ./storage/internal/pebblefs ./survey ./transport
+CONCURRENT := ./internal/frontend/admin ./antientropy/... ./hinted/batchlog ./internal/bench ./internal/process/bounds ./internal/cluster/catalog ./internal/cluster/certs ./client ./cmd/dunlin/... ./coordinator \
+  ./coordinator/pace ./internal/frontend/cql ./internal/frontend/cql/driver ./internal/frontend/cql/exec ./internal/frontend/cql/system ./hinted ./internal/process/hlc ./internal/frontend/httpapi/... ./internal/cluster/copyguard \
+  ./internal/backup ./internal/backup/source ./internal/test/conformance ./internal/frontend/console ./internal/backup/datadir ./internal/backup/create \
+  ./internal/backup/archive ./internal/backup/objstore ./internal/backup/remote ./internal/process/panics ./internal/backup/restore ./storage/internal/runs/... ./coordinator/sampling ./internal/test/sim/disk ./internal/test/sim/network \
+  ./internal/diagnose/diskwatch ./internal/bench/stalecheck ./internal/bench/headroom ./internal/bench/soak ./coordinator/tablemetrics ./internal/frontend/usage ./internal/process/conc ./internal/process/elastic ./internal/process/watchdog ./internal/process/workers ./internal/frontend/login ./internal/cluster/membership ./internal/node/... ./internal/cluster/rebalance/... ./internal/replica/... \
+  ./internal/query ./internal/peer/members ./internal/replica/scrub ./storage ./storage/internal/pebblefs ./internal/query/survey ./internal/peer/transport
 
 .PHONY: race race-core
 race: RACED = $(CONCURRENT)
-race-core: RACED = ./bounds ./hlc ./internal/conc/... ./membership ./transport
+race-core: RACED = ./internal/process/bounds ./internal/process/hlc ./internal/process/conc ./internal/process/elastic ./internal/process/watchdog ./internal/process/workers ./internal/cluster/membership ./internal/peer/transport
 race: ## the race detector, on packages and on whole nodes under load; race-core is the part for each commit
 race race-core:
 	$(GOTEST) -race -short -timeout 40m $(RACED)
@@ -130,7 +130,7 @@ race race-core:
 
 # CI gives a number of inputs: Go's fuzzer can report the end of its own time as a failure.
 .PHONY: fuzz
-fuzz: ## each fuzzer for FUZZ=20s or for FUZZ=2000x inputs: ONLY=regexp picks some, such as ONLY=^cql/
+fuzz: ## each fuzzer for FUZZ=20s or for FUZZ=2000x inputs: ONLY=regexp picks some, such as ONLY=/cql/
 	@targets=$$(git grep --untracked -o '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go' | sed 's|/[^/]*:func |/|' | grep -E '$(or $(ONLY),.)') || \
 	  { echo 'no fuzzer matches ONLY=$(ONLY)' >&2; exit 2; }; \
 	for f in $$targets; do \
@@ -340,7 +340,7 @@ bench: ## the packages' Go benchmarks: ONLY=regexp picks some; BENCHTIME=1x runs
 # The linker flags let a benchmark change the sizes of runs, and trust a single clock. The binary is otherwise that of "make build".
 .PHONY: bin/scale/dunlin
 bin/scale/dunlin:
-	$(GO) build -ldflags '$(LDFLAGS) -X github.com/dunlindb/dunlin/storage/internal/runs.overrideVariable=RUNS_CONFIG -X github.com/dunlindb/dunlin/node/internal/fitness.trustVariable=TRUST_CLOCK' -o bin/scale/dunlin ./cmd/dunlin
+	$(GO) build -ldflags '$(LDFLAGS) -X github.com/dunlindb/dunlin/storage/internal/runs.overrideVariable=RUNS_CONFIG -X github.com/dunlindb/dunlin/internal/node/fitness.trustVariable=TRUST_CLOCK' -o bin/scale/dunlin ./cmd/dunlin
 
 # Each target below runs a sub-command of this program. ARGS=-h lists that sub-command's flags.
 .PHONY: bin/benchmark

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dunlindb/dunlin/antientropy/message"
+	"github.com/dunlindb/dunlin/antientropy/internal/message"
+	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/test/kit"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // BenchmarkCleanRound compares the roots of all ranges of two nodes with several

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 )
 
 // ceilingWait is how long a session waits for the clock's ceiling to be raised, which is one

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 )
 
 func TestAcceptTimeWaitsAtTheCeiling(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/antientropy/purge"
+	"github.com/dunlindb/dunlin/antientropy/internal/purge"
 )
 
 // Config says how hard anti-entropy tries.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // This file finds the leaves that are to be hashed, in passes over all ranges.

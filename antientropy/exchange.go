@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/antientropy/message"
-	"github.com/dunlindb/dunlin/antientropy/order"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/antientropy/internal/message"
+	"github.com/dunlindb/dunlin/antientropy/internal/order"
+	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
 // keyBytes is about the least that a row takes. It turns Config.WholeBytes into a number of keys.

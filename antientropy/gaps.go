@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dunlindb/dunlin/antientropy/message"
+	"github.com/dunlindb/dunlin/antientropy/internal/message"
 	"github.com/dunlindb/dunlin/antientropy/tree"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
-	"github.com/dunlindb/dunlin/wire"
 )
 
 // What follows fills gaps, each of which lies in a leaf that this node and the peer hold.

@@ -10,14 +10,14 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/internal/replication/cas"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/cas"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/test/kit"
-	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
-	"github.com/dunlindb/dunlin/token"
 )
 
 // move is a partition whose range goes from one of three replicas to a node that joins.

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/antientropy/message"
+	"github.com/dunlindb/dunlin/antientropy/internal/message"
 	"github.com/dunlindb/dunlin/coordinator/pace"
+	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/test/kit"
-	"github.com/dunlindb/dunlin/record"
 )
 
 // fill writes rows of a size to the partition p.

@@ -5,9 +5,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/dunlindb/dunlin/antientropy/order"
+	"github.com/dunlindb/dunlin/antientropy/internal/order"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/wire"
 )
 
 // Intakes share sharedParts times Config.WholeBytes. When that is used up each may still keep smallBytes,

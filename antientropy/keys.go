@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"sort"
 
-	"github.com/dunlindb/dunlin/antientropy/message"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/antientropy/internal/message"
+	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
 // keys is a list of this node's keys of a part, up to and with through, or to the part's end

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/antientropy/message"
+	"github.com/dunlindb/dunlin/antientropy/internal/message"
+	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/test/kit"
-	"github.com/dunlindb/dunlin/record"
 )
 
 // TestRowsOutgrowMessages: a collection that no message can hold travels, and so do its neighbours.

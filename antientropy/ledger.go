@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/antientropy/overlap"
+	"github.com/dunlindb/dunlin/antientropy/internal/overlap"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // VerifiedBy reports whether a range of a placement was verified with a peer since its

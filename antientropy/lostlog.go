@@ -4,7 +4,7 @@ import (
 	"context"
 	"math"
 
-	"github.com/dunlindb/dunlin/antientropy/message"
+	"github.com/dunlindb/dunlin/antientropy/internal/message"
 	"github.com/dunlindb/dunlin/storage"
 )
 

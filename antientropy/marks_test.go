@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/antientropy/message"
+	"github.com/dunlindb/dunlin/antientropy/internal/message"
 	"github.com/dunlindb/dunlin/internal/test/kit"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 var marksRows = flag.Int("marks.rows", 20_000, "rows that each node of BenchmarkMarkRepair holds")

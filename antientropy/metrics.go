@@ -3,7 +3,7 @@ package antientropy
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/internal/measure/metric"
+	"github.com/dunlindb/dunlin/internal/process/metric"
 )
 
 // metrics are the package's counters.

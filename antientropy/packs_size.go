@@ -3,8 +3,8 @@ package antientropy
 import (
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 // A request for packs names where the previous page has ended, so a stream gets one page in each round

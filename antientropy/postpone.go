@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dunlindb/dunlin/antientropy/internal/message"
 	"github.com/dunlindb/dunlin/antientropy/internal/verify"
-	"github.com/dunlindb/dunlin/antientropy/message"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // A replica that cannot keep up misses writes, and gets them later as hints. Sessions would read all

@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dunlindb/dunlin/antientropy/internal/message"
 	"github.com/dunlindb/dunlin/antientropy/internal/verify"
-	"github.com/dunlindb/dunlin/antientropy/message"
-	"github.com/dunlindb/dunlin/internal/replication/tally"
-	"github.com/dunlindb/dunlin/replica"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/tally"
+	"github.com/dunlindb/dunlin/internal/replica"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // lagging is a replica that is behind when the test says so. It has no clock by which to tell.

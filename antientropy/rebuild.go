@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
-	"github.com/dunlindb/dunlin/token"
 )
 
 // Gaps are what is missing here, or cannot be read: *replica.Replica.

@@ -5,9 +5,9 @@ import (
 	"context"
 	"sync"
 
-	"github.com/dunlindb/dunlin/antientropy/message"
+	"github.com/dunlindb/dunlin/antientropy/internal/message"
 	"github.com/dunlindb/dunlin/antientropy/tree"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
 // A session reads a leaf on both sides if its hashes differ. If they differ only because the sums of

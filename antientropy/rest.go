@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/wire"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
 )
 
 // Where sums verify ranges, nothing waits for a hash but tombstone GC and the check of stored state.

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/antientropy/message"
-	"github.com/dunlindb/dunlin/antientropy/overlap"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/antientropy/internal/message"
+	"github.com/dunlindb/dunlin/antientropy/internal/overlap"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 // session makes a range equal here and at a peer, both ways.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/antientropy/message"
-	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/antientropy/internal/message"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 

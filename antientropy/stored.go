@@ -1,9 +1,9 @@
 package antientropy
 
 import (
-	"github.com/dunlindb/dunlin/antientropy/purge"
+	"github.com/dunlindb/dunlin/antientropy/internal/purge"
+	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
-	"github.com/dunlindb/dunlin/token"
 )
 
 // StoredHorizons reads the GC horizon of each range in a node's meta store, in Unix seconds.

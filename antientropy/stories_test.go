@@ -13,8 +13,8 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
+	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/test/kit"
-	"github.com/dunlindb/dunlin/record"
 )
 
 // TestStories runs testdata/sessions: what two nodes say to each other until a range is equal.

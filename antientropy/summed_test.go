@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/test/kit"
-	"github.com/dunlindb/dunlin/record"
 )
 
 const sealedRows = 150

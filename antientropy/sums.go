@@ -7,14 +7,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dunlindb/dunlin/antientropy/internal/message"
+	"github.com/dunlindb/dunlin/antientropy/internal/overlap"
 	"github.com/dunlindb/dunlin/antientropy/internal/verify"
-	"github.com/dunlindb/dunlin/antientropy/message"
-	"github.com/dunlindb/dunlin/antientropy/overlap"
-	"github.com/dunlindb/dunlin/internal/replication/tally"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/tally"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // Tallies is what the replica knows of the rows that it has applied: *replica.Replica.

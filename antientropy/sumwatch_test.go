@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/dunlindb/dunlin/antientropy/tree"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
 // sumWatch remembers which rows each hash by sums stands for. Such a hash counts an overwritten row

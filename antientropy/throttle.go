@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 // throttle is the one thing that holds this package's work back: each piece says how many

@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dunlindb/dunlin/client/nodehttp"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 // Config is how a Client behaves. Only Nodes is required: other fields that are zero take the

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/diagnose/oldtext"
+	"github.com/dunlindb/dunlin/internal/input/oldtext"
 )
 
 // Condition makes a write depend on the current version of a value or a stream. Set either Match

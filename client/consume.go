@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/dunlindb/dunlin/internal/conc"
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+	"github.com/dunlindb/dunlin/client/groupsync"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 // Batch is events of one part of a consumer group, in the tail's order: at least one, and up to

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/conc"
-	"github.com/dunlindb/dunlin/internal/consumers/batching"
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+	"github.com/dunlindb/dunlin/client/groupsync"
+	"github.com/dunlindb/dunlin/client/internal/batching"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/dunlindb/dunlin/internal/conc"
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+	"github.com/dunlindb/dunlin/client/groupsync"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 // This file lets a reader wait for a sync. The reader's goroutine calls commitNow, and the goroutine of

@@ -3,8 +3,8 @@ package client
 import (
 	"fmt"
 
-	"github.com/dunlindb/dunlin/internal/conc"
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+	"github.com/dunlindb/dunlin/client/groupsync"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 // This file is the worker's share in finding an event that kills its worker. The node counts the crashes:

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+	"github.com/dunlindb/dunlin/client/groupsync"
 )
 
 // A dead letter must be stored once, whenever the worker crashes. So each attempt must give it the same

@@ -14,8 +14,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/dunlindb/dunlin/client/groupsync"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
 )
 
 var withDeadLetters = ConsumeOptions{Attempts: 2, DeadLetter: "failed"}

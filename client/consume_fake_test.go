@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+	"github.com/dunlindb/dunlin/client/groupsync"
 )
 
 // fakeGroup stands for a cluster of release 0.5 with one group "g". All its parts have the same events,

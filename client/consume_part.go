@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/conc"
-	"github.com/dunlindb/dunlin/internal/consumers/batching"
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+	"github.com/dunlindb/dunlin/client/groupsync"
+	"github.com/dunlindb/dunlin/client/internal/batching"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 var (

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dunlindb/dunlin/client/groupsync"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
 )
 
 // This file has the form of a dead letter, which workers and replays share.

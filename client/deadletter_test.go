@@ -3,7 +3,7 @@ package client
 import (
 	"testing"
 
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
+	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/internal/test/vectors"
 )
 

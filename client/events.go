@@ -10,8 +10,8 @@ import (
 	"net/url"
 	"strconv"
 
+	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // Event is one event. ID and Time are set by the client if they are not given.

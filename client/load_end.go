@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 // This file decides when a load gives up the lines that it has taken from its source.

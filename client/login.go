@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/nodehttp"
+	"github.com/dunlindb/dunlin/client/nodehttp"
 )
 
 // Login is what a client needs for a protected cluster. The zero value does for an open one.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/nodehttp"
+	"github.com/dunlindb/dunlin/client/nodehttp"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 // OfflineTables lists what can be undropped, and the tables that restores fill.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/nodehttp"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client/nodehttp"
 )
 
 // newProblem reads the answer of a failed request.

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/dunlindb/dunlin/internal/format/jsontext"
-	"github.com/dunlindb/dunlin/internal/query/labelset"
+	"github.com/dunlindb/dunlin/internal/format/labelset"
 )
 
 // Pushed is an event as a sender has pushed it to Loki's API.

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client/groupsync"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // A replay deletes nothing. After each letter it appends a replay record to the dead-letter stream, and

@@ -13,8 +13,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/conc"
-	"github.com/dunlindb/dunlin/internal/nodehttp"
+	"github.com/dunlindb/dunlin/client/nodehttp"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 // answerMax bounds an answer: a page ends at 4 MiB, a value at what the

@@ -3,11 +3,11 @@ package client
 import (
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
+	"github.com/dunlindb/dunlin/client/apitypes"
 )
 
 // This file names what the client shares with nodes. For the fields and methods of each, see
-// "go doc github.com/dunlindb/dunlin/internal/nodehttp/apitypes".
+// "go doc github.com/dunlindb/dunlin/client/apitypes".
 
 // The requests and responses of the HTTP port and the admin port.
 type (

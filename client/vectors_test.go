@@ -14,12 +14,12 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/dunlindb/dunlin/client/groupsync"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
 	"github.com/dunlindb/dunlin/internal/test/vectors"
 )
 
-// The vectors of batch sizes run in internal/consumers/batching.
+// The vectors of batch sizes run in client/internal/batching.
 
 func TestIDVectors(t *testing.T) {
 	vectors.Run(t, "../sdk/vectors/ids.json", map[string]vectors.Kind{

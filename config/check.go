@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/measure/machine"
+	"github.com/dunlindb/dunlin/internal/process/machine"
 )
 
 // Check looks at what a valid configuration names on this machine. It changes nothing and takes

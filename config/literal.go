@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/internal/input/literal"
-	"github.com/dunlindb/dunlin/node"
+	"github.com/dunlindb/dunlin/internal/node"
 )
 
 // keptByNode has the settings with which a node that has data still starts, and the way to correct

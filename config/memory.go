@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/measure/machine"
+	"github.com/dunlindb/dunlin/internal/process/machine"
 )
 
 // autoBudget is the value of memory.budget that follows the machine. It is the default.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/measure/machine"
+	"github.com/dunlindb/dunlin/internal/process/machine"
 )
 
 func TestMemoryIsBytesOrAShare(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/dunlindb/dunlin/internal/measure/machine"
+	"github.com/dunlindb/dunlin/internal/process/machine"
 )
 
 const secretToken = "a-token-that-nobody-may-see-0123"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/measure/machine"
+	"github.com/dunlindb/dunlin/internal/process/machine"
 )
 
 // kind says how a setting's text is read and how its flag looks.

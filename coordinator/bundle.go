@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/wire"
 )
 
 // bundle is the groups of a delivery that go to one node as one request, and the sink of its verdict.

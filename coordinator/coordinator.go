@@ -14,17 +14,17 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/dunlindb/dunlin/coordinator/pace"
-	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/internal/conc/watchdog"
-	"github.com/dunlindb/dunlin/internal/conc/workers"
-	"github.com/dunlindb/dunlin/internal/measure/sampling"
-	"github.com/dunlindb/dunlin/internal/measure/tablemetrics"
-	"github.com/dunlindb/dunlin/internal/panics"
-	"github.com/dunlindb/dunlin/internal/query/round"
-	"github.com/dunlindb/dunlin/internal/replication/cas"
+	"github.com/dunlindb/dunlin/coordinator/sampling"
+	"github.com/dunlindb/dunlin/coordinator/tablemetrics"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/cas"
+	"github.com/dunlindb/dunlin/internal/peer/round"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/process/watchdog"
+	"github.com/dunlindb/dunlin/internal/process/workers"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/wire"
 )
 
 // Peers carries requests to replicas, this node included: *transport.Transport.

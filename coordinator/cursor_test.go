@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 func TestCursorRoundTrip(t *testing.T) {

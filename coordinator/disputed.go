@@ -7,9 +7,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/dunlindb/dunlin/internal/panics"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // settleShare is which part of Config.Reads all tails together may add by reading several disputed

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/internal/fanout"
-	"github.com/dunlindb/dunlin/internal/conc/watchdog"
-	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/process/watchdog"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/token"
-	"github.com/dunlindb/dunlin/wire"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // driver does the I/O of a fanout.Machine, with requests of type Q and responses of type A. It owns

@@ -10,11 +10,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
-	"github.com/dunlindb/dunlin/wire"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // emptyPeers have no rows, and otherwise behave as the cluster's nodes do.

@@ -5,10 +5,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/token"
-	"github.com/dunlindb/dunlin/wire"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // group is a mutation batch in flight: rows of one table and replica set. It is the callback for its

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 func TestHigherLimitsWaitForTheFeatureLevel(t *testing.T) {

@@ -8,11 +8,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/coordinator/pace"
-	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/internal/measure/metric"
-	"github.com/dunlindb/dunlin/internal/measure/tablemetrics"
-	"github.com/dunlindb/dunlin/wire"
+	"github.com/dunlindb/dunlin/coordinator/tablemetrics"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/process/metric"
 )
 
 // op is an operation in metrics.

@@ -8,13 +8,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/internal/replication/cas"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/peer/cas"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/test/kit"
-	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/token"
-	"github.com/dunlindb/dunlin/wire"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // Each test here is the shortest schedule that needs one rule of the protocol. scripts/planted.sh

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/internal/fanout"
-	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/query/round"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/peer/round"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // marksHedgeDelay is short, since a report reads nothing, and all lanes of a query wait for it.

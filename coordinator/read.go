@@ -4,13 +4,13 @@ import (
 	"context"
 	"time"
 
-	"github.com/dunlindb/dunlin/coordinator/page"
-	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/internal/conc/watchdog"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/coordinator/internal/page"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/process/watchdog"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 // ReadOptions are the client's options of a read.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/wire"
 )
 
 // repairPatience is how long a first attempt waits for a small repair before it looks for other

@@ -5,10 +5,10 @@ import (
 	"math"
 	"time"
 
-	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
-	"github.com/dunlindb/dunlin/wire"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // An ordered write wins against every write that one of its acknowledging replicas had acknowledged before,

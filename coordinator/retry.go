@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 )
 
 // staleGroups are groups of a write that another try may store: a newer catalog may decide

@@ -4,9 +4,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/internal/measure/sampling"
-	"github.com/dunlindb/dunlin/wire"
+	"github.com/dunlindb/dunlin/coordinator/sampling"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
 )
 
 // samplers pick the requests that Env.Samples is told about.

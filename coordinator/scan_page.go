@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/sieve"
-	"github.com/dunlindb/dunlin/wire"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/peer/sieve"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
 )
 
 // scanPage puts filtered parts together, in order, until it is full.

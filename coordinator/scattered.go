@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 // A write is scattered if its rows go to many nodes. Each of them pays a request and a sync for a

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/coordinator/page"
-	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/internal/replication/cas"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/coordinator/internal/page"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/peer/cas"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/wire"
 )
 
 // snapshotPages is how many pages of rows an attempt may hold.

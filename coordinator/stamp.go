@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 )
 
 // stamp returns the timestamp of a write, and its ingest time, which a client cannot choose.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 )
 
 // A client drops a token that is called invalid, and with it the order of its writes.

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/replication/bulk"
+	"github.com/dunlindb/dunlin/internal/model/bulk"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/wire"
 )
 
 // windowBytes is how much of one bulk write a node may have unacknowledged. A replica's write

@@ -10,9 +10,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/storage"
-	"github.com/dunlindb/dunlin/wire"
 )
 
 // damageHints flips a bit in the middle of the hint store's tables.

@@ -3,7 +3,7 @@ package hinted
 import (
 	"time"
 
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // drop is a segment that is to go, and why.

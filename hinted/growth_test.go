@@ -6,10 +6,10 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/test/growth"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/wire"
 )
 
 // BenchmarkGrowthHints keeps n hints for a dead target, and replays them when it is back.

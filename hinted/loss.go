@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
+	"github.com/dunlindb/dunlin/internal/process/diskfault"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/storage"
 )

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/storage"
-	"github.com/dunlindb/dunlin/wire"
 )
 
 // find rebuilds the queues: of each it reads the first segment, of which replay may

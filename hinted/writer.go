@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/storage"
-	"github.com/dunlindb/dunlin/wire"
 )
 
 // writer moves hints from the buffer to the store. It belongs to one goroutine.

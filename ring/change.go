@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // States of members that are not Normal.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // TestANewDatacenterIsFilled: nodes that came to a datacenter without replicas own nothing.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 func across(factors map[string]int) Placement {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/buraksezer/consistent"
 
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // named is a member as the library sees it: its UUID and never its address,

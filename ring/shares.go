@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // shares is how many replicas each member should hold under a placement, all

@@ -3,7 +3,7 @@ package ring
 import (
 	"slices"
 
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // Transfer is a range that changes its replicas, by member.

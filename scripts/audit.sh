@@ -6,7 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 govulncheck=golang.org/x/vuln/cmd/govulncheck@v1.10.0
-console=internal/console/ui
+console=internal/frontend/console/ui
 
 verdicts=()
 

@@ -3,8 +3,8 @@ package storage
 import (
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/measure/metric"
-	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/process/metric"
+	"github.com/dunlindb/dunlin/internal/process/panics"
 )
 
 // Some things on the Go heap grow with the store: Pebble's records of table files, and the replica's

@@ -8,9 +8,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
-	"github.com/dunlindb/dunlin/token"
 )
 
 // ChangesRequest asks for the rows of a table that have a place (record.PlaceColumn) after one

@@ -12,9 +12,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
-	"github.com/dunlindb/dunlin/types"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/types"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // changesSince reads a slice whole, some rows at a time: key and last place of each.

@@ -1,7 +1,7 @@
 package storage
 
 import (
-	"github.com/dunlindb/dunlin/internal/conc/elastic"
+	"github.com/dunlindb/dunlin/internal/process/elastic"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
+	"github.com/dunlindb/dunlin/internal/process/diskfault"
 )
 
 const (

@@ -1,6 +1,6 @@
 package storage
 
-import "github.com/dunlindb/dunlin/record"
+import "github.com/dunlindb/dunlin/internal/model/record"
 
 // tableSpan is all keys of a table.
 func tableSpan(table uint32) Span {

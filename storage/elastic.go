@@ -5,7 +5,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/conc/elastic"
+	"github.com/dunlindb/dunlin/internal/process/elastic"
 )
 
 // This file makes the engine's long work give way to requests (ADR 78).

@@ -5,8 +5,8 @@ import (
 	"sort"
 	"time"
 
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // Stage is how far a gap is from being whole again; the smallest is the nearest.

@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/measure/metric"
-	"github.com/dunlindb/dunlin/internal/panics"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/process/metric"
+	"github.com/dunlindb/dunlin/internal/process/panics"
 )
 
 // cachedRangesMin is the number of range tombstones from which a head is cached.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/test/crashfs"
-	"github.com/dunlindb/dunlin/record"
 )
 
 // uncounted is an Item that counts one byte in its queue, whatever it writes.

@@ -7,7 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
+	"github.com/dunlindb/dunlin/internal/process/diskfault"
 )
 
 // listener counts and logs what Pebble reports; it is called from Pebble's

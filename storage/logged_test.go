@@ -24,12 +24,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/imitate"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage/internal/pebblefs"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
-	"github.com/dunlindb/dunlin/token"
 )
 
 // So many rows of fillLogged are in an evicted generation, and in all.

@@ -6,8 +6,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // Lookup gives visit the row and the record.Head.ShadowAt of each key, all of one moment, until visit

@@ -7,8 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/internal/measure/metric"
-	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/process/metric"
+	"github.com/dunlindb/dunlin/internal/process/panics"
 )
 
 // metrics are the package's own counters, and a collector of Pebble's.

@@ -7,7 +7,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 

@@ -12,10 +12,10 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"pgregory.net/rapid"
 
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
-	"github.com/dunlindb/dunlin/types"
-	"github.com/dunlindb/dunlin/wire"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/types"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // model is what storage should hold: fragments merged in memory, and found by

@@ -10,9 +10,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/conc"
-	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
-	"github.com/dunlindb/dunlin/internal/measure/metric"
+	"github.com/dunlindb/dunlin/internal/process/conc"
+	"github.com/dunlindb/dunlin/internal/process/diskfault"
+	"github.com/dunlindb/dunlin/internal/process/metric"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 

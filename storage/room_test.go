@@ -9,7 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
 // describedVolume has one file of a given size in each store.

@@ -9,8 +9,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // ScanRequest says which partitions of a table are walked.

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 func TestRangesOfGaps(t *testing.T) {

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/measure/eventgen"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
-	"github.com/dunlindb/dunlin/types"
+	"github.com/dunlindb/dunlin/internal/bench/eventgen"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/types"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 var (

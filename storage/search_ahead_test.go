@@ -13,9 +13,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
-	"github.com/dunlindb/dunlin/token"
 )
 
 const scatteredEvents, scatteredStreams = 6000, 1500

@@ -6,9 +6,9 @@ import (
 	"math"
 
 	"github.com/dunlindb/dunlin/internal/format/columns"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/types"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
-	"github.com/dunlindb/dunlin/types"
 )
 
 // This file is how a search drives a runs.ColumnScan, which has the rules. The search visits the rows that

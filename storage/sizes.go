@@ -6,7 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/dunlindb/dunlin/internal/measure/filespace"
+	"github.com/dunlindb/dunlin/internal/process/filespace"
 )
 
 // This file derives the sizes of the stores from memory, cores and disk space.

@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
-	"github.com/dunlindb/dunlin/token"
 )
 
 // SliceRequest asks for rows of one partition. Start (inclusive) and End

@@ -3,7 +3,7 @@ package storage
 import (
 	"slices"
 
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
 // head reads the partition's head: into the slice, or into s.state.runs if it has range

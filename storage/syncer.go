@@ -3,7 +3,7 @@ package storage
 import (
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 // syncer bounds what a crash can lose of writes that nobody waits for, such as the log's with periodic

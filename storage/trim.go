@@ -1,6 +1,6 @@
 package storage
 
-import "github.com/dunlindb/dunlin/record"
+import "github.com/dunlindb/dunlin/internal/model/record"
 
 // trimmer leaves the cells of dropped columns out of what is read, so that replicas answer the
 // same before and after they have purged them.

@@ -3,8 +3,8 @@ package storage
 import (
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/panics"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/process/panics"
 )
 
 // unflushed estimates the bytes that each table has in memtables. Pebble's own estimates see

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
 // WalkRequest says what of a leaf is walked, and how its keys are seen.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/test/remains"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
-	"github.com/dunlindb/dunlin/token"
 )
 
 // decodedFinds looks for markers in the files of rows, also within compressed blocks.

@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cmd/dunlin/dev"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/dev"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/portprobe"
 	"github.com/dunlindb/dunlin/internal/input/literal"
 )

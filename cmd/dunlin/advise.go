@@ -15,11 +15,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cmd/dunlin/shell"
-	"github.com/dunlindb/dunlin/internal/diagnose/stalecheck"
+	"github.com/dunlindb/dunlin/client/nodehttp"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/shell"
+	"github.com/dunlindb/dunlin/internal/bench/stalecheck"
 	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 // adviseFlags are the flags of "dunlin advise".

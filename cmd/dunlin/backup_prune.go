@@ -13,7 +13,7 @@ import (
 
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/archivecmd"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 	"github.com/dunlindb/dunlin/internal/backup"
 )
 

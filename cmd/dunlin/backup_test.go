@@ -9,7 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // storeEmptyBackup stores a backup of tables without rows, and returns its id.

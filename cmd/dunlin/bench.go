@@ -10,10 +10,10 @@ import (
 	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
 
-	"github.com/dunlindb/dunlin/bench"
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/internal/measure/headroom"
+	"github.com/dunlindb/dunlin/internal/bench"
+	"github.com/dunlindb/dunlin/internal/bench/headroom"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
 )
 
 const benchHelp = `Generate load and measure what clients see. "write" appends events, "read" reads the

@@ -19,8 +19,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/client/nodehttp"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/portprobe"
-	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 // httpFlag is --node and --http: which nodes a command talks to.

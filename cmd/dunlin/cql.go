@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/dunlindb/dunlin/cmd/dunlin/shell"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/shell"
 	"github.com/dunlindb/dunlin/internal/input/textfile"
 )
 

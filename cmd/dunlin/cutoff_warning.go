@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 )
 
 // cutoffProbeTimeout is the longest that a busy or damaged cluster delays a read for the sake of its warning.

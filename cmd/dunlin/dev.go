@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dunlindb/dunlin/cmd/dunlin/dev"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
-	"github.com/dunlindb/dunlin/node"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/dev"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
+	"github.com/dunlindb/dunlin/internal/node"
 )
 
 const devHelp = `Run a cluster of child processes on this machine. On Linux each node has its own

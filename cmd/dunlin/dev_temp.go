@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/dunlindb/dunlin/cmd/dunlin/dev"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/dev"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/tempnode"
 	"github.com/dunlindb/dunlin/config"
 )

@@ -12,10 +12,10 @@ import (
 	"os"
 	"strings"
 
-	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 // ask puts a question to the node of the flags. If that runs release 0.2, it tries the other

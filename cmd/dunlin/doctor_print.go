@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 )
 
 // findingIndent is the width of the column with the severity.

@@ -15,7 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/eventerase"
-	"github.com/dunlindb/dunlin/internal/query/labelset"
+	"github.com/dunlindb/dunlin/internal/format/labelset"
 )
 
 const eventEraseHelp = `Delete the events that a LogQL log query finds, such as lines with a leaked password.

@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/diagnose/oldtext"
+	"github.com/dunlindb/dunlin/internal/input/oldtext"
 )
 
 const (

@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
-	"github.com/dunlindb/dunlin/internal/conc"
-	"github.com/dunlindb/dunlin/internal/nodehttp"
+	"github.com/dunlindb/dunlin/client/nodehttp"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 func newHintsCommand() *cobra.Command {

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cmd/dunlin/moves"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/moves"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 func newNodeCommand() *cobra.Command {

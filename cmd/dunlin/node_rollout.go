@@ -10,7 +10,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/rollout"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 )
 
 const rolloutAdvice = `Repair these pods or wait for them, and try again. If the upgrade is their repair, run it with

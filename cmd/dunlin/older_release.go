@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/diagnose/oldtext"
+	"github.com/dunlindb/dunlin/internal/input/oldtext"
 )
 
 // restatedError replaces the message of an error, and keeps the node's response for -o json.

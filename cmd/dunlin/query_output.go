@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/batchsink"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/queryprint"
-	"github.com/dunlindb/dunlin/internal/query/logql/causes"
+	"github.com/dunlindb/dunlin/internal/logql/causes"
 )
 
 // matchPrinter prints the matches of a log query, and counts those that a stage could not process.

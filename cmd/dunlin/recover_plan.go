@@ -8,8 +8,8 @@ import (
 	"net/http"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 const recoveryOnOlderRelease = `WARNING: this node runs an older release. It cannot count the token ranges without a surviving

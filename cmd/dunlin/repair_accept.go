@@ -7,11 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/client/nodehttp"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
-	"github.com/dunlindb/dunlin/internal/nodehttp"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 const lossWarning = `The rows in the damaged blocks are dropped for good. Rows that those blocks had deleted

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/client/nodehttp"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/repairnow"
-	"github.com/dunlindb/dunlin/internal/nodehttp"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 type repairNow struct {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/eventfile"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 )
 
 // sampleEvents are a morning in a small harbour.

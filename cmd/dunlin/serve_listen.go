@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 // listenPatience outlasts the caches of cluster DNS, and still lets a misspelled name fail.

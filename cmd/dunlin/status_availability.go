@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/dunlindb/dunlin/admin"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 // printMembers prints a table of members with a DATACENTER column before the ZONE column. That column

@@ -6,8 +6,8 @@ import (
 	"io"
 	"slices"
 
-	"github.com/dunlindb/dunlin/admin"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 // notReported fills the cells of a member that is down, or runs release 0.2.

@@ -11,7 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/archivecmd"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 )
 
 func newStreamRetention() *cobra.Command {

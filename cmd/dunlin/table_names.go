@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cmd/dunlin/moves"
+	"github.com/dunlindb/dunlin/client/nodehttp"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/moves"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 	"github.com/dunlindb/dunlin/internal/input/cqlname"
-	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 // resolveName returns the catalog's spelling of a table or keyspace that was typed. Only a name

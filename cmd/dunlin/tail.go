@@ -17,7 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/batchsink"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/cursorfile"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/queryprint"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/input/literal"
 )

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 // TestAliases: both names send the same request.

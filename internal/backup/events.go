@@ -9,7 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/backup/coverage"
 	"github.com/dunlindb/dunlin/internal/backup/expiry"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // EventsTable is the table that an archive keeps.

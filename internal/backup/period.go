@@ -12,7 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // A location remembers for how long it keeps events, in a folder such as 00000000T000001Z-5f3a9c1e.

@@ -12,7 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/expiry"
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // PrunedEvents is what Prune has done, or would do, in an archive.

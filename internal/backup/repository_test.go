@@ -17,7 +17,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 const day = 24 * time.Hour

@@ -42,6 +42,6 @@
 //
 // To change a meaning, raise the version in package synopsis, and add a directory for that version.
 // A reader takes an unknown version for a missing synopsis, so a rollback is correct but slow: write
-// the new version only from a new feature level on (schema/features.go). The new reader either reads
+// the new version only from a new feature level on (internal/model/schema/features.go). The new reader either reads
 // an older version with its old meaning, or takes it for missing.
 package format

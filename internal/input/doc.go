@@ -9,7 +9,7 @@
 //
 // Package textfile decompresses and decodes, with the help of package charset. Package loosejson
 // cuts JSON into records and repairs their values. cmd/dunlin/internal/eventfile drives this path
-// for files, and httpapi/ingest for requests.
+// for files, and internal/frontend/httpapi/ingest for requests.
 //
 // Flags, settings and query parameters go to package timeparse if they are times, and to package
 // units if they are sizes, durations or percentages. Package literal checks the names of files,

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/query/logql"
-	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/internal/logql"
+	"github.com/dunlindb/dunlin/internal/peer/round"
 )
 
 // An alert on an absence must not fire because a replica has missed the event, or does not answer.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/coordinator"
-	"github.com/dunlindb/dunlin/internal/query/labelset"
-	"github.com/dunlindb/dunlin/internal/query/namefilter"
+	"github.com/dunlindb/dunlin/internal/format/labelset"
+	"github.com/dunlindb/dunlin/internal/peer/namefilter"
 )
 
 // absentPagesMax limits the listing of absentLabels to about a million names.

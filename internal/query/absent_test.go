@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/query/labelset"
-	"github.com/dunlindb/dunlin/replica"
+	"github.com/dunlindb/dunlin/internal/format/labelset"
+	"github.com/dunlindb/dunlin/internal/replica"
 )
 
 // A line has the sought value only in its stream's name. That name is the last of too many for a query

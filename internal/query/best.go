@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/internal/peer/round"
 )
 
 // best is the sink of a log query. It keeps the matches that come first in the page's order.

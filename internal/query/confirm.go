@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/query/logql"
-	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/internal/logql"
+	"github.com/dunlindb/dunlin/internal/peer/round"
 )
 
 const (

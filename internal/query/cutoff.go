@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/query/labelset"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/format/labelset"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // rulesNamedMax keeps a warning within a header.

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/logql"
 )
 
 // This file has the journal's lines and questions. Like plain_test.go, it shares no code with package logql.

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/rows"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // journal is a workload like real logs, and its model. Most events are written once and on time, so

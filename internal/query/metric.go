@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/dunlindb/dunlin/internal/query/logql"
-	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/internal/logql"
+	"github.com/dunlindb/dunlin/internal/peer/round"
 )
 
 // Metric returns the series of a metric query on a valid grid.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/query/round"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/peer/round"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // A page of the newest events is sought in slices of time, from the end of the span backward. A full

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/peer/round"
 )
 
 func TestSlicesCoverTheirSpanOnce(t *testing.T) {

@@ -3,7 +3,7 @@ package query
 import (
 	"context"
 
-	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/internal/peer/round"
 )
 
 // This file serves a search that finds its matches without replicas, as that of an archive does.

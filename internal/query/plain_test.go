@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/logql"
 )
 
 // This file is the model's evaluator. It shares no code with package logql.

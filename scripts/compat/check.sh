@@ -38,16 +38,20 @@ check_api() { "$out/api" "$1" "$root" "${stable_packages[@]}"; }
 
 # The tests with the build tag "surface" list what their package offers. They have to be inside
 # it to see hidden flags and tables of routes, so a release that lacks them borrows this tree's.
-surface_packages=(./cmd/dunlin ./config ./node ./httpapi ./admin ./internal/console)
+surface_packages=(./cmd/dunlin ./config ./internal/node ./internal/frontend/httpapi ./internal/frontend/admin ./internal/frontend/console)
 
 # list_surface DIR prints one line for each thing that the tree in DIR offers.
 list_surface() (
   cd "$1"
   present=()
   for package in "${surface_packages[@]}"; do
-    [[ -d $package ]] || continue # it is newer than the release
-    present+=("$package")
-    [[ -e $package/surface_test.go ]] || cp "$root/$package/surface_test.go" "$package/"
+    # Releases up to 0.7 have these packages at the root, and the console in internal/.
+    for place in "$package" "./${package##*/}" "./internal/${package##*/}"; do
+      [[ -d $place ]] || continue
+      present+=("$place")
+      [[ -e $place/surface_test.go ]] || cp "$root/$package/surface_test.go" "$place/"
+      break
+    done
   done
   if ! listed=$(go test -tags surface -vet=off -count=1 -v -run '^TestListSurface$' "${present[@]}" 2>&1); then
     echo "$listed" | grep -v '^surface: ' >&2
@@ -82,8 +86,10 @@ check_surface() {
 }
 
 # A node deletes nothing by retention in the first five minutes after each start. With this flag,
-# the variable TRUST_CLOCK ends that wait. The linker ignores the flag in a release without the wait.
-linker_flags='-X github.com/dunlindb/dunlin/node/internal/fitness.trustVariable=TRUST_CLOCK'
+# the variable TRUST_CLOCK ends that wait. The linker ignores a path that a tree lacks, and the
+# second path is that of releases up to 0.7.
+linker_flags='-X github.com/dunlindb/dunlin/internal/node/fitness.trustVariable=TRUST_CLOCK'
+linker_flags+=' -X github.com/dunlindb/dunlin/node/internal/fitness.trustVariable=TRUST_CLOCK'
 
 # check_upgrade DIR ADDRESS needs the binaries and the clients that prepare_upgrade builds.
 check_upgrade() {

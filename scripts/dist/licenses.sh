@@ -94,7 +94,7 @@ echo 'The modules are unchanged, and "go mod download -json PATH@VERSION" fetche
 go_license
 ((!cgo)) || c_libraries
 section "The web console's libraries"
-cat internal/console/static/licenses.txt
+cat internal/frontend/console/static/licenses.txt
 section "Mozilla's root certificates and the Public Suffix List"
 echo "The modules golang.org/x/crypto/x509roots/fallback and golang.org/x/net contain this data, which is"
 echo "under the Mozilla Public License, version 2.0: https://mozilla.org/MPL/2.0/."

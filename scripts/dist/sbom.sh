@@ -12,7 +12,7 @@ trap 'rm -rf "$root"' EXIT
 cp "$from/dunlin" "$root"
 
 # syft cannot see the console's bundle or a static C library inside a binary, so it gets their records.
-install -D -t "$root/console" internal/console/ui/package-lock.json
+install -D -t "$root/console" internal/frontend/console/ui/package-lock.json
 libc=$(sed -n 's/^This copy is from the package \([^ ]*\) .*/\1/p' "$from/THIRD_PARTY_LICENSES")
 if [[ -n $libc ]]; then
   install -D /etc/os-release "$root/etc/os-release"

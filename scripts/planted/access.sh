@@ -3,36 +3,36 @@
 
 plant 'users: one that is dropped stays in the policy' \
   --test ./internal/test/sim TestUsersUnderPartitions \
-  --edit catalog/decided.go 's/has.UsersHash() == e.UsersHash()/len(has.Doc.Users) >= len(e.Doc.Users)/'
+  --edit internal/cluster/catalog/decided.go 's/has.UsersHash() == e.UsersHash()/len(has.Doc.Users) >= len(e.Doc.Users)/'
 
 plant 'console: an open cluster serves data to other machines' \
-  --test ./internal/console TestAnOpenClusterServesDataOnlyToItsOwnMachine \
-  --edit internal/console/access.go 's/ || isLocal(r) {/ || true {/'
+  --test ./internal/frontend/console TestAnOpenClusterServesDataOnlyToItsOwnMachine \
+  --edit internal/frontend/console/access.go 's/ || isLocal(r) {/ || true {/'
 
 plant 'console: CQL skips the origin check' \
-  --test ./internal/console TestCQLChecksOriginAndLogin \
-  --edit internal/console/cql.go 's/if !c.guard(w, r) {/if false {/'
+  --test ./internal/frontend/console TestCQLChecksOriginAndLogin \
+  --edit internal/frontend/console/cql.go 's/if !c.guard(w, r) {/if false {/'
 
 plant 'ticket: it outlasts its password' \
-  --test ./internal/console TestATicketEnds \
-  --edit login/ticket.go 's/mac.Write(password\[:\])/mac.Write(password[:0])/'
+  --test ./internal/frontend/console TestATicketEnds \
+  --edit internal/frontend/login/ticket.go 's/mac.Write(password\[:\])/mac.Write(password[:0])/'
 
 plant 'ticket: a connection remembers it' \
-  --test ./internal/console TestATicketEnds \
-  --edit login/http.go 's/ && !c.byTicket//'
+  --test ./internal/frontend/console TestATicketEnds \
+  --edit internal/frontend/login/http.go 's/ && !c.byTicket//'
 
 plant 'append: a bulk line replaces a stored event' \
-  --test ./httpapi TestAppendPermissionChangesNoEvent \
-  --edit httpapi/ingest/batch.go 's/ && b.request.Restricted(stream)/ \&\& false/'
+  --test ./internal/frontend/httpapi TestAppendPermissionChangesNoEvent \
+  --edit internal/frontend/httpapi/ingest/batch.go 's/ && b.request.Restricted(stream)/ \&\& false/'
 
 plant 'append: a tail delivers a version that has had no effect' \
   --test ./storage TestChangesShowTheEarliestVersion \
   --edit storage/changes.go 's/ || row.HasVersions()$//'
 
 plant 'append: a second round leaves its first round in force' \
-  --test ./record TestRestrictedVersionsMergeInAnyOrder \
-  --edit record/restricted.go 's/withdrawn = append(withdrawn, v.killed())/withdrawn = append(withdrawn, v)/'
+  --test ./internal/model/record TestRestrictedVersionsMergeInAnyOrder \
+  --edit internal/model/record/restricted.go 's/withdrawn = append(withdrawn, v.killed())/withdrawn = append(withdrawn, v)/'
 
 plant 'append: an open batch backdates a line' \
-  --test ./httpapi TestOpenBatchDoesNotBackdateALine \
-  --edit httpapi/ingest/batch.go 's/if b.maker.Restricted && time.Since/if false \&\& time.Since/'
+  --test ./internal/frontend/httpapi TestOpenBatchDoesNotBackdateALine \
+  --edit internal/frontend/httpapi/ingest/batch.go 's/if b.maker.Restricted && time.Since/if false \&\& time.Since/'

@@ -35,15 +35,15 @@ plant 'sums: a salvage keeps the sums of lost rows' \
 
 plant 'sums: any two are equal' \
   --test ./internal/test/sim TestSteadyWritesHideNothing \
-  --edit internal/replication/tally/pair.go 's/if !p.knows(s.offset()) {/if false {/'
+  --edit internal/peer/tally/pair.go 's/if !p.knows(s.offset()) {/if false {/'
 
 plant 'sums: an offset outlasts a restart' \
-  --test ./internal/replication/tally TestVerifiedIsTrue \
-  --edit internal/replication/tally/pair.go 's/if p.epochs != epochs {/if false {/'
+  --test ./internal/peer/tally TestVerifiedIsTrue \
+  --edit internal/peer/tally/pair.go 's/if p.epochs != epochs {/if false {/'
 
 plant 'sums: they verify what the cut has left out' \
-  --test ./internal/replication/tally TestVerifiedIsTrue \
-  --edit internal/replication/tally/pair.go 's/case earlier.latest <= s.Cut:/case true:/'
+  --test ./internal/peer/tally TestVerifiedIsTrue \
+  --edit internal/peer/tally/pair.go 's/case earlier.latest <= s.Cut:/case true:/'
 
 plant 'sums: a session reads only from its own beginning' \
   --test ./antientropy TestFaultsUnderSteadyWrites \
@@ -51,11 +51,11 @@ plant 'sums: a session reads only from its own beginning' \
 
 plant 'sums: a replica with rows counts as having begun empty' \
   --test ./antientropy TestUncountedRowsAreFound \
-  --edit replica/tallies.go 's/t.complete\[word\] |= ^known/t.complete[word] |= known | ^known/'
+  --edit internal/replica/tallies.go 's/t.complete\[word\] |= ^known/t.complete[word] |= known | ^known/'
 
 plant 'sums: they outlast dropped rows' \
   --test ./antientropy TestDroppedRowsEndTheBaseline \
-  --edit replica/tenure.go '/tallies.forget(b, id)/d'
+  --edit internal/replica/tenure.go '/tallies.forget(b, id)/d'
 
 plant 'sums: purged keys are not compared again' \
   --test ./antientropy TestWriteBetweenTwoPurges \
@@ -67,7 +67,7 @@ plant 'sums: they overrule hashes' \
 
 plant 'sums: tombstones in a busy leaf go unnoticed' \
   --test ./antientropy TestTombstonesUnderSteadyWrites \
-  --edit replica/marks.go 's/if !s.newGarbage.has(r) {/if false {/'
+  --edit internal/replica/marks.go 's/if !s.newGarbage.has(r) {/if false {/'
 
 plant 'verifying: sums verify a range whose roots differ' \
   --test ./antientropy/internal/verify TestScripts \
@@ -83,8 +83,8 @@ plant 'verifying: a failed session forgets what was purged' \
 
 plant 'marks: a leaf of a window stays clean after a write' \
   --test ./antientropy TestCrashes \
-  --edit replica/marks.go '/^func (m \*marks) soil/,/^}/s/if s.dirty.has(r) {/if s.dirty.has(r) || s.known.has(r) \&\& s.Space == record.SpaceWindows {/'
+  --edit internal/replica/marks.go '/^func (m \*marks) soil/,/^}/s/if s.dirty.has(r) {/if s.dirty.has(r) || s.known.has(r) \&\& s.Space == record.SpaceWindows {/'
 
 plant 'marks: a summed leaf stays clean after a repair' \
   --test ./antientropy TestConverge \
-  --edit replica/marks.go '/^func (m \*marks) soil/,/^}/s/if s.dirty.has(r) {/if s.dirty.has(r) || s.known.has(r) \&\& s.Space == record.SpaceWindows {/'
+  --edit internal/replica/marks.go '/^func (m \*marks) soil/,/^}/s/if s.dirty.has(r) {/if s.dirty.has(r) || s.known.has(r) \&\& s.Space == record.SpaceWindows {/'

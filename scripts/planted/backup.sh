@@ -142,5 +142,5 @@ plant 'skipping: a moving range has sums' \
   --edit coordinator/sums.go 's/ || e.anyMoves(ranges)//'
 
 plant 'skipping: a damaged range has sums' \
-  --test ./replica TestWindowSumsFollowChanges \
-  --edit replica/window_sums.go 's/r.InQuarantine(id) || //'
+  --test ./internal/replica TestWindowSumsFollowChanges \
+  --edit internal/replica/window_sums.go 's/r.InQuarantine(id) || //'

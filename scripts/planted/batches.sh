@@ -11,7 +11,7 @@ plant "batches: a mutation's deletions go by themselves" \
 
 plant 'batches: the log is not synced' \
   --test ./internal/test/sim TestHoldersFinishABatch \
-  --edit batchlog/store.go 's/Write(pairs, true)/Write(pairs, false)/'
+  --edit hinted/batchlog/store.go 's/Write(pairs, true)/Write(pairs, false)/'
 
 plant 'batches: written before they are held' \
   --test ./internal/test/sim TestBatchWhoseLogFails \
@@ -23,7 +23,7 @@ plant 'batches: what holders append keeps its first place' \
 
 plant 'batches: fences pass what is held' \
   --test ./internal/test/sim TestFencesWaitForABatch \
-  --edit batchlog/log.go 's/limit = min(limit, n.born-1)/_ = n/'
+  --edit hinted/batchlog/log.go 's/limit = min(limit, n.born-1)/_ = n/'
 
 plant 'batches: forgotten though a part has failed' \
   --test ./internal/test/sim TestHolderLeaves \
@@ -31,12 +31,12 @@ plant 'batches: forgotten though a part has failed' \
 
 plant 'batches: a holder leaves with them' \
   --test ./internal/test/sim TestHolderLeaves \
-  --edit node/internal/custody/outstanding.go 's/hints = int64(h.env.Batches.Held())/hints = 0/'
+  --edit internal/node/custody/outstanding.go 's/hints = int64(h.env.Batches.Held())/hints = 0/'
 
 plant "batches: events have their driver's timestamp" \
   --test ./internal/test/sim TestFollowedWhileCQLWrites \
-  --edit cql/exec/stamp.go 's/return now, nil/return min(now, r.Timestamp), nil/'
+  --edit internal/frontend/cql/exec/stamp.go 's/return now, nil/return min(now, r.Timestamp), nil/'
 
 plant "batches: events have their driver's timestamp as their place" \
   --test ./internal/test/sim TestFollowedWhileCQLWrites \
-  --edit cql/exec/write.go 's/int64(w.write.Place())/min(&, w.call.request.Timestamp)/'
+  --edit internal/frontend/cql/exec/write.go 's/int64(w.write.Place())/min(&, w.call.request.Timestamp)/'

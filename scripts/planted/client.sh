@@ -19,4 +19,4 @@ plant 'client: a refused retry says that the write was not applied' \
 
 plant 'client: a CA file that verifies nothing replaces the old CAs' \
   --test ./client TestClientsFollowTheirCAFile \
-  --edit internal/nodehttp/trust.go 's/if err == nil {/if true {/'
+  --edit client/nodehttp/trust.go 's/if err == nil {/if true {/'

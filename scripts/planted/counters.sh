@@ -18,21 +18,21 @@ plant 'counters: a deletion stays below the shards' \
   --edit coordinator/counters.go 's/entries, w.ordered)/entries, false)/'
 
 plant 'counters: a shard id outlives its rows' \
-  --test ./replica TestShardsEndWithTheirRows \
-  --edit replica/tenure.go '/r.shardIDs.forget(id)/d'
+  --test ./internal/replica TestShardsEndWithTheirRows \
+  --edit internal/replica/tenure.go '/r.shardIDs.forget(id)/d'
 
 plant 'counters: a replica leads in a damaged span' \
-  --test ./replica TestShardsEndWithTheirRows \
-  --edit replica/increment.go 's/^\tif inc.inGap(key) {/\tif false {/'
+  --test ./internal/replica TestShardsEndWithTheirRows \
+  --edit internal/replica/increment.go 's/^\tif inc.inGap(key) {/\tif false {/'
 
 plant 'counters: a shard id outlives a crash' \
-  --test ./replica TestShardsOutliveOnlyCleanStops \
-  --edit replica/shardids.go 's/meta.Set(shardIDsKey, nil)/meta.Set(shardIDsKey, stored)/'
+  --test ./internal/replica TestShardsOutliveOnlyCleanStops \
+  --edit internal/replica/shardids.go 's/meta.Set(shardIDsKey, nil)/meta.Set(shardIDsKey, stored)/'
 
 plant 'counters: a shard id outlives the end of its log' \
-  --test ./replica TestShardsEndWithADamagedLog \
-  --edit replica/shardids.go 's/mark := \[\]byte(rand.Text())/mark := []byte("always the same")/'
+  --test ./internal/replica TestShardsEndWithADamagedLog \
+  --edit internal/replica/shardids.go 's/mark := \[\]byte(rand.Text())/mark := []byte("always the same")/'
 
 plant 'counters: each increment stamps its shard' \
-  --test ./replica TestShardsCountOnce \
-  --edit replica/increment.go 's/Timestamp: began, Value/Timestamp: max(began, amount.Timestamp), Value/'
+  --test ./internal/replica TestShardsCountOnce \
+  --edit internal/replica/increment.go 's/Timestamp: began, Value/Timestamp: max(began, amount.Timestamp), Value/'

@@ -3,11 +3,11 @@
 
 plant 'damage: a block takes the rows of other runs along' \
   --test ./internal/test/sim TestSoleReplicaWaitsForItsOperator \
-  --edit replica/internal/quarantine/stages.go 's|if g.Damage == nil { // release 0.3|if true { // release 0.3|'
+  --edit internal/replica/quarantine/stages.go 's|if g.Damage == nil { // release 0.3|if true { // release 0.3|'
 
 plant 'damage: rows whose tombstones were lost are not checked' \
   --test ./internal/test/sim TestLostRowTombstone \
-  --edit replica/internal/quarantine/stages.go 's/= storage.Doubted, true$/= storage.Dropped, false/'
+  --edit internal/replica/quarantine/stages.go 's/= storage.Doubted, true$/= storage.Dropped, false/'
 
 plant 'manifest: any invalid last record counts as torn' \
   --test ./storage TestDamagedManifestIsRefused \

@@ -3,31 +3,31 @@
 
 plant 'erasure: only listed windows are wiped' \
   --test ./internal/test/sim TestErasureAfterDeparture \
-  --edit replica/footprint.go 's/p.rows, p.unlisted)/p.rows)/'
+  --edit internal/replica/footprint.go 's/p.rows, p.unlisted)/p.rows)/'
 
 plant 'erasure: only listed windows are wiped, in a life' \
   --test ./internal/test/sim/life TestErasureOfAnEmptiedWindow \
-  --edit replica/footprint.go 's/p.rows, p.unlisted)/p.rows)/'
+  --edit internal/replica/footprint.go 's/p.rows, p.unlisted)/p.rows)/'
 
 plant 'erasure: the windows between listed ones are left out' \
-  --test ./replica TestOtherWindows \
-  --edit replica/footprint.go 's/lower = record.After(record.AppendWindowPrefix(nil, table, w))/lower = record.AppendWindowPrefix(nil, table, w+2)/'
+  --test ./internal/replica TestOtherWindows \
+  --edit internal/replica/footprint.go 's/lower = record.After(record.AppendWindowPrefix(nil, table, w))/lower = record.AppendWindowPrefix(nil, table, w+2)/'
 
 plant 'erasure: hints that are turned off are overlooked' \
   --test ./internal/test/sim TestErasureWaitsForHintsThatAreTurnedOff \
-  --edit node/internal/custody/outstanding.go 's/if !stored || err != nil {/if stored || !stored {/'
+  --edit internal/node/custody/outstanding.go 's/if !stored || err != nil {/if stored || !stored {/'
 
 plant 'erasure: a single node waits for tombstone GC' \
   --test ./internal/test/sim TestErasureOnOneNode \
-  --edit survey/settled.go 's/v.Ring.Members() == 1/v.Ring.Members() == 0/'
+  --edit internal/query/survey/settled.go 's/v.Ring.Members() == 1/v.Ring.Members() == 0/'
 
 plant 'erasure: a single node does not wait for writes under way' \
   --test ./internal/test/sim TestErasureOnOneNode \
-  --edit survey/settled.go 's/Add(k.env.Alone.Lag)/Add(-time.Hour)/'
+  --edit internal/query/survey/settled.go 's/Add(k.env.Alone.Lag)/Add(-time.Hour)/'
 
 plant 'erasure: a single node drops later events' \
-  --test ./replica TestDropHidden \
-  --edit replica/hidden.go 's/record.PurgeForm{})/record.PurgeForm{Deleted: 1 << 32})/'
+  --test ./internal/replica TestDropHidden \
+  --edit internal/replica/hidden.go 's/record.PurgeForm{})/record.PurgeForm{Deleted: 1 << 32})/'
 
 plant 'erasure: retention leaves the files of synopses' \
   --test ./storage TestRetentionExcisesSynopses \
@@ -42,16 +42,16 @@ plant 'erasure: the search of files overlooks split records' \
   --edit internal/test/remains/formats.go 's/{7, 11, 19}/{7, 11, 11}/'
 
 plant 'erasure: undelivered writes are not awaited' \
-  --test ./survey TestErasureWaitsForUndeliveredWrites \
-  --edit survey/settled.go 's/k.env.Undelivered == nil/true/'
+  --test ./internal/query/survey TestErasureWaitsForUndeliveredWrites \
+  --edit internal/query/survey/settled.go 's/k.env.Undelivered == nil/true/'
 
 plant 'erasure by a query: overwritten versions are overlooked' \
-  --test ./survey/internal/eventscan TestScanTellsMatchesFromOldVersions \
-  --edit survey/internal/eventscan/visitor.go 's/exceeds(contentOf(&v.merged))/exceeds(contentOf(\&v.row))/'
+  --test ./internal/query/survey/eventscan TestScanTellsMatchesFromOldVersions \
+  --edit internal/query/survey/eventscan/visitor.go 's/exceeds(contentOf(&v.merged))/exceeds(contentOf(\&v.row))/'
 
 plant 'erasure by a query: old versions stay on disk' \
   --test ./internal/test/sim TestEraseMatches \
-  --edit survey/matches_erased.go 's/scanner.Horizon = true,/scanner.Horizon = false,/'
+  --edit internal/query/survey/matches_erased.go 's/scanner.Horizon = true,/scanner.Horizon = false,/'
 
 plant 'erasure by a query: a column scan hides unsealed versions' \
   --test ./storage TestSearchShowsOverwrittenFragments \
@@ -59,15 +59,15 @@ plant 'erasure by a query: a column scan hides unsealed versions' \
 
 plant 'erasure by a query: the check trusts the search' \
   --test ./internal/test/sim TestEraseMatchesInAHint \
-  --edit survey/matches_erased.go 's/return m.Written <= int64(s.Began)/return false/'
+  --edit internal/query/survey/matches_erased.go 's/return m.Written <= int64(s.Began)/return false/'
 
 plant 'erasure by a query: a stale replica deletes a later version' \
-  --test ./httpapi TestErasureSparesALaterVersion \
-  --edit rows/maker.go '/row.Deletion.Timestamp = timestamp/d'
+  --test ./internal/frontend/httpapi TestErasureSparesALaterVersion \
+  --edit coordinator/rows/maker.go '/row.Deletion.Timestamp = timestamp/d'
 
 plant 'erasure by a query: the audit log names the streams' \
-  --test ./httpapi TestErasureKeepsItsSecret \
-  --edit httpapi/erasure.go 's/"the streams of an erasure"/scope.String()/'
+  --test ./internal/frontend/httpapi TestErasureKeepsItsSecret \
+  --edit internal/frontend/httpapi/erasure.go 's/"the streams of an erasure"/scope.String()/'
 
 plant 'erasure by a query: a retried line stays' \
   --test ./cmd/dunlin/internal/eventerase TestRun \
@@ -79,36 +79,36 @@ plant 'erasure by a query: a tail skips an old tombstone' \
 
 plant 'erasure by a query: bounds lose their nanoseconds' \
   --test ./internal/test/sim TestEraseMatchesLikeAQuery \
-  --edit survey/internal/eventscan/targets.go 's/q.times.Has(stream, id)/true/'
+  --edit internal/query/survey/eventscan/targets.go 's/q.times.Has(stream, id)/true/'
 
 plant 'erasure by a query: the routes accept a query that matches too much' \
-  --test ./httpapi TestErasureRefusesWideQueries \
-  --edit httpapi/erasure.go 's/(causes.CheckErasure(program)); ok/(causes.CheckErasure(program)); ok \&\& false/'
+  --test ./internal/frontend/httpapi TestErasureRefusesWideQueries \
+  --edit internal/frontend/httpapi/erasure.go 's/(causes.CheckErasure(program)); ok/(causes.CheckErasure(program)); ok \&\& false/'
 
 plant 'erasure by a query: members overlook escaped text' \
-  --test ./survey/internal/eventscan TestScanTellsMatchesFromOldVersions \
-  --edit survey/internal/eventscan/scan.go '/program.PrepareErasure()/d'
+  --test ./internal/query/survey/eventscan TestScanTellsMatchesFromOldVersions \
+  --edit internal/query/survey/eventscan/scan.go '/program.PrepareErasure()/d'
 
 plant 'erasure by a query: a member that misses escapes is trusted' \
-  --test ./survey TestMemberThatMissesEscapes \
-  --edit survey/matches_escapes.go 's/case !page.DecodesEscapes:/case !page.DecodesEscapes \&\& false:/'
+  --test ./internal/query/survey TestMemberThatMissesEscapes \
+  --edit internal/query/survey/matches_escapes.go 's/case !page.DecodesEscapes:/case !page.DecodesEscapes \&\& false:/'
 
 plant 'erasure: a restart forgets running erasures' \
   --test ./internal/test/sim TestClusterFinishesErasures \
-  --edit survey/erasures/journal.go 's/if json.Unmarshal(line, &r) == nil {/if json.Unmarshal(line, \&r) != nil {/'
+  --edit internal/erasures/journal.go 's/if json.Unmarshal(line, &r) == nil {/if json.Unmarshal(line, \&r) != nil {/'
 
 plant 'erasure: dead letters stay' \
   --test ./internal/test/sim TestClusterFinishesErasures \
-  --edit survey/internal/eventscan/copies.go 's/case mayBeLetter:/case mayBeLetter \&\& false:/'
+  --edit internal/query/survey/eventscan/copies.go 's/case mayBeLetter:/case mayBeLetter \&\& false:/'
 
 plant 'erasure: the dead letter of a later event is deleted' \
   --test ./internal/test/sim TestErasureOfAnOldClientCoversCopies \
-  --edit survey/erasures/copies.go 's/return data == nil && err == nil, err/return data == nil || err == nil, err/'
+  --edit internal/erasures/copies.go 's/return data == nil && err == nil, err/return data == nil || err == nil, err/'
 
 plant 'erasure: the data of a large dead letter stays in its pack' \
   --test ./internal/test/sim TestErasureOfAnOldClientCoversCopies \
-  --edit survey/matches_erased.go 's/if len(s.DataStreams) > 0 {/if len(s.DataStreams) < 0 {/'
+  --edit internal/query/survey/matches_erased.go 's/if len(s.DataStreams) > 0 {/if len(s.DataStreams) < 0 {/'
 
 plant 'erasure: a stall on a dead letter stays' \
   --test ./internal/test/sim TestErasureCoversAStallOnADeadLetter \
-  --edit survey/erasures/copies.go 's/range search.held {/range search.held[:0] {/'
+  --edit internal/erasures/copies.go 's/range search.held {/range search.held[:0] {/'

@@ -10,5 +10,5 @@ plant 'letters: the letters of an older worker count as none' \
   --edit internal/consumers/group/letterstreams.go 's/s.LetterStreams.Unnamed = &letter/_ = letter/'
 
 plant 'scrapes: a user without rights gets a zero' \
-  --test ./httpapi TestScrapeKeepsTenantsAndRights \
-  --edit httpapi/search_scrape.go 's/len(selected.Prefixes) > 0/len(selected.Prefixes) >= 0/'
+  --test ./internal/frontend/httpapi TestScrapeKeepsTenantsAndRights \
+  --edit internal/frontend/httpapi/search_scrape.go 's/len(selected.Prefixes) > 0/len(selected.Prefixes) >= 0/'

@@ -3,4 +3,4 @@
 
 plant 'group backlog: a dropped exception overtakes without notice' \
   --test ./internal/test/sim/life TestRetentionOvertakesAGroup \
-  --edit node/internal/expiry/rules.go 's/Watch(ctx, next.Schema,/Watch(ctx, next.Schema.WithStreamRulesSuspended(),/'
+  --edit internal/node/expiry/rules.go 's/Watch(ctx, next.Schema,/Watch(ctx, next.Schema.WithStreamRulesSuspended(),/'

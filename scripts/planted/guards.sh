@@ -3,7 +3,7 @@
 
 plant 'guards: ALTER KEYSPACE leaves out a datacenter without a warning' \
   --test ./internal/test/e2e TestLeavingOutADatacenter \
-  --edit cql/define/keyspace.go 's/ReductionOf(p.view, k.Name, \*to.Replication)/ReductionOf(p.view, k.Name, was)/'
+  --edit internal/frontend/cql/define/keyspace.go 's/ReductionOf(p.view, k.Name, \*to.Replication)/ReductionOf(p.view, k.Name, was)/'
 
 plant 'guards: a datacenter is dropped without a question' \
   --test ./internal/test/e2e TestLeavingOutADatacenter \

@@ -19,28 +19,28 @@ plant 'head start: rows have no arrival mark' \
 
 plant 'head start: an outdated piece is installed' \
   --test ./antientropy TestReceptionFollowsTheCatalog \
-  --edit replica/packs.go 's/return errOutdated/return f()/'
+  --edit internal/replica/packs.go 's/return errOutdated/return f()/'
 
 plant 'head start: partitions get no names' \
   --test ./antientropy TestHeadStartSendsOnlyUnsealedRowsAsRows \
-  --edit replica/packs.go 's/b.Set(name, nil)/_ = b/'
+  --edit internal/replica/packs.go 's/b.Set(name, nil)/_ = b/'
 
 plant 'head start: a name is dropped before its rows come' \
   --test ./antientropy TestReceptionKeepsOnlyItsOwnNames \
-  --edit replica/internal/directory/tidy.go 's/receptions.Load() > 0 \&\&/receptions.Load() < 0 \&\&/'
+  --edit internal/replica/directory/tidy.go 's/receptions.Load() > 0 \&\&/receptions.Load() < 0 \&\&/'
 
 plant 'head start: a hash outlasts a piece' \
   --test ./antientropy TestReceptionEndsHashesAndEpochs \
-  --edit replica/packs.go '/delete(m.cuts, l.Leaf)/d'
+  --edit internal/replica/packs.go '/delete(m.cuts, l.Leaf)/d'
 
 plant 'head start: an epoch outlasts a piece' \
   --test ./antientropy TestReceptionEndsHashesAndEpochs \
-  --edit replica/packs.go '/c.tallies.forget(b, l.Range)/d'
+  --edit internal/replica/packs.go '/c.tallies.forget(b, l.Range)/d'
 
 plant 'head start: leaves are marked only after their piece' \
   --test ./antientropy TestHeadStartSurvivesCrashes \
-  --edit replica/packs.go 's/err := x.mark(ctx, true);/err := ctx.Err();/'
+  --edit internal/replica/packs.go 's/err := x.mark(ctx, true);/err := ctx.Err();/'
 
 plant 'head start: an erasure does not wait for packs' \
-  --test ./survey TestErasureWaitsForANewReplica \
-  --edit survey/erased.go 's/return member && slices/return !member \&\& slices/'
+  --test ./internal/query/survey TestErasureWaitsForANewReplica \
+  --edit internal/query/survey/erased.go 's/return member && slices/return !member \&\& slices/'

@@ -2,5 +2,5 @@
 # Lists of pushed labels.
 
 plant 'labels: the cache ignores rights' \
-  --test ./httpapi TestOnlyExpensiveListsAreCached \
-  --edit httpapi/internal/describe/cache.go 's/readable != nil {/readable != nil \&\& false {/'
+  --test ./internal/frontend/httpapi TestOnlyExpensiveListsAreCached \
+  --edit internal/frontend/httpapi/describe/cache.go 's/readable != nil {/readable != nil \&\& false {/'

@@ -3,7 +3,7 @@
 
 plant 'consumers: a reader that falls off the log reads its slice again' \
   --test ./internal/test/sim/life TestSlowTailGetsEachEventOfABurstOnce \
-  --edit httpapi/tail/reader_shared.go 's/^\t\tranges = token.Set{}$/&\n\t\tfor i := range d.cursor.Spans { d.cursor.Spans[i].Half = nil }/'
+  --edit internal/frontend/httpapi/tail/reader_shared.go 's/^\t\tranges = token.Set{}$/&\n\t\tfor i := range d.cursor.Spans { d.cursor.Spans[i].Half = nil }/'
 
 plant 'consumers: an ordinary hint gets a new ingest time' \
   --test ./internal/test/sim/life TestWorkersHandleOrDeadLetterEachEvent \
@@ -15,8 +15,8 @@ plant 'consumers: an event that is too large for its dead letter is dropped' \
 
 plant 'consumers: an event that replicas get behind a watermark is never delivered' \
   --life 4 'has never got event' --fault 'pause machines' \
-  --edit replica/apply.go 's/if a.group.Place == 0 || p.tooLate {/if false {/'
+  --edit internal/replica/apply.go 's/if a.group.Place == 0 || p.tooLate {/if false {/'
 
 plant 'consumers: a cursor stays where it is when its events come back' \
   --life 4 'has never got event' --fault 'cut a node off' \
-  --edit httpapi/tail/cursor/history.go 's/return slices.Min(times), true/return slices.Min(times), false/'
+  --edit internal/consumers/cursor/history.go 's/return slices.Min(times), true/return slices.Min(times), false/'

@@ -3,16 +3,16 @@
 
 plant 'life and push: a retry is stored twice' \
   --life 2 'has the id|twice' \
-  --edit httpapi/internal/push/id.go 's/sha256.Sum256(data)/sha256.Sum256(time.Now().AppendFormat(nil, time.RFC3339Nano))/'
+  --edit internal/frontend/httpapi/push/id.go 's/sha256.Sum256(data)/sha256.Sum256(time.Now().AppendFormat(nil, time.RFC3339Nano))/'
 
 plant 'life and push: lines of one instant lose their order' \
   --life 2 'out of order' \
-  --edit httpapi/internal/push/positions.go 's/^\treturn position$/\treturn 0/'
+  --edit internal/frontend/httpapi/push/positions.go 's/^\treturn position$/\treturn 0/'
 
 plant 'life and push: a tail of a prefix shows other tenants' \
   --test ./internal/test/sim/life TestPushedLines \
-  --edit httpapi/tail/reader.go 's/case d.q.Tenant != "" &&/case false \&\&/'
+  --edit internal/frontend/httpapi/tail/reader.go 's/case d.q.Tenant != "" &&/case false \&\&/'
 
 plant 'life and push: a selector on names shows other tenants' \
   --life 2 'outside the range|points without events|and the model| of .* has "' \
-  --edit internal/query/logql/selector.go 's/isForeign := p.tenantPrefix != ""/isForeign := false/'
+  --edit internal/logql/selector.go 's/isForeign := p.tenantPrefix != ""/isForeign := false/'

@@ -14,10 +14,10 @@ plant_in_model 'a synopsis never expires' $runs/columns_pack.go 's/ && c.reader.
 plant_in_model 'a pack that straddles the span counts whole' $runs/columns_pack.go 's/s.span.surrounds(c.times())/c.times().meets(s.span.times)/'
 plant_in_model 'a gap between synopses has no pack' $runs/columns_cursor.go 's/ && c.reader.Ordinal() == ordinal//'
 plant_in_model 'the Kelvin sign is no k' internal/format/words/spelling.go 's/bytes.Contains(text, \[\]byte(string(kelvinSign))) || //'
-plant_in_model 'a negated line filter gives words' internal/query/logql/plan_words.go 's/if f.negated {/if false {/'
+plant_in_model 'a negated line filter gives words' internal/logql/plan_words.go 's/if f.negated {/if false {/'
 plant_in_model 'a column keeps the escapes of a value' internal/format/synopsis/fields.go 's/len(f.column.entries) > known/len(f.column.entries) < known/'
 plant_in_model 'the newest slice is scanned twice' internal/query/newest.go 's/s.rest, slice = s.rest.Cut/_, slice = s.rest.Cut/'
-plant_in_model 'a leader that lacks writes has no followers' replica/tallies.go 's/if t.events {/if false {/'
+plant_in_model 'a leader that lacks writes has no followers' internal/replica/tallies.go 's/if t.events {/if false {/'
 
 plant 'shortcuts in a cluster: an erasure leaves synopses' \
   --test ./internal/test/sim/life TestJournals \

@@ -10,8 +10,8 @@ plant 'log files: equal lines of one file become one event' \
   --edit cmd/dunlin/internal/eventfile/logtimes.go 's/uint32(s.line), first.hash/0, first.hash/'
 
 plant 'synced writes: a node that has lost some does not say so' \
-  --test ./internal/measure/soak TestADiskThatLosesSyncedWritesFailsTheRun \
-  --edit internal/diagnose/copyguard/lostwrites.go 's/ || g.reportedLoss {/ || !g.reportedLoss {/'
+  --test ./internal/bench/soak TestADiskThatLosesSyncedWritesFailsTheRun \
+  --edit internal/cluster/copyguard/lostwrites.go 's/ || g.reportedLoss {/ || !g.reportedLoss {/'
 
 plant 'synced writes: a write that was never synced counts as lost' \
   --test ./storage TestSyncedPositionSurvivesPowerLosses \

@@ -62,8 +62,8 @@ plant 'logged: a reader sees half of a removal' \
   --edit storage/internal/runs/iter.go 's/ && m.agreesWith(root)//'
 
 plant 'logged: a node does not wait for the feature level' \
-  --test ./replica TestFormatFollowsTheFeatureLevel \
-  --edit replica/adopt.go 's/level >= schema.FeatureLoggedRows/level >= schema.FeatureLoggedRows-1/'
+  --test ./internal/replica TestFormatFollowsTheFeatureLevel \
+  --edit internal/replica/adopt.go 's/level >= schema.FeatureLoggedRows/level >= schema.FeatureLoggedRows-1/'
 
 plant 'logged: an erasure fails after a read error has passed' \
   --test ./storage TestUnreadableLoggedRowMayComeBack \

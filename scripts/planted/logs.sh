@@ -22,7 +22,7 @@ plant 'logs: no later chunk proves a sync' \
   --edit storage/logcheck.go 's/hole == logfile.Proven/hole > logfile.Proven/'
 
 plant 'logs: a checkpoint is not synced' \
-  --test ./replica TestRowsBeforeAFenceAreNeverLostSilently \
+  --test ./internal/replica TestRowsBeforeAFenceAreNeverLostSilently \
   --edit storage/checkpoint.go 's/number, pebble.Sync)/number, pebble.NoSync)/'
 
 plant 'logs: a store behind its checkpoint opens' \
@@ -30,12 +30,12 @@ plant 'logs: a store behind its checkpoint opens' \
   --edit storage/checkpoint.go 's/return errOlderRows/return nil/'
 
 plant 'logs: the fence rises at once after a restart' \
-  --test ./antientropy/purge TestFenceWaitsForARoundAfterARestart \
-  --edit antientropy/purge/keeper.go 's/if k.restarted {/if false {/'
+  --test ./antientropy/internal/purge TestFenceWaitsForARoundAfterARestart \
+  --edit antientropy/internal/purge/keeper.go 's/if k.restarted {/if false {/'
 
 plant 'logs: a table id is given out twice' \
-  --test ./replica TestCatalogThatLacksAStoredTableIsRefused \
-  --edit replica/tableids.go 's/table >= v.NextTable()/table > v.NextTable()/'
+  --test ./internal/replica TestCatalogThatLacksAStoredTableIsRefused \
+  --edit internal/replica/tableids.go 's/table >= v.NextTable()/table > v.NextTable()/'
 
 plant 'logs: manifests are switched without a sync' \
   --test ./storage TestManifestSwitchSurvivesAPowerLoss \
@@ -66,12 +66,12 @@ plant 'logs: the mark goes before the acceptance is stored' \
   --edit storage/laststop.go 's/len(logsOfStore(accepted, store)) > 0/false/'
 
 plant 'logs: an accepted log puts no row in doubt' \
-  --test ./replica TestAcceptedLogPutsAllRowsInDoubt \
-  --edit replica/lostlog.go 's/}), doubted...)/}), doubted[:0]...)/'
+  --test ./internal/replica TestAcceptedLogPutsAllRowsInDoubt \
+  --edit internal/replica/lostlog.go 's/}), doubted...)/}), doubted[:0]...)/'
 
 plant 'logs: counters keep their shards after an accepted log' \
-  --test ./replica TestShardsEndWithAnAcceptedLog \
-  --edit replica/lostlog.go '/r.shardIDs.forget(id)/d'
+  --test ./internal/replica TestShardsEndWithAnAcceptedLog \
+  --edit internal/replica/lostlog.go '/r.shardIDs.forget(id)/d'
 
 plant 'logs: a node that has lost a log is a witness' \
   --test ./antientropy TestWitnessesAfterADamagedLog \
@@ -79,4 +79,4 @@ plant 'logs: a node that has lost a log is a witness' \
 
 plant 'logs: deleted rows return after an accepted log' \
   --test ./internal/test/sim/life TestAcceptedLog \
-  --edit replica/lostlog.go 's/}), doubted...)/}), doubted[:0]...)/'
+  --edit internal/replica/lostlog.go 's/}), doubted...)/}), doubted[:0]...)/'

@@ -3,11 +3,11 @@
 
 plant 'matching: escapes are not decoded' \
   --test ./internal/query TestQueriesEqualTheModel \
-  --edit internal/query/logql/line.go 's/return jsontext.Unescaped(r.stored, &r.scratch)/return nil/'
+  --edit internal/logql/line.go 's/return jsontext.Unescaped(r.stored, &r.scratch)/return nil/'
 
 plant 'matching: the stored form of a string is not searched' \
-  --test ./internal/query/logql TestLineFiltersSeeStoredAndDecodedText \
-  --edit internal/query/logql/line.go 's/return r.stored$/return nil/'
+  --test ./internal/logql TestLineFiltersSeeStoredAndDecodedText \
+  --edit internal/logql/line.go 's/return r.stored$/return nil/'
 
 plant 'matching: a pack is skipped for a character that JSON escapes' \
   --test ./internal/query TestEscapedTextIsFoundInSealedPacks \

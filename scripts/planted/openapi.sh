@@ -2,13 +2,13 @@
 # The description of the HTTP API, and Idempotency-Key.
 
 plant 'idempotency: two users share their keys' \
-  --test ./httpapi TestAnIdempotencyKeyMergesOnlyRepeatedRequests \
-  --edit httpapi/idempotency.go 's/len(w.caller.Name), w.caller.Name, key/0, "", key/'
+  --test ./internal/frontend/httpapi TestAnIdempotencyKeyMergesOnlyRepeatedRequests \
+  --edit internal/frontend/httpapi/idempotency.go 's/len(w.caller.Name), w.caller.Name, key/0, "", key/'
 
 plant 'idempotency: a retry at the time of the last event is not recognised' \
-  --test ./httpapi TestAnIdempotencyKeyAtTheTimeOfTheLastEvent \
-  --edit httpapi/append_if.go 's/if c.raiseKeyedIDs() {/if false {/'
+  --test ./internal/frontend/httpapi TestAnIdempotencyKeyAtTheTimeOfTheLastEvent \
+  --edit internal/frontend/httpapi/append_if.go 's/if c.raiseKeyedIDs() {/if false {/'
 
 plant 'life and idempotency: a retry is stored twice' \
   --life 34 'has the id|twice' \
-  --edit httpapi/append.go 's/lines = rows.NewLines(key)/lines = nil/'
+  --edit internal/frontend/httpapi/append.go 's/lines = rows.NewLines(key)/lines = nil/'

@@ -3,11 +3,11 @@
 
 plant 'conditional append: a repeated request is told that it has failed' \
   --test ./internal/test/sim TestConditionalAppendsUnderFaults \
-  --edit httpapi/append_if.go 's/if err != nil || out.Timestamp != 0 {/if err != nil {/'
+  --edit internal/frontend/httpapi/append_if.go 's/if err != nil || out.Timestamp != 0 {/if err != nil {/'
 
 plant 'conditional append: new ids follow the clock alone' \
-  --test ./httpapi TestConditionalAppends \
-  --edit httpapi/append_if.go 's/; at.Before(earliest) {/; false {/'
+  --test ./internal/frontend/httpapi TestConditionalAppends \
+  --edit internal/frontend/httpapi/append_if.go 's/; at.Before(earliest) {/; false {/'
 
 plant 'paxos: a pending proposal is not inherited' \
   --test ./coordinator TestPaxosInheritsWhatIsNotCommitted \
@@ -31,7 +31,7 @@ plant 'paxos: a retry relies on inclusions that are forgotten' \
 
 plant 'paxos: a retry relies on inclusions that were purged' \
   --test ./coordinator TestPaxosPassesOnThatInclusionsAreLost \
-  --edit internal/replication/cas/state.go 's/ || p.IncludedOf(anyCoordinator) >= since//'
+  --edit internal/peer/cas/state.go 's/ || p.IncludedOf(anyCoordinator) >= since//'
 
 plant 'paxos: an empty proposal is not accepted' \
   --test ./coordinator TestPaxosWhatWasMissedNeverAppears \
@@ -66,41 +66,41 @@ plant 'paxos: a write is not above the dead rows that it has passed' \
   --edit coordinator/snapshot.go 's/, traces: s.shed}/}/'
 
 plant 'paxos: a ballot is promised twice' \
-  --test ./replica TestAcceptorKeepsItsPromises \
-  --edit internal/replication/cas/state.go 's/return ballot > s.Promised/return ballot >= s.Promised/'
+  --test ./internal/replica TestAcceptorKeepsItsPromises \
+  --edit internal/peer/cas/state.go 's/return ballot > s.Promised/return ballot >= s.Promised/'
 
 plant 'paxos: votes are not synced' \
-  --test ./replica TestVotesAreSyncedWithPeriodicDurability \
-  --edit replica/apply.go '/^\t*b.Sync()$/d'
+  --test ./internal/replica TestVotesAreSyncedWithPeriodicDurability \
+  --edit internal/replica/apply.go '/^\t*b.Sync()$/d'
 
 plant 'paxos: votes pass the fence' \
-  --test ./replica TestCollectedVotesAreReplacedByTheFence \
-  --edit replica/acceptor.go 's/Born: q.Ballot, /Born: math.MaxInt64, /'
+  --test ./internal/replica TestCollectedVotesAreReplacedByTheFence \
+  --edit internal/replica/acceptor.go 's/Born: q.Ballot, /Born: math.MaxInt64, /'
 
 plant 'paxos: a pending proposal expires' \
-  --test ./replica TestCollectedVotesAreReplacedByTheFence \
-  --edit internal/replication/cas/state.go 's/^\tif !p.Pending() {$/\tif true {/' \
-  --edit internal/replication/cas/state.go 's/ || p.Pending() != (cell.TTL == 0)//'
+  --test ./internal/replica TestCollectedVotesAreReplacedByTheFence \
+  --edit internal/peer/cas/state.go 's/^\tif !p.Pending() {$/\tif true {/' \
+  --edit internal/peer/cas/state.go 's/ || p.Pending() != (cell.TTL == 0)//'
 
 plant 'paxos: a range votes right after damage' \
-  --test ./replica TestDamagedRangeAbstainsUntilItIsVerified \
-  --edit replica/acceptor.go 's/ \&\& !r.abstentions.Has(id)//'
+  --test ./internal/replica TestDamagedRangeAbstainsUntilItIsVerified \
+  --edit internal/replica/acceptor.go 's/ \&\& !r.abstentions.Has(id)//'
 
 plant 'paxos damage: a damaged log passes for a torn one' \
-  --test ./replica TestDamagedLogAbstainsUntilItIsVerified \
+  --test ./internal/replica TestDamagedLogAbstainsUntilItIsVerified \
   --edit storage/internal/synccount/synccount.go 's/if count < binary.BigEndian.Uint64(slot) {/if count+1 < binary.BigEndian.Uint64(slot) {/'
 
 plant 'paxos damage: the counts of syncs are never synced' \
-  --test ./replica TestDamagedLogAbstainsUntilItIsVerified \
+  --test ./internal/replica TestDamagedLogAbstainsUntilItIsVerified \
   --edit storage/committer.go '/c.engine.countSyncer.dirty()$/d'
 
 plant 'paxos damage: each start counts syncs from zero' \
-  --test ./replica TestLostVotesAreCountedAcrossStarts \
+  --test ./internal/replica TestLostVotesAreCountedAcrossStarts \
   --edit storage/committer.go 's/ syncs: syncs,//'
 
 plant 'paxos damage: pulled rows are not synced' \
-  --test ./replica TestPulledRowsAreAsDurableAsVotes \
-  --edit replica/apply.go 's/if a.group.Pulled \&\& /if false \&\& /'
+  --test ./internal/replica TestPulledRowsAreAsDurableAsVotes \
+  --edit internal/replica/apply.go 's/if a.group.Pulled \&\& /if false \&\& /'
 
 plant 'paxos handover: a session verifies a nonvoting source' \
   --test ./antientropy TestNonvotingRangeIsNotHandedOver \
@@ -120,8 +120,8 @@ plant 'paxos sim: a damaged range does not wait for replicas that are down' \
 
 plant 'paxos sim: the state does not move' \
   --test ./internal/test/sim TestPaxosStateMovesWithItsRange \
-  --edit antientropy/overlap/overlap.go 's/ l.Space == record.SpacePaxos ||//'
+  --edit antientropy/internal/overlap/overlap.go 's/ l.Space == record.SpacePaxos ||//'
 
 plant 'paxos sim: an acceptor breaks its promise' \
   --test ./internal/test/sim TestContendedSeeds/seed=1 \
-  --edit replica/acceptor.go 's/!state.Accepts(v.ballot)/false/'
+  --edit internal/replica/acceptor.go 's/!state.Accepts(v.ballot)/false/'

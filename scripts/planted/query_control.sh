@@ -2,8 +2,8 @@
 # Stopping queries, paging over equal times, and the files of queries.
 
 plant 'query control: a query runs on without its right' \
-  --test ./httpapi TestQueriesEndSoonAfterTheirRight \
-  --edit httpapi/search_rights.go 's/= time.Second$/= time.Hour/'
+  --test ./internal/frontend/httpapi TestQueriesEndSoonAfterTheirRight \
+  --edit internal/frontend/httpapi/search_rights.go 's/= time.Second$/= time.Hour/'
 
 plant 'query control: both halves of an instant have one id' \
   --test ./internal/query TestAnyWidthDividesTheSpan \

@@ -3,19 +3,19 @@
 
 plant 'query marks: arrivals of events are not noted' \
   --test ./internal/query TestWritesAfterAVerificationAreSeen \
-  --edit replica/tallies.go 's/if t.events {/if false {/'
+  --edit internal/replica/tallies.go 's/if t.events {/if false {/'
 
 plant 'query marks: a partition tombstone counts as a recent event' \
   --test ./internal/query TestWritesAfterAVerificationAreSeen \
-  --edit replica/query_marks.go 's/int64(math.MinInt64)/int64(math.MaxInt64 \/ 2)/'
+  --edit internal/replica/query_marks.go 's/int64(math.MinInt64)/int64(math.MaxInt64 \/ 2)/'
 
 plant 'query marks: a baseline at the mark is enough' \
   --test ./internal/query TestLeaderWantsTheBaselinesThatItLacks \
-  --edit replica/query_marks.go 's/t.baseline(id, of) > mark/t.baseline(id, of) >= mark/'
+  --edit internal/replica/query_marks.go 's/t.baseline(id, of) > mark/t.baseline(id, of) >= mark/'
 
 plant 'query marks: a restart keeps earlier baselines valid' \
   --test ./internal/query TestLeaderWantsTheBaselinesThatItLacks \
-  --edit replica/query_marks.go 's/max(mark, t.epochs\[id\])/mark/'
+  --edit internal/replica/query_marks.go 's/max(mark, t.epochs\[id\])/mark/'
 
 plant 'query marks: recent events count as covered' \
   --test ./internal/query TestAppendsLeaveOldEventsToTheLeader \
@@ -23,11 +23,11 @@ plant 'query marks: recent events count as covered' \
 
 plant 'query marks: a damaged replica reports a mark' \
   --test ./internal/query TestDamagedReplicaVouchesForNothing \
-  --edit replica/query_marks.go 's/r.InQuarantine(id) || //'
+  --edit internal/replica/query_marks.go 's/r.InQuarantine(id) || //'
 
 plant 'query marks: marks outlast a change of the replicas' \
-  --test ./internal/query/round TestMarksServeOnlyTheCallsThatTheyCover \
-  --edit internal/query/round/marks.go 's/ || m.Version != call.Version//'
+  --test ./internal/peer/round TestMarksServeOnlyTheCallsThatTheyCover \
+  --edit internal/peer/round/marks.go 's/ || m.Version != call.Version//'
 
 plant 'query marks: an idle range keeps its old baseline' \
   --test ./antientropy TestWantedBaselineOfAnIdleRangeAdvances \
@@ -35,4 +35,4 @@ plant 'query marks: an idle range keeps its old baseline' \
 
 plant 'query marks: a restored copy keeps earlier baselines valid' \
   --test ./internal/query TestRestoredCopyIsNotCoveredByEarlierBaselines \
-  --edit replica/tallies.go 's/before != nil \&\& replacesEvents(before, v)/false/'
+  --edit internal/replica/tallies.go 's/before != nil \&\& replacesEvents(before, v)/false/'

@@ -14,8 +14,8 @@ plant 'reclaim: an erasure leaves the inputs of a job to the job' \
   --edit storage/internal/runs/inspect.go 's/^\t\tfirst := record.AppendSpacePrefix/\t\tif src.job != nil \&\& src.job.output != src {\n\t\t\tcontinue\n\t\t}\n&/'
 
 plant 'reclaim: a removed name is remembered' \
-  --test ./replica/names TestWriterNeverSkipsAnEntry \
-  --edit replica/names/writer.go 's/s.remove(w.hash(run))/s.remove(w.hash(nil))/'
+  --test ./internal/replica/names TestWriterNeverSkipsAnEntry \
+  --edit internal/replica/names/writer.go 's/s.remove(w.hash(run))/s.remove(w.hash(nil))/'
 
 plant 'reclaim: rows that leave a run keep their space' \
   --test ./internal/test/sim TestDepartureFreesSpace \

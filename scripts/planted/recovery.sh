@@ -3,36 +3,36 @@
 
 plant 'recovery: the new schema is dropped' \
   --test ./internal/test/sim TestRecoverySuspendsRetention \
-  --edit catalog/recover.go 's/cur.doc.Precede(&d, cur.hash)/&; d.Schema = cur.doc.Schema/'
+  --edit internal/cluster/catalog/recover.go 's/cur.doc.Precede(&d, cur.hash)/&; d.Schema = cur.doc.Schema/'
 
 plant 'recovery: an old stamp is encoded' \
-  --test ./catalog/document TestEncodeRefusesAnOldStamp \
-  --edit catalog/document/parts.go 's/if known && t.ChangedAt != version/if false/'
+  --test ./internal/cluster/document TestEncodeRefusesAnOldStamp \
+  --edit internal/cluster/document/parts.go 's/if known && t.ChangedAt != version/if false/'
 
 plant 'recovery: an equal stamp hides a change' \
-  --test ./catalog/document TestEncodeKeepsASecondChangeOfOneVersion \
-  --edit catalog/document/parts.go 's/table.Equal(t)/table.ChangedAt == t.ChangedAt/'
+  --test ./internal/cluster/document TestEncodeKeepsASecondChangeOfOneVersion \
+  --edit internal/cluster/document/parts.go 's/table.Equal(t)/table.ChangedAt == t.ChangedAt/'
 
 plant 'recovery: periods stay in force' \
   --test ./internal/test/sim TestRecoverySuspendsRetention \
-  --edit catalog/document/change.go 's/WithRetentionSuspended/WithStreamRulesSuspended/'
+  --edit internal/cluster/document/change.go 's/WithRetentionSuspended/WithStreamRulesSuspended/'
 
 plant 'recovery: a node restore keeps retention' \
   --test ./internal/test/sim TestNodeRestoreSuspendsRetention \
-  --edit catalog/restore.go '/WithRetentionSuspended/d'
+  --edit internal/cluster/catalog/restore.go '/WithRetentionSuspended/d'
 
 plant 'recovery: any ALTER TABLE ends a suspension' \
   --test ./internal/test/sim TestNodeRestoreSuspendsRetention \
-  --edit cql/define/alter.go 's/if !t.RetentionSuspended()/if true/'
+  --edit internal/frontend/cql/define/alter.go 's/if !t.RetentionSuspended()/if true/'
 
 plant 'recovery: a suspended cutoff moves back' \
-  --test ./schema TestSuspendedPeriodHoldsItsCutoff \
-  --edit schema/reopen.go 's/ && !t.RetentionSuspended()//'
+  --test ./internal/model/schema TestSuspendedPeriodHoldsItsCutoff \
+  --edit internal/model/schema/reopen.go 's/ && !t.RetentionSuspended()//'
 
 plant 'recovery: the loss is not recorded' \
-  --test ./catalog/document TestRecoveryRecordsWhatItsPlanCounts \
-  --edit catalog/document/change.go 's/err := d.recordLoss(r)/var err error/'
+  --test ./internal/cluster/document TestRecoveryRecordsWhatItsPlanCounts \
+  --edit internal/cluster/document/change.go 's/err := d.recordLoss(r)/var err error/'
 
 plant 'recovery: an ended undo window stays ended' \
   --test ./internal/test/sim TestUndoWindowsBeginAgain \
-  --edit catalog/document/change.go '/WithUndoSuspended/d'
+  --edit internal/cluster/document/change.go '/WithUndoSuspended/d'

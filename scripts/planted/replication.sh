@@ -8,21 +8,21 @@ plant 'no fsync' \
 
 plant 'acknowledged before it is applied' \
   --sim 'no acknowledged write is lost' \
-  --edit replica/apply.go 's/^\ta.pending.Store(int32(len(a.parts)))/\ta.group.Entries = append([]byte(nil), a.group.Entries...)\n\ta.sink.Done(a.tag, wire.Verdict{})\n\ta.sink = deaf{}\n&/' \
-  --edit replica/apply.go "\$a type deaf struct{}" \
-  --edit replica/apply.go "\$a func (deaf) Done(uint32, wire.Verdict) {}"
+  --edit internal/replica/apply.go 's/^\ta.pending.Store(int32(len(a.parts)))/\ta.group.Entries = append([]byte(nil), a.group.Entries...)\n\ta.sink.Done(a.tag, wire.Verdict{})\n\ta.sink = deaf{}\n&/' \
+  --edit internal/replica/apply.go "\$a type deaf struct{}" \
+  --edit internal/replica/apply.go "\$a func (deaf) Done(uint32, wire.Verdict) {}"
 
 plant 'equal timestamps: the first to arrive wins' \
   --sim 'replicas become equal by themselves|merged reads converge|quorum reads never go back|no acknowledged write is lost' \
-  --edit record/merge.go 's/^\tif c.Timestamp != o.Timestamp {/\tif true {/'
+  --edit internal/model/record/merge.go 's/^\tif c.Timestamp != o.Timestamp {/\tif true {/'
 
 plant 'a local majority is one replica' \
   --test ./internal/test/sim TestTwoDatacenters \
-  --edit coordinator/quorum/level.go 's/l.Need(replicas)/l.Need(1)/'
+  --edit internal/peer/quorum/level.go 's/l.Need(replicas)/l.Need(1)/'
 
 plant 'each_quorum is content with one datacenter' \
   --test ./internal/test/sim TestTwoDatacenters \
-  --edit coordinator/quorum/level.go 's/range factors {/range factors[:1] {/'
+  --edit internal/peer/quorum/level.go 's/range factors {/range factors[:1] {/'
 
 plant 'hints that count are not synced' \
   --test ./internal/test/sim TestCountedHintsSurviveACrash \
@@ -49,8 +49,8 @@ plant 'wide: a bundle has its latest ingest time' \
   --edit coordinator/bundle.go 's/place < u.request.Place/place > u.request.Place/'
 
 plant 'the acknowledgements of the next replicas are not required' \
-  --test ./coordinator/quorum TestEverySetCounts \
-  --edit coordinator/quorum/sets.go 's/^\tfor i := range s {/\tfor i := range s[:1] {/'
+  --test ./internal/peer/quorum TestEverySetCounts \
+  --edit internal/peer/quorum/sets.go 's/^\tfor i := range s {/\tfor i := range s[:1] {/'
 
 plant 'fan-out: a repair counts on a responder that the quorum can spare' \
   --test ./coordinator/internal/fanout TestRespondersWhileMoving \

@@ -15,4 +15,4 @@ plant "rewrites: an erasure takes one node's clock" \
 
 plant 'rewrites: an erasure overlooks events that are ahead of the clocks' \
   --test ./internal/test/sim TestEraseCoversEventsAheadOfTheClocks \
-  --edit survey/begin.go 's/at := max(clock, hlc.Timestamp(newest.Timestamp))/at := clock/'
+  --edit internal/query/survey/begin.go 's/at := max(clock, hlc.Timestamp(newest.Timestamp))/at := clock/'

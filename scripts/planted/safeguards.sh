@@ -3,19 +3,19 @@
 
 plant 'safeguards: a preview trusts an old catalog' \
   --test ./internal/test/sim TestPreviewOfAStaleNodeIsRefused \
-  --edit admin/confirm.go 's/s.env.Catalog.AwaitNewest(ctx)/ctx.Err()/'
+  --edit internal/frontend/admin/confirm.go 's/s.env.Catalog.AwaitNewest(ctx)/ctx.Err()/'
 
 plant 'safeguards: an undrop brings back a shorter period' \
   --test ./internal/test/sim TestUndropKeepsTheLongerPeriod \
-  --edit schema/online.go 's/t.keepLongerRetention(holder)/_ = holder/'
+  --edit internal/model/schema/online.go 's/t.keepLongerRetention(holder)/_ = holder/'
 
 plant 'safeguards: routes ignore ?dry_run' \
   --test ./internal/test/sim TestPeriodDeletesOnlyWhatItsPreviewShows \
-  --edit admin/access.go 's/r.URL.Query().Has("dry_run")/false/'
+  --edit internal/frontend/admin/access.go 's/r.URL.Query().Has("dry_run")/false/'
 
 plant 'safeguards: the dry run of a rule sets the rule' \
   --test ./internal/test/sim TestRuleDeletesOnlyWhatItsPreviewShows \
-  --edit admin/stream_retention.go 's/if !request.DryRun {/if true {/'
+  --edit internal/frontend/admin/stream_retention.go 's/if !request.DryRun {/if true {/'
 
 plant 'safeguards: a restore keeps a period that deletes its rows' \
   --test ./internal/test/sim TestRestoreOutlastsRetention \

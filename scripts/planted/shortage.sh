@@ -3,12 +3,12 @@
 
 plant 'shortage: a passing shortage ends the undo' \
   --test ./internal/test/sim TestRemovalOnAFullDisk \
-  --edit node/internal/undo/shortage.go 's/lastingAfter = time.Minute/lastingAfter = time.Second/'
+  --edit internal/node/undo/shortage.go 's/lastingAfter = time.Minute/lastingAfter = time.Second/'
 
 plant 'shortage: tables give way that cannot cure it' \
-  --test ./node/internal/undo TestWhenTablesGiveWay \
-  --edit node/internal/undo/shortage.go 's/if sum < enough {/if false {/'
+  --test ./internal/node/undo TestWhenTablesGiveWay \
+  --edit internal/node/undo/shortage.go 's/if sum < enough {/if false {/'
 
 plant 'shortage: all tables give way to a snapshot' \
-  --test ./node/internal/undo TestWhenTablesGiveWay \
-  --edit node/internal/undo/shortage.go 's/ || s.reliefFailed() {/ {/'
+  --test ./internal/node/undo TestWhenTablesGiveWay \
+  --edit internal/node/undo/shortage.go 's/ || s.reliefFailed() {/ {/'

@@ -7,7 +7,7 @@ plant 'staleness: replicas that missed a write are left out' \
 
 plant 'staleness: the ledger is believed after a start' \
   --test ./internal/test/sim TestStalenessOfAReplicaThatWasAway \
-  --edit node/internal/report/staleness.go 's/out.NeverVerified = status.Never/out.NeverVerified = 0/'
+  --edit internal/node/report/staleness.go 's/out.NeverVerified = status.Never/out.NeverVerified = 0/'
 
 plant 'staleness: equal sums vouch for writes that their cut left out' \
   --test ./internal/test/sim TestStalenessUnderSteadyWrites \

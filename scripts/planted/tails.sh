@@ -14,25 +14,25 @@ plant 'followers: any quorum may show that a row is missing' \
   --edit coordinator/disputed.go '/q.among = x.closed/d'
 
 plant 'followers: a start forgets what was closed' \
-  --test ./replica TestWhatWasClosedStaysClosed \
-  --edit replica/replica.go 's/r.closeTo(r.ctx, 0, env.Clock.Ceiling())/r.closeTo(r.ctx, 0, 0)/'
+  --test ./internal/replica TestWhatWasClosedStaysClosed \
+  --edit internal/replica/replica.go 's/r.closeTo(r.ctx, 0, env.Clock.Ceiling())/r.closeTo(r.ctx, 0, 0)/'
 
 plant 'followers: the past is closed beyond the ceiling' \
-  --test ./replica TestWhatWasClosedStaysClosed \
-  --edit replica/changes.go 's/-closeBehind, r.env.Clock.Ceiling())/-closeBehind)/'
+  --test ./internal/replica TestWhatWasClosedStaysClosed \
+  --edit internal/replica/changes.go 's/-closeBehind, r.env.Clock.Ceiling())/-closeBehind)/'
 
 plant 'followers: late appends count' \
-  --test ./replica TestWhatWasClosedStaysClosed \
-  --edit replica/changes.go 's/return place <= closed/return false/'
+  --test ./internal/replica TestWhatWasClosedStaysClosed \
+  --edit internal/replica/changes.go 's/return place <= closed/return false/'
 
 plant 'late events get no notes' \
   --test ./internal/test/sim TestConsumersGetWritesAtOne \
-  --edit replica/apply.go 's/if a.group.Place == 0 || p.tooLate {/if false {/'
+  --edit internal/replica/apply.go 's/if a.group.Place == 0 || p.tooLate {/if false {/'
 
 plant 'every late event is written again' \
   --test ./internal/test/sim TestConsumersGetNoNeedlessRepeats \
-  --edit replica/internal/late/judge.go 's/if !e.moved && covers(at, e.received) {/if false {/'
+  --edit internal/replica/late/judge.go 's/if !e.moved && covers(at, e.received) {/if false {/'
 
 plant 'cursors do not go back' \
   --test ./internal/test/sim TestConsumersGetEventsThatReturn \
-  --edit httpapi/tail/cursor/history.go 's/return slices.Min(times), true/return slices.Min(times), false/'
+  --edit internal/consumers/cursor/history.go 's/return slices.Min(times), true/return slices.Min(times), false/'

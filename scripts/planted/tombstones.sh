@@ -3,32 +3,32 @@
 
 plant 'tombstones are purged by the clock' \
   --sim 'nothing deleted or expired comes back|no acknowledged write is lost' \
-  --edit antientropy/purge/keeper.go 's/return k.horizons\[id\]/return k.env.Clock.Physical().Unix() - 15/'
+  --edit antientropy/internal/purge/keeper.go 's/return k.horizons\[id\]/return k.env.Clock.Physical().Unix() - 15/'
 
 plant 'deletions go at once, rows stay' \
   --sim 'nothing deleted or expired comes back|replicas become equal by themselves' \
-  --edit record/purge.go 's/^\tif c.Horizon <= 0 || /\tif /' \
-  --edit record/purge.go 's/r.Deletion.Seconds <= c.Horizon/true/'
+  --edit internal/model/record/purge.go 's/^\tif c.Horizon <= 0 || /\tif /' \
+  --edit internal/model/record/purge.go 's/r.Deletion.Seconds <= c.Horizon/true/'
 
 plant 'fences refuse nothing' \
   --test ./internal/test/sim TestLateRepairBringsNothingBack \
-  --edit replica/apply.go 's/if a.group.Born <= c.fence \&\& c.fence > 0 {/if false {/'
+  --edit internal/replica/apply.go 's/if a.group.Born <= c.fence \&\& c.fence > 0 {/if false {/'
 
 plant 'the horizon does not wait for fences' \
   --test ./internal/test/sim TestLateRepairBringsNothingBack \
-  --edit antientropy/purge/progress.go 's/fence < p.after {/fence < 0*p.after {/'
+  --edit antientropy/internal/purge/progress.go 's/fence < p.after {/fence < 0*p.after {/'
 
 plant 'a joiner does not raise its fence' \
   --test ./internal/test/sim TestJoinerRefusesWhatIsLate \
-  --edit replica/tenure.go 's/if err := r.raiseFence(ctx, c.Fence, true); err != nil {/if err := r.raiseFence(ctx, 0, true); err != nil {/'
+  --edit internal/replica/tenure.go 's/if err := r.raiseFence(ctx, c.Fence, true); err != nil {/if err := r.raiseFence(ctx, 0, true); err != nil {/'
 
 plant 'the horizon needs no comparison' \
   --test ./antientropy TestPurgeWaitsForComparisons \
-  --edit antientropy/purge/keeper.go 's/if over \&\& k.view == v {/if _ = over; k.view == v {/'
+  --edit antientropy/internal/purge/keeper.go 's/if over \&\& k.view == v {/if _ = over; k.view == v {/'
 
 plant 'sweep: a purge forgets the keys beyond its limit' \
-  --test ./replica TestPurgeOfMoreThanABatch \
-  --edit replica/purge.go 's/keys = keys\[read:\]/keys = keys[max(read, len(some)):]/'
+  --test ./internal/replica TestPurgeOfMoreThanABatch \
+  --edit internal/replica/purge.go 's/keys = keys\[read:\]/keys = keys[max(read, len(some)):]/'
 
 plant 'sweep: an ordinary row outlasts its tombstone' \
   --test ./antientropy TestSweepOfSharedPacks \

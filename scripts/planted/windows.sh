@@ -2,16 +2,16 @@
 # Narrow time windows.
 
 plant 'windows: reads trust an index that is being rebuilt' \
-  --test ./replica TestReadsDistrustAnIncompleteIndex \
-  --edit replica/internal/directory/lookup.go 's/d.complete.Load() && //'
+  --test ./internal/replica TestReadsDistrustAnIncompleteIndex \
+  --edit internal/replica/directory/lookup.go 's/d.complete.Load() && //'
 
 plant 'windows: reads trust an index that was rebuilt beside damage' \
-  --test ./replica TestIndexIsVerifiedAfterDamageHasPassed \
-  --edit replica/internal/directory/lookup.go 's/d.verified.Load() && //'
+  --test ./internal/replica TestIndexIsVerifiedAfterDamageHasPassed \
+  --edit internal/replica/directory/lookup.go 's/d.verified.Load() && //'
 
 plant 'windows: the index leaves out the oldest window of a read' \
-  --test ./replica TestReadsSkipEmptyWindows \
-  --edit replica/internal/directory/lookup.go 's/append(oldest.Append(nil), 0)/oldest.Append(nil)/'
+  --test ./internal/replica TestReadsSkipEmptyWindows \
+  --edit internal/replica/directory/lookup.go 's/append(oldest.Append(nil), 0)/oldest.Append(nil)/'
 
 plant 'windows: a restore shortens a period that has too many windows' \
   --test ./internal/backup/target TestAnotherWidthShortensNoPeriod \

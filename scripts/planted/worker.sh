@@ -15,4 +15,4 @@ plant 'worker: a dead letter is appended before its time is committed' \
 
 plant 'worker: dead letters of two streams share an id' \
   --test ./client TestIDVectors \
-  --edit internal/consumers/groupsync/letterkey.go 's/ + stream))/))/'
+  --edit client/groupsync/letterkey.go 's/ + stream))/))/'

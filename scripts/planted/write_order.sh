@@ -10,9 +10,9 @@ plant "a node raises the client's timestamp" \
   --edit coordinator/restamp.go 's/if w.clientStamped {/if false {/'
 
 plant 'a replica forgets its newest timestamp at a restart' \
-  --test ./replica TestNewerRowIsNamedAfterARestart \
-  --edit replica/order.go 's/^\t\tc.bounds.Store(b)$//'
+  --test ./internal/replica TestNewerRowIsNamedAfterARestart \
+  --edit internal/replica/order.go 's/^\t\tc.bounds.Store(b)$//'
 
 plant 'a TTL starts by a clock that is behind' \
   --test ./coordinator TestTTLDoesNotStartInThePast \
-  --edit replica/order.go 's/if behind <= max(.*) {/if true {/'
+  --edit internal/replica/order.go 's/if behind <= max(.*) {/if true {/'

@@ -26,7 +26,7 @@ rm -rf bin/site "$work"/{docs,site,.cache}
 # The site of a release links to the source of that release.
 "$work/python/bin/python" scripts/site/prepare.py "$work" "$(git describe --tags --exact-match 2>/dev/null || echo main)"
 mkdir -p "$work/docs/assets"
-cp scripts/site/site.css internal/console/ui/src/icon.svg "$work/docs/assets"
+cp scripts/site/site.css internal/frontend/console/ui/src/icon.svg "$work/docs/assets"
 vendor iframe-worker 1.0.4 shim/index.js # searches from file://
 vendor mermaid 12.4.1 dist/mermaid.min.js # draws the diagrams
 

@@ -4,8 +4,8 @@ import (
 	"math/bits"
 	"time"
 
-	"github.com/dunlindb/dunlin/antientropy/message"
-	"github.com/dunlindb/dunlin/internal/replication/tally"
+	"github.com/dunlindb/dunlin/antientropy/internal/message"
+	"github.com/dunlindb/dunlin/internal/peer/tally"
 )
 
 // state is what the rounds so far have shown.

@@ -1,10 +1,10 @@
 package verify
 
 import (
-	"github.com/dunlindb/dunlin/antientropy/message"
-	"github.com/dunlindb/dunlin/internal/replication/tally"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/antientropy/internal/message"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/peer/tally"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // Plan says how much one session reads. A full request is always urgent too.

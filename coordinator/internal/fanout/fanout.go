@@ -16,9 +16,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/token"
-	"github.com/dunlindb/dunlin/wire"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // Config says how replicas are asked. The zero value asks as few as the quorum needs for data.

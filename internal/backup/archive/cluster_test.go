@@ -18,11 +18,11 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/create"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/segment"
-	"github.com/dunlindb/dunlin/internal/query/logql"
-	"github.com/dunlindb/dunlin/internal/query/round"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/logql"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/round"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/create"
-	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/internal/peer/round"
 )
 
 const segmentOfAPack = 1 << 20

@@ -14,8 +14,8 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/coverage"
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
-	"github.com/dunlindb/dunlin/internal/query/logql"
-	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/internal/logql"
+	"github.com/dunlindb/dunlin/internal/peer/round"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/backup/create"
-	"github.com/dunlindb/dunlin/internal/query/round"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/round"
 )
 
 // expectWarnings searches each day of each stream. A search that lacks an event must warn, and one of

@@ -11,7 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/create"
-	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/internal/peer/round"
 )
 
 // TestNoHistoryLosesAnEvent mixes all that takes events from a table with doubtful backups and prunes.

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/internal/backup/coverage"
+	"github.com/dunlindb/dunlin/internal/logql"
+	"github.com/dunlindb/dunlin/internal/peer/round"
 	"github.com/dunlindb/dunlin/internal/query"
-	"github.com/dunlindb/dunlin/internal/query/logql"
-	"github.com/dunlindb/dunlin/internal/query/round"
 )
 
 // LogsRequest asks for the matches of a log query.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/internal/backup/coverage"
+	"github.com/dunlindb/dunlin/internal/peer/round"
 	"github.com/dunlindb/dunlin/internal/query"
-	"github.com/dunlindb/dunlin/internal/query/round"
 )
 
 // sortBytes is how many bytes of matches a sorter holds before it writes them to a temporary file.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/internal/backup/segment"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // maxAhead limits the layers and groups that wait in a lookahead, to about 50 MB. Beyond it, a

@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/expiry"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // ttlWatch finds the streams that have events with a TTL, so that an archive can say what it lacks.

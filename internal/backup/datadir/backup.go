@@ -7,9 +7,9 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/segment"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
-	"github.com/dunlindb/dunlin/wire"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // This file makes a Source look like a running cluster to package create. So a backup of

@@ -13,14 +13,14 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/antientropy"
-	"github.com/dunlindb/dunlin/catalog"
-	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/replica"
+	"github.com/dunlindb/dunlin/internal/cluster/catalog"
+	"github.com/dunlindb/dunlin/internal/cluster/document"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/replica"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
-	"github.com/dunlindb/dunlin/token"
 )
 
 // The directory formats of the releases.

@@ -7,14 +7,14 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/dunlindb/dunlin/catalog"
-	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/coordinator/rows"
+	"github.com/dunlindb/dunlin/internal/cluster/catalog"
+	"github.com/dunlindb/dunlin/internal/cluster/document"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/rows"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
-	"github.com/dunlindb/dunlin/token"
 )
 
 // This file is all that differs in format 1. Keys, rows, partition headers, hints and the write

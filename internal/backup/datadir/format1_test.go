@@ -11,13 +11,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/backup/segment"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/kit"
-	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/rows"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // The fixtures are four directories that a release has written, and what it serves from them.

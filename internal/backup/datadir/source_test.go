@@ -11,10 +11,10 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/hinted"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 func TestCoverage(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/dunlindb/dunlin/internal/backup/coverage"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/dunlindb/dunlin/internal/backup/coverage"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // TestRecordsStayFewAndForgetNothing also passes the list through JSON, which changes invalid UTF-8.

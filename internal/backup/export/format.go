@@ -4,11 +4,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/rows"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/types"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/model/types"
 )
 
 // line is a row with the static row of its partition.

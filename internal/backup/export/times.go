@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/backup/archive"
 	"github.com/dunlindb/dunlin/internal/backup/coverage"
-	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/internal/peer/round"
 )
 
 // Times writes the events of some times, each from the backup that supplies its time. After an error

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/types"
+	"github.com/dunlindb/dunlin/internal/model/types"
 )
 
 // lineMax bounds a line. Maps within the keys of maps double their backslashes at each level.

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/types"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/model/types"
 )
 
 // generator draws types, and values at their edges.

@@ -8,8 +8,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/types"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/model/types"
 )
 
 // ErrTableGone means that a table id no longer has a name. It travels as status 410.

@@ -3,8 +3,8 @@ package protocol
 import (
 	"testing"
 
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 // TestBackupHasNoIntermediateReplication: a restore creates a keyspace with its next replication.

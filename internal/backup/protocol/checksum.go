@@ -7,7 +7,7 @@ import (
 	"math/bits"
 
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // Checksum counts and hashes a set of rows, in any order.

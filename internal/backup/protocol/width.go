@@ -1,6 +1,6 @@
 package protocol
 
-import "github.com/dunlindb/dunlin/schema"
+import "github.com/dunlindb/dunlin/internal/model/schema"
 
 // WithWindow returns the definition of a backup's table for another width of its time windows. The rows
 // need no conversion, because a backup stores their times, and not their windows.

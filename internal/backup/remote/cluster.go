@@ -23,9 +23,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/client/nodehttp"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
-	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 // Config says how to reach a cluster.

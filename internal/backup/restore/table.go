@@ -12,8 +12,8 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // job restores one table.

@@ -1,10 +1,10 @@
 package rowchunk
 
 import (
-	"github.com/dunlindb/dunlin/internal/replication/shard"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/types"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/model/shard"
+	"github.com/dunlindb/dunlin/internal/model/types"
 )
 
 // A record has a counter as one cell, with its sum and the time of its last increment. Shards are

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dunlindb/dunlin/internal/replication/shard"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/types"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/model/shard"
+	"github.com/dunlindb/dunlin/internal/model/types"
 )
 
 func TestCountersAreStoredAsSums(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/dunlindb/dunlin/internal/conc/elastic"
+	"github.com/dunlindb/dunlin/internal/process/elastic"
 )
 
 // TargetBytes is the uncompressed size at which a chunk should be finished. Larger chunks

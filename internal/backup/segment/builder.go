@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/dunlindb/dunlin/internal/conc/elastic"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/process/elastic"
 )
 
 const (

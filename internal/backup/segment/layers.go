@@ -10,7 +10,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
 // This file decides which layer gets which row.

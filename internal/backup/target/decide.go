@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // situation is all that decides what a restore does with one table. Its methods are pure.

@@ -7,14 +7,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/catalog"
-	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
+	"github.com/dunlindb/dunlin/internal/cluster/catalog"
+	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/model/types"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/types"
 )
 
 // Service takes the steps of restores on one node. It is safe for concurrent use.

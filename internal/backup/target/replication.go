@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
+	"github.com/dunlindb/dunlin/internal/cluster/document"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 // topology is the number of nodes in each datacenter.

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
+	"github.com/dunlindb/dunlin/internal/cluster/document"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 func TestPlaceKeyspaces(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // sizeLimitNotes says what becomes of the size limits of a backup's table, and of the table that has

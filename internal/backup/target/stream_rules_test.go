@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 func TestMissingRulesArePrintedExceptionsFirst(t *testing.T) {

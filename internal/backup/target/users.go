@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/cluster/document"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // addedUsers is what addUsers has done.

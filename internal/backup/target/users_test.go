@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/cluster/document"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 func TestARestoredLimitNeedsItsFeatureLevel(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // adoptWidth gives the events of a backup the time windows of this cluster, whose width was chosen at

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 func TestAnotherWidthShortensNoPeriod(t *testing.T) {

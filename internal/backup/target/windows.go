@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/types"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/types"
 )
 
 // spanOf returns the clustering keys of some windows. Both of its ends lie inside them, so that a

@@ -9,8 +9,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/types"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/types"
 )
 
 // TestWindowsSpan: a row near the end of a window is in a span exactly if its window is.

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator"
-	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
-	"github.com/dunlindb/dunlin/internal/replication/bulk"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/bulk"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // replicaTimeout is how long replicas have for one write or one page. It suffices for the largest row.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+	"github.com/dunlindb/dunlin/client/groupsync"
 )
 
 // This file decides whether a part may write a dead letter, and with which time. A worker commits each

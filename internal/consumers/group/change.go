@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
+	"github.com/dunlindb/dunlin/client/apitypes"
 )
 
 // AdmitChange returns why a user who may use the group, and is no administrator, may not change or drop it.

@@ -3,7 +3,7 @@ package group
 import (
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+	"github.com/dunlindb/dunlin/client/groupsync"
 )
 
 // This file finds an event that kills its worker, as by exhausting the worker's memory. A healthy part

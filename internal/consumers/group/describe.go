@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
+	"github.com/dunlindb/dunlin/client/apitypes"
 )
 
 // Describe returns the group as users see it. Only a sync removes dead workers from the state, so

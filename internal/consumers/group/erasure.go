@@ -4,9 +4,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/httpapi/tail/cursor"
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/client/groupsync"
+	"github.com/dunlindb/dunlin/internal/consumers/cursor"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // A worker may have read an event before its erasure. That worker could still write the event's dead letter,

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client/groupsync"
 )
 
 func TestRelease(t *testing.T) {

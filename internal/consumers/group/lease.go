@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+	"github.com/dunlindb/dunlin/client/groupsync"
 )
 
 // This file decides how long a silent worker keeps its parts. That is the group's lease, except

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+	"github.com/dunlindb/dunlin/client/groupsync"
 )
 
 // This file has what workers report with their commits. A commit never fails for its report: a

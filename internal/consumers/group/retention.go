@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // Retention returns the shortest period for which the events' table keeps any stream with a prefix; 0 if

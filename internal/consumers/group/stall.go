@@ -3,8 +3,8 @@ package group
 import (
 	"fmt"
 
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client/groupsync"
 )
 
 // stallAdvice says what to do for each reason. The command line and the console both show it.

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/httpapi/tail/cursor"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/consumers/cursor"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // format is the version of the stored JSON. Another one needs a feature level.

@@ -1,6 +1,6 @@
 package group
 
-import "github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
+import "github.com/dunlindb/dunlin/client/apitypes"
 
 // storedState is the JSON in a group's row. It has no type of the client, which may gain fields at any
 // time. A new field here needs a feature level, because older nodes would drop it.

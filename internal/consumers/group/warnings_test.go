@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
+	"github.com/dunlindb/dunlin/client/apitypes"
 )
 
 func TestPrefixWarnings(t *testing.T) {

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore/deadletters"
-	"github.com/dunlindb/dunlin/rows"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // listCountTime is how long a list of groups counts dead letters. The remaining groups get their last count.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore/backlog"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 func TestOnlyACurrentFindingIsRecorded(t *testing.T) {

@@ -10,13 +10,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/coordinator"
-	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore/deadletters"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // Store reads and writes groups.

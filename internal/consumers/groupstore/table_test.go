@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/internal/consumers/group"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/kit"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 // fixedCatalog has no table of groups.

@@ -6,12 +6,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore/backlog"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore/deadletters"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
-	"github.com/dunlindb/dunlin/rows"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/process/panics"
 )
 
 const (

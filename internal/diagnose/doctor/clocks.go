@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 )
 
 const (

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
-	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/process/panics"
 )
 
 // A bug is a warning for as long as its alert fires. Then it is a note, so that it does not hold up

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 func (e *exam) checkLostData() {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
+	"github.com/dunlindb/dunlin/client/apitypes"
 )
 
 // The limits are those of the alert rules.

@@ -3,9 +3,9 @@ package doctor
 import (
 	"fmt"
 
+	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // checkEventsWindow finds members whose setting names another width than the cluster has. Their

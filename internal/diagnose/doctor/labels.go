@@ -3,8 +3,8 @@ package doctor
 import (
 	"fmt"
 
+	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // The values of one label from which it is reported. A large Kubernetes cluster has thousands of pods.

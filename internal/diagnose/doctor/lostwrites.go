@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // The finding is a warning for as long as that of a crash, and then a note.

@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 // TestLostNodeGetsFixesThatWork: a fix is offered exactly when the cluster would carry it out.

@@ -3,8 +3,8 @@ package doctor
 import (
 	"fmt"
 
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // checkMerges reports the merges that have not finished, because no node deletes their tables.

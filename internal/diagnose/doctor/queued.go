@@ -3,7 +3,7 @@ package doctor
 import (
 	"fmt"
 
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
+	"github.com/dunlindb/dunlin/client/apitypes"
 )
 
 // checkQueue reports the changes of replication that have not begun. checkChange has the one that is copying.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // retentionOverdueMax is the limit of the alert DunlinRetentionOverdue.

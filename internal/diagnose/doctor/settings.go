@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
+	"github.com/dunlindb/dunlin/client/apitypes"
 )
 
 // checkSettings finds the settings that should be equal on all members, and are not. The finding is

@@ -3,7 +3,7 @@ package doctor
 import (
 	"time"
 
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // limitEvents gives dunlin.events a size limit that has left it a period; 0: the limit has dropped nothing.

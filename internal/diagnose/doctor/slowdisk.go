@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/internal/cluster/document"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // checkTolerance says which quorums the loss of one node, or of one zone, would end. It judges the

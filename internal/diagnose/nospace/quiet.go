@@ -8,7 +8,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
+	"github.com/dunlindb/dunlin/internal/process/diskfault"
 )
 
 // Quiet returns a handler that drops the warnings which repeat that the volume has no space.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/diskfault"
 	"github.com/dunlindb/dunlin/storage"
-	"github.com/dunlindb/dunlin/wire"
 )
 
 type volume struct {

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
 )
 
 // The defaults of a Goal, and the highest percentile that a cluster has the samples for.

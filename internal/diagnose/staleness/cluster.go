@@ -3,8 +3,8 @@ package staleness
 import (
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 // Cluster is what the members have reported about one table.

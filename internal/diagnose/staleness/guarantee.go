@@ -6,9 +6,9 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // topology is what a placement's levels mean in one ring.

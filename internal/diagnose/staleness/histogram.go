@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/measure/sampling"
+	"github.com/dunlindb/dunlin/coordinator/sampling"
 )
 
 // Buckets are 4.4% wide. Their indexes travel between nodes, so these two cannot change.

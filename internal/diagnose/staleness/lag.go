@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/internal/measure/sampling"
+	"github.com/dunlindb/dunlin/coordinator/sampling"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
 )
 
 // confirmation says when a replica had a write.

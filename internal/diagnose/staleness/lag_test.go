@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/internal/measure/sampling"
+	"github.com/dunlindb/dunlin/coordinator/sampling"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 func twoDatacenters(t *testing.T) kit.Catalog {

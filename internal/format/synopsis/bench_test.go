@@ -5,9 +5,9 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/dunlindb/dunlin/internal/bench/eventgen"
 	"github.com/dunlindb/dunlin/internal/format/synopsis"
 	"github.com/dunlindb/dunlin/internal/format/words"
-	"github.com/dunlindb/dunlin/internal/measure/eventgen"
 )
 
 // A usual pack of an access log has this many rows and bytes.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/format/synopsis"
-	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/logql"
 )
 
 // epoch is 1970 as a Row.Time.

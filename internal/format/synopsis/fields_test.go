@@ -9,7 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/format/columns"
 	"github.com/dunlindb/dunlin/internal/format/synopsis"
-	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/logql"
 )
 
 // valuesOf returns a column's value for each row.

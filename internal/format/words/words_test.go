@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dunlindb/dunlin/internal/measure/eventgen"
+	"github.com/dunlindb/dunlin/internal/bench/eventgen"
 )
 
 func randomText(random *rand.Rand, alphabet string, length int) []byte {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/query"
-	"github.com/dunlindb/dunlin/internal/query/logql"
 )
 
 var now = time.Date(2026, 3, 14, 6, 0, 0, 0, time.UTC)

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/dunlindb/dunlin/internal/format/labelset"
+	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/query"
-	"github.com/dunlindb/dunlin/internal/query/labelset"
-	"github.com/dunlindb/dunlin/internal/query/logql"
 )
 
 // This file describes a sample of events, for pickers and completion.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/query/logql"
-	"github.com/dunlindb/dunlin/internal/query/logql/syntax"
+	"github.com/dunlindb/dunlin/internal/logql"
+	"github.com/dunlindb/dunlin/internal/logql/syntax"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/internal/query/labelset"
+	"github.com/dunlindb/dunlin/internal/format/labelset"
 )
 
 // refusedStream is rows.RefusedStream.

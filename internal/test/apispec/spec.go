@@ -1,4 +1,4 @@
-// Package apispec checks real responses against httpapi/openapi.yaml: the status, the headers, the
+// Package apispec checks real responses against internal/frontend/httpapi/openapi.yaml: the status, the headers, the
 // media type, and the body or each of its lines.
 //
 // The check is stricter than the document. A client must accept a field that a later release adds,

@@ -14,8 +14,8 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"github.com/dunlindb/dunlin/cql/driver"
-	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/driver"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 )
 
 var (
@@ -31,7 +31,7 @@ func TestCassandra(t *testing.T) {
 	awaitCassandra(t)
 	written, random := tally{}, tally{}
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) { written.compare(t, directives(t, path)) })
-	datadriven.Walk(t, "../../../cql/define/testdata", func(t *testing.T, path string) {
+	datadriven.Walk(t, "../../frontend/cql/define/testdata", func(t *testing.T, path string) {
 		all := []datadriven.TestData{{Cmd: "cql", Input: "DROP KEYSPACE ks"}, {Cmd: "login"}}
 		for _, d := range directives(t, path) {
 			if d.CmdArgs = nil; d.Cmd == "cql" {

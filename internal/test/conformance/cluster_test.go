@@ -14,10 +14,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/cql/driver"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/driver"
+	"github.com/dunlindb/dunlin/internal/node"
 	"github.com/dunlindb/dunlin/internal/test/sim"
 	"github.com/dunlindb/dunlin/internal/test/sim/network"
-	"github.com/dunlindb/dunlin/node"
 )
 
 // cluster is nodes, counted from 1, on a network without faults and with one clock.

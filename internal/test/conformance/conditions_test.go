@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/cql/driver"
-	"github.com/dunlindb/dunlin/cql/wire"
-	"github.com/dunlindb/dunlin/types"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/driver"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
+	"github.com/dunlindb/dunlin/internal/model/types"
 )
 
 func isApplied(r wire.Response) bool { return r.Result.(*wire.Rows).Values[0][0] == 1 }

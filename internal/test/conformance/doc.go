@@ -24,7 +24,7 @@
 // Unless once is given, each SELECT also runs prepared, and in pages of one and of two rows.
 // It must give the same, in pages that are neither too long nor, before the last, empty.
 //
-// "make cassandra" puts the statements of these files and of cql/define's, and random ones, to
+// "make cassandra" puts the statements of these files and of internal/frontend/cql/define's, and random ones, to
 // Dunlin and to a real Cassandra. Rows, names and types of columns, and codes and texts of errors
 // must be the same; warnings, events and lists of signatures are not compared. Three differences
 // need no mark: more words around Cassandra's, the words of its generated parser, and where it

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/dunlindb/dunlin/cql/driver"
-	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/driver"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 )
 
 func paged(text string, size int, state []byte) *wire.Request {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/diagnose/stalecheck"
+	"github.com/dunlindb/dunlin/internal/bench/stalecheck"
 	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/measure/eventgen"
+	"github.com/dunlindb/dunlin/internal/bench/eventgen"
 )
 
 // cpuOf runs a command, and returns its lines of output and the CPU time of it and its children.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/measure/soak"
+	"github.com/dunlindb/dunlin/internal/bench/soak"
 )
 
 var (

@@ -26,7 +26,7 @@ func startSkewed(t *testing.T, first int, flags ...string) skewedCluster {
 	}
 	t.Parallel()
 	program := filepath.Join(t.TempDir(), "dunlin")
-	const linked = "-w -X github.com/dunlindb/dunlin/node.clockFileVariable=CLOCK_FILE"
+	const linked = "-w -X github.com/dunlindb/dunlin/internal/node.clockFileVariable=CLOCK_FILE"
 	prints(t, exec.Command("go", "build", "-ldflags", linked, "-o", program, "../../../cmd/dunlin"))
 	nodes := newNodesIn(t, clocksSubnet, first, 3, flags...)
 	for _, n := range nodes {

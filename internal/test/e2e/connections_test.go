@@ -14,8 +14,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 func startAlone(t *testing.T, host string) *node {

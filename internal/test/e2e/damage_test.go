@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 // damage flips a bit in the middle of the largest table file of a node that is down.

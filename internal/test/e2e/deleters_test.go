@@ -271,7 +271,7 @@ func offered() (names []string) {
 		names = append(names, m[1])
 	}
 	var path string
-	for _, m := range openAPIKey.FindAllStringSubmatch(contents("../../../httpapi/openapi.yaml"), -1) {
+	for _, m := range openAPIKey.FindAllStringSubmatch(contents("../../frontend/httpapi/openapi.yaml"), -1) {
 		if m[1] != "" {
 			path = m[1]
 		} else {

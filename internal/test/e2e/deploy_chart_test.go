@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 // statusIn is the output of "dunlin status" in a container; empty if that fails.

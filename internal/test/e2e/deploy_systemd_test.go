@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 var debianRoot = flag.String("debian", "", "root directory of a Debian system with systemd and systemd-nspawn")

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 // cliJSON runs a command with -o json, whose standard output must be one object.

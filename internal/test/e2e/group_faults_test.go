@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 // sinkScript appends each event to the file $SINK, after its part and token, in a write of its own.

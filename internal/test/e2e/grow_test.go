@@ -18,9 +18,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
-	"github.com/dunlindb/dunlin/bench"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/bench"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/cluster/document"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 )
 
 // This file has what a cluster stores before its directories are migrated, and how that is read.

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 )
 
 var (

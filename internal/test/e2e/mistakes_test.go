@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 // TestMistakesDeleteNothing makes each ordinary mistake with each of the deleters, and looks at the data

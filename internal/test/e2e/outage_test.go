@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 // healDeadline is how long replicas may take to be equal after a short outage.

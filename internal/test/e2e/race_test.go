@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 )
 
 var raceBinary = flag.String("race-binary", "", "a binary that was built with -race, for TestNodesHaveNoDataRace")

@@ -16,11 +16,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
-	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cql/wire"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/cluster/document"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 const upgradePatience = 3 * time.Minute

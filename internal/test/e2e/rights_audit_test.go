@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/cql/driver"
-	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/driver"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 )
 
 // auditedNode is a protected node, with what its audit log has gained.

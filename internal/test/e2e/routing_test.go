@@ -15,14 +15,14 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/cql"
-	"github.com/dunlindb/dunlin/cql/exec"
-	"github.com/dunlindb/dunlin/cql/system"
-	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/frontend/cql"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/exec"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/system"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // topology is a cluster that has nothing but its catalog and its CQL ports.

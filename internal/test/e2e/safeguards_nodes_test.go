@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 // fillKeys creates the table t in a new keyspace, and returns the keys that it has written to all replicas.

@@ -92,7 +92,7 @@ func startOnSmallDisks(t *testing.T) []*node {
 		t.Cleanup(func() { _ = syscall.Unmount(volume, syscall.MNT_DETACH) })
 		n.program, n.env = program, []string{"TRUST_CLOCK=1"}
 	}
-	const flags = "-w -X github.com/dunlindb/dunlin/node/internal/fitness.trustVariable=TRUST_CLOCK"
+	const flags = "-w -X github.com/dunlindb/dunlin/internal/node/fitness.trustVariable=TRUST_CLOCK"
 	if out, err := exec.Command("go", "build", "-ldflags", flags, "-o", program, "../../../cmd/dunlin").CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)
 	}

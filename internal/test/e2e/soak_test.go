@@ -24,7 +24,7 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/measure/soak"
+	"github.com/dunlindb/dunlin/internal/bench/soak"
 )
 
 // soakUser runs "dunlin bench soak" with one ledger.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dunlindb/dunlin/cql/driver"
-	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/driver"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 )
 
 const table = `CREATE TABLE ks.t (p int, a int, b int, v int, x int STATIC,

@@ -16,9 +16,9 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/create"
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
 	"github.com/dunlindb/dunlin/internal/backup/remote"
+	"github.com/dunlindb/dunlin/internal/node"
 	"github.com/dunlindb/dunlin/internal/test/growth"
-	"github.com/dunlindb/dunlin/node"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 const (

@@ -1,8 +1,8 @@
 package kit
 
 import (
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/types"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/types"
 )
 
 // Amount is a row that asks to add to the counter in Column. Replicas and coordinators do not

@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/process/panics"
 )
 
 // Guard returns a guard for a test that injects panics. When the test ends, the guard must have

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/login"
+	"github.com/dunlindb/dunlin/internal/frontend/login"
 )
 
 // Users stands for the users in a catalog. The cluster is open until they are changed.

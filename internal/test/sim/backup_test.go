@@ -18,7 +18,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/remote"
 	"github.com/dunlindb/dunlin/internal/backup/restore"
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
-	"github.com/dunlindb/dunlin/node"
+	"github.com/dunlindb/dunlin/internal/node"
 )
 
 // inBubble runs a test of backups in virtual time. The process's shared zstd codecs make their

@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/internal/diagnose/copyguard"
+	"github.com/dunlindb/dunlin/internal/cluster/copyguard"
 	"github.com/dunlindb/dunlin/internal/test/sim/disk"
 )
 

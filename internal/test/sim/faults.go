@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/model/types"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
-	"github.com/dunlindb/dunlin/types"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // startAstray cuts the power of all machines of a fault and starts them again, one after

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	api "github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/node"
 	"github.com/dunlindb/dunlin/internal/test/sim/network"
-	"github.com/dunlindb/dunlin/node"
 	"github.com/dunlindb/dunlin/ring"
 )
 

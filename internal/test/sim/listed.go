@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // unlisted asks every node for the streams, once replicas are equal, and returns what differs from

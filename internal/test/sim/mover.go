@@ -9,10 +9,10 @@ import (
 	"github.com/google/uuid"
 
 	api "github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/node"
 	"github.com/dunlindb/dunlin/internal/test/sim/layouts"
-	"github.com/dunlindb/dunlin/node"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 // operated is a node that operators can change the layout with: *node.Node.

@@ -7,8 +7,8 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/node"
 	"github.com/dunlindb/dunlin/internal/test/sim/network"
-	"github.com/dunlindb/dunlin/node"
 )
 
 // LaunchNode opens a real node on a simulated machine, as shipped but for its

@@ -3,9 +3,9 @@ package sim
 import (
 	"net/netip"
 
+	"github.com/dunlindb/dunlin/internal/node"
 	"github.com/dunlindb/dunlin/internal/test/sim/disk"
 	"github.com/dunlindb/dunlin/internal/test/sim/network"
-	"github.com/dunlindb/dunlin/node"
 )
 
 // This file opens a Cluster's hardware to simulations in other packages.

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/node"
+	"github.com/dunlindb/dunlin/internal/node"
 )
 
 // at lists the addresses of machines.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/backup"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 // perform runs operations, which have to succeed, and records them.

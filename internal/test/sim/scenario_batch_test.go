@@ -10,10 +10,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/cql/driver"
-	"github.com/dunlindb/dunlin/cql/wire"
-	"github.com/dunlindb/dunlin/node"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/driver"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
+	"github.com/dunlindb/dunlin/internal/node"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // cqlStory is a cluster with the tables ks.a and ks.b, and a client of CQL.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	dunlin "github.com/dunlindb/dunlin/client"
+	api "github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
-	api "github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // consumers are a tail and a group with default settings, which use one node.

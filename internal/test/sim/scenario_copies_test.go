@@ -13,12 +13,12 @@ import (
 	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/cql/system"
-	"github.com/dunlindb/dunlin/internal/diagnose/copyguard"
+	"github.com/dunlindb/dunlin/internal/cluster/copyguard"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/system"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/node"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/internal/test/sim/network"
-	"github.com/dunlindb/dunlin/node"
-	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 )
 

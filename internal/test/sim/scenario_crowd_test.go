@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/test/sim/network"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // awaitFormed waits until every machine's node is a full member by the first node's catalog.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	api "github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 const lateStream = "late/1"

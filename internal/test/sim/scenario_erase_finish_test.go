@@ -10,7 +10,7 @@ import (
 	"time"
 
 	api "github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/node"
+	"github.com/dunlindb/dunlin/internal/node"
 )
 
 // letterStory has a password in every kind of copy that a cluster makes.

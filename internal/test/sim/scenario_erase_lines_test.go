@@ -14,10 +14,10 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/archive"
 	"github.com/dunlindb/dunlin/internal/backup/coverage"
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
-	"github.com/dunlindb/dunlin/internal/query/logql"
-	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/internal/logql"
+	"github.com/dunlindb/dunlin/internal/node"
+	"github.com/dunlindb/dunlin/internal/peer/round"
 	"github.com/dunlindb/dunlin/internal/test/remains"
-	"github.com/dunlindb/dunlin/node"
 )
 
 // pushLine pushes a line to the namespace shop, with a label note and the name of one metadata.

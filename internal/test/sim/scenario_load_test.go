@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/node"
 	"github.com/dunlindb/dunlin/internal/test/sim/network"
-	"github.com/dunlindb/dunlin/node"
 	"github.com/dunlindb/dunlin/ring"
 )
 

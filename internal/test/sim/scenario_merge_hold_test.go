@@ -12,8 +12,8 @@ import (
 
 	api "github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
+	"github.com/dunlindb/dunlin/internal/node"
 	"github.com/dunlindb/dunlin/internal/test/sim/network"
-	"github.com/dunlindb/dunlin/node"
 )
 
 // mergeFinding is the severity of the doctor's finding about an unfinished merge; empty: it has none.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	api "github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cql/driver"
-	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/driver"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 )
 
 // appenders is a protected cluster with users who may read and append, and an administrator.

@@ -13,9 +13,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/dunlindb/dunlin/admin"
-	"github.com/dunlindb/dunlin/node"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/node"
 	"github.com/dunlindb/dunlin/storage"
 )
 

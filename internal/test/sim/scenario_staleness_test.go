@@ -12,15 +12,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/cql/driver"
-	"github.com/dunlindb/dunlin/internal/diagnose/stalecheck"
+	"github.com/dunlindb/dunlin/internal/bench/stalecheck"
 	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/driver"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/test/sim/network"
-	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
-	"github.com/dunlindb/dunlin/wire"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // advise asks the first node. Its goal lets every measured pair qualify.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	api "github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // ruleStreams is how many streams each prefix has, so that every node is the first replica of some.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	api "github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
-	"github.com/dunlindb/dunlin/node"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
+	"github.com/dunlindb/dunlin/internal/node"
 )
 
 // shortPeriod is the period of ks.readings. Its only row is in the current window of one hour.

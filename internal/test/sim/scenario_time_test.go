@@ -10,7 +10,7 @@ import (
 
 	api "github.com/dunlindb/dunlin/client"
 
-	"github.com/dunlindb/dunlin/node"
+	"github.com/dunlindb/dunlin/internal/node"
 )
 
 const aYear = 365 * 24 * time.Hour

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	api "github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/node"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/node"
 )
 
 // With smallReserve, a table of largeTableBytes cures the shortage of a disk that has shortFree bytes free.

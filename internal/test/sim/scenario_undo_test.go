@@ -13,15 +13,15 @@ import (
 
 	api "github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
-	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/cql/driver"
-	"github.com/dunlindb/dunlin/cql/wire"
-	"github.com/dunlindb/dunlin/node"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/coordinator/rows"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/driver"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/node"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/rows"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 func (s *cqlStory) insertRows(table string, level wire.Consistency, from, to int) {

@@ -10,8 +10,8 @@ import (
 
 	dunlin "github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
-	"github.com/dunlindb/dunlin/node"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/node"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // fillTables writes the rotten keys and events, and has them flushed and sealed on all machines.

@@ -12,9 +12,9 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
-	"github.com/dunlindb/dunlin/node"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/node"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // TestRestoreIntoAnotherWidth moves events through three clusters, each time with a tail that is in the

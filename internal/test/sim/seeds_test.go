@@ -16,7 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/node"
+	"github.com/dunlindb/dunlin/internal/node"
 )
 
 var (

@@ -3,10 +3,10 @@ package sim
 import (
 	"errors"
 
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
-	"github.com/dunlindb/dunlin/token"
 )
 
 // stored shows what a node has on disk of a range of a table: heads, and then the rows that

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 const (

@@ -1,45 +1,44 @@
 package tidy
 
 import (
-	"path"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// libraryOf says which packages may use which third-party library, by import
+// libraryOf says which folders may use which third-party library, by import
 // path prefix. An empty list means any package.
 var libraryOf = map[string][]string{
-	"github.com/alecthomas/participle/v2":     {"internal/query/logql/syntax"},
-	"github.com/prometheus/common/model":      {"internal/query/logql"},
-	"github.com/prometheus/common/expfmt":     {"admin"},
+	"github.com/alecthomas/participle/v2":     {"internal/logql/syntax"},
+	"github.com/prometheus/common/model":      {"internal/logql"},
+	"github.com/prometheus/common/expfmt":     {"internal/frontend/admin"},
 	"github.com/buraksezer/consistent":        {"ring"},
-	"github.com/cockroachdb/pebble/v2":        {"storage", "storage/internal/runs", "storage/internal/rebuild", "storage/internal/logfile"},
-	"github.com/cockroachdb/pebble/v2/vfs":    {"storage", "storage/internal/runs", "storage/internal/rebuild", "storage/internal/logfile", "storage/internal/stopmark", "internal/diagnose/diskwatch"},
-	"github.com/coder/websocket":              {"httpapi"},
-	"github.com/hashicorp/memberlist":         {"membership"},
+	"github.com/cockroachdb/pebble/v2":        {"storage"},
+	"github.com/cockroachdb/pebble/v2/vfs":    {"storage", "internal/diagnose/diskwatch"},
+	"github.com/coder/websocket":              {"internal/frontend/httpapi"},
+	"github.com/hashicorp/memberlist":         {"internal/cluster/membership"},
 	"github.com/spf13/viper":                  {"config"},
 	"go.yaml.in/yaml/v3":                      {"config"},
 	"github.com/spf13/cobra":                  {"cmd/dunlin"},
 	"github.com/spf13/pflag":                  {"config", "cmd/dunlin"},
-	"github.com/klauspost/compress":           {"httpapi", "cql/wire", "client", "internal/input/textfile", "internal/backup/rowchunk", "internal/backup", "storage/internal/runs"},
+	"github.com/klauspost/compress":           {"internal/frontend/httpapi", "internal/frontend/cql/wire", "client", "internal/input/textfile", "internal/backup/rowchunk", "internal/backup", "storage/internal/runs"},
 	"github.com/minio/minio-go/v7":            {"internal/backup/objstore"},
-	"github.com/minio/minlz":                  {"transport"},
+	"github.com/minio/minlz":                  {"internal/peer/transport"},
 	"gopkg.in/ini.v1":                         {"internal/backup/objstore"},
-	"github.com/pierrec/lz4/v4":               {"cql/wire"},
-	"github.com/HdrHistogram/hdrhistogram-go": {"internal/measure/latency"},
+	"github.com/pierrec/lz4/v4":               {"internal/frontend/cql/wire"},
+	"github.com/HdrHistogram/hdrhistogram-go": {"internal/bench/latency"},
 	"github.com/schollz/progressbar/v3":       {"cmd/dunlin"},
 	"golang.org/x/crypto":                     {"access"},
 	"golang.org/x/crypto/x509roots":           {"cmd/dunlin"},
-	"golang.org/x/sys":                        {"cmd/dunlin", "internal/conc/elastic", "internal/measure/machine", "node", "storage"},
+	"golang.org/x/sys":                        {"cmd/dunlin", "internal/process/elastic", "internal/process/machine", "internal/node", "storage"},
 	"golang.org/x/term":                       {"cmd/dunlin"},
-	"google.golang.org/protobuf":              {"httpapi"},
+	"google.golang.org/protobuf":              {"internal/frontend/httpapi"},
 	"golang.org/x/text":                       {},
 	"golang.org/x/sync":                       {},
-	"github.com/cespare/xxhash/v2":            {"replica", "wire", "internal/query/round", "storage/internal/runs"},
+	"github.com/cespare/xxhash/v2":            {"internal/replica", "internal/peer/wire", "internal/peer/round", "storage/internal/runs"},
 	"github.com/google/uuid":                  {},
 	"github.com/prometheus/client_golang":     {},
-	"github.com/prometheus/client_model":      {"admin", "internal/measure/traffic", "internal/diagnose/diskwatch"},
+	"github.com/prometheus/client_model":      {"internal/frontend/admin", "internal/diagnose/traffic", "internal/diagnose/diskwatch"},
 }
 
 // testOnly lists the libraries that only tests and the test layer may use.
@@ -54,21 +53,48 @@ var testOnly = []string{
 	"testing",
 }
 
-// family is the listed package that a package is or belongs to.
-func family(pkg string) (name string, known bool) {
-	for name = pkg; name != "."; name = path.Dir(name) {
-		if _, known := layerOf[name]; known {
-			return name, true
+// sharedParts lists, for some packages, the only packages below them that others may import.
+var sharedParts = map[string][]string{
+	"internal/logql":            {"causes", "logfmt", "syntax"},
+	"internal/peer/transport":   {},
+	"internal/replica":          {"names", "scrub"},
+	"internal/query/survey":     {},
+	"internal/frontend/httpapi": {},
+	"internal/node":             {},
+}
+
+// protocols do not import each other. What two of them need lies beside them, or in a lower subject.
+var protocols = []string{"internal/frontend/httpapi", "internal/frontend/cql", "internal/frontend/admin"}
+
+// importFault returns why a package may not import another, or "".
+func importFault(user, used string) string {
+	if layerOf(used) < 0 || !mayImport(layerOf(user), layerOf(used)) {
+		return "the table in layertable_test.go does not allow that"
+	}
+	if isWithin(user, testFolder) {
+		return ""
+	}
+	for owner, parts := range sharedParts {
+		part, isPart := strings.CutPrefix(used, owner+"/")
+		if isPart && !isWithin(user, owner) && !slices.Contains(parts, part) {
+			return "it is private to " + owner
 		}
 	}
-	return "", false
+	from, to := indexOfFolder(user, protocols), indexOfFolder(used, protocols)
+	if from >= 0 && to >= 0 && from != to {
+		return "one protocol must not depend on another"
+	}
+	return ""
+}
+
+func indexOfFolder(pkg string, folders []string) int {
+	return slices.IndexFunc(folders, func(folder string) bool { return isWithin(pkg, folder) })
 }
 
 func TestPackagesImportOnlyLowerLayers(t *testing.T) {
 	for _, f := range sources(t) {
-		own, known := family(f.pkg)
-		if !known && len(f.ast.Decls) > 0 { // the comment of a group has no layer
-			t.Errorf("%s: package %q is not in the table of layers: add it to layertable_test.go", f.path, f.pkg)
+		if layerOf(f.pkg) < 0 {
+			t.Errorf("%s belongs to no subject: move it into a folder that layertable_test.go lists", f.path)
 			continue
 		}
 		for _, imported := range f.imports() {
@@ -76,15 +102,25 @@ func TestPackagesImportOnlyLowerLayers(t *testing.T) {
 			if !inModule || f.test {
 				continue
 			}
-			switch parent, ok := family(other); {
-			case !ok:
-				t.Errorf("%s: imports %s, which is not in the table of layers", f.path, other)
-			case parent == own:
-			case parent != other && (own != "node" || parent != "cql"): // node puts the parts of that door together
-				t.Errorf("%s: imports %s, which is %s's own", f.path, other, parent)
-			case layerOf[parent] >= layerOf[own]:
-				t.Errorf("%s: package %s (layer %d) imports %s (layer %d)", f.path, f.pkg, layerOf[own], other, layerOf[parent])
+			if fault := importFault(f.pkg, other); fault != "" {
+				t.Errorf("%s imports %s: %s", f.path, other, fault)
 			}
+		}
+	}
+}
+
+func TestWrongImportsAreFound(t *testing.T) {
+	for _, wrong := range [][2]string{
+		{"storage", "coordinator"},
+		{"storage/internal/runs", "internal/logql"}, // the query language must not change what is stored
+		{"internal/format/synopsis", "internal/process/conc"},
+		{"coordinator", "storage"},
+		{"cmd/dunlin", "internal/test/kit"},
+		{"cmd/dunlin", "internal/node/fitness"},
+		{"internal/frontend/cql/exec", "internal/frontend/httpapi"},
+	} {
+		if importFault(wrong[0], wrong[1]) == "" {
+			t.Errorf("%s may import %s", wrong[0], wrong[1])
 		}
 	}
 }
@@ -99,8 +135,7 @@ func TestLibrariesHaveOneUser(t *testing.T) {
 
 func checkLibrary(t *testing.T, f sourceFile, imported string) {
 	t.Helper()
-	own, _ := family(f.pkg)
-	inTests := f.test || layerOf[own] == testLayer
+	inTests := f.test || isWithin(f.pkg, testFolder)
 	for _, lib := range testOnly {
 		if (imported == lib || strings.HasPrefix(imported, lib+"/")) && !inTests {
 			t.Errorf("%s: imports %s, which is for tests", f.path, imported)
@@ -115,7 +150,7 @@ func checkLibrary(t *testing.T, f sourceFile, imported string) {
 		t.Errorf("%s: %s is not in the table of libraries", f.path, imported)
 		return
 	}
-	if len(users) > 0 && !slices.Contains(users, own) {
+	if len(users) > 0 && indexOfFolder(f.pkg, users) < 0 {
 		t.Errorf("%s: %s may be used only by %v", f.path, imported, users)
 	}
 }
@@ -134,7 +169,7 @@ func users(imported string) ([]string, bool) {
 // TestPureLayersAreDeterministic keeps clocks, randomness and I/O out of the
 // packages whose functions must give the same answer everywhere.
 func TestPureLayersAreDeterministic(t *testing.T) {
-	pure := []string{"token", "record", "ring", "paxos", "access"}
+	pure := []string{"ring/token", "internal/model/record", "ring", "internal/cluster/paxos", "access"}
 	banned := []string{"context", "net", "net/http", "os", "io/fs", "sync/atomic", "log/slog", "math/rand"}
 	for _, f := range sources(t) {
 		if f.test || !slices.Contains(pure, f.pkg) {
@@ -146,47 +181,6 @@ func TestPureLayersAreDeterministic(t *testing.T) {
 			}
 		}
 	}
-}
-
-// TestStoredFormatsAreApartFromQueries keeps an edit to the query language from changing what a
-// node stores. The layers alone would allow that, since parts of internal/query lie below storage.
-func TestStoredFormatsAreApartFromQueries(t *testing.T) {
-	imports := map[string][]string{}
-	for _, f := range sources(t) {
-		for _, imported := range f.imports() {
-			other, inModule := strings.CutPrefix(imported, module+"/")
-			if inModule && !f.test {
-				imports[f.pkg] = append(imports[f.pkg], other)
-			}
-		}
-	}
-	if len(imports["storage"]) == 0 {
-		t.Fatal("package storage is missing")
-	}
-	for pkg := range imports {
-		for reached, chain := range reachableFrom(pkg, imports) {
-			switch {
-			case isWithin(pkg, "storage") && isWithin(reached, "internal/query"):
-				t.Errorf("%s: move what storage needs to internal/format", chain)
-			case isWithin(pkg, "internal/format") && !isWithin(reached, "internal/format"):
-				t.Errorf("%s: a stored format may depend only on internal/format", chain)
-			}
-		}
-	}
-}
-
-// reachableFrom returns a package and all that it depends on, each with a shortest chain of imports.
-func reachableFrom(start string, imports map[string][]string) map[string]string {
-	chains := map[string]string{start: start}
-	for queue := []string{start}; len(queue) > 0; queue = queue[1:] {
-		for _, imported := range imports[queue[0]] {
-			if chains[imported] == "" {
-				chains[imported] = chains[queue[0]] + " imports " + imported
-				queue = append(queue, imported)
-			}
-		}
-	}
-	return chains
 }
 
 func isWithin(pkg, folder string) bool { return strings.HasPrefix(pkg+"/", folder+"/") }

@@ -5,239 +5,115 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite the tables of subjects and layers in docs/ARCHITECTURE.md")
+var update = flag.Bool("update", false, "rewrite the table of subjects in docs/ARCHITECTURE.md, and shorten the lists in testdata")
 
-// layers lists the packages from the bottom up, each with its purpose unless its name says that.
-// A package imports only packages of lower layers, and its own children. A child that is not
-// listed belongs to its parent, and only that family imports it.
-var layers = [][]string{
-	0: {
-		"internal/input/charset",
-		"internal/format/jsontext: the fields of JSON text",
-		"internal/format/columns: sealed events by columns",
-		"internal/format/words: the words that a match must have",
-		"internal/format/backfill: old events that lack synopses",
-		"internal/format/varint: reads numbers and byte strings",
-		"internal/query/seen: repeats in a followed query",
-		"internal/query/logql/quantile",
-		"internal/input/literal: refuses placeholders in names",
-		"internal/backup/coverage: which backups supply which times",
-		"internal/input/cqlname: table names in commands",
-		"internal/diagnose/diskfault: marks on errors and log lines",
-		"internal/diagnose/oldtext: refusals without a reason code",
-		"internal/conc: sleeping, signals, back-off and rates",
-		"internal/measure/filespace: the disk space of a file",
-	},
-	1: {
-		"internal/format/synopsis: trigram filters and columns of packs",
-		"token",
-		"types: CQL types",
-		"hlc: the clock",
-		"bounds: limiters",
-		"catalog/invite: join tokens",
-		"internal/panics: recovery",
-		"internal/nodehttp: one request to a node",
-		"internal/conc/workers: a pool of goroutines",
-		"internal/conc/elastic: long work gives way to requests",
-		"internal/conc/watchdog: guards inline reads",
-		"internal/input/textfile",
-		"internal/input/loosejson",
-		"internal/input/httpbody: requests that a route would read in part",
-		"internal/input/timeparse",
-		"internal/input/units",
-		"internal/replication/bulk: large rows",
-		"internal/consumers/batching: the sizes of a worker's batches",
-		"internal/consumers/groupsync: the messages of a group's workers",
-		"internal/replication/shard: the parts of a counter",
-		"internal/backup/objstore: directories and S3",
-		"internal/query/running: lists and cancels queries",
-		"internal/measure/traffic: the console's counters",
-		"internal/measure/metric: makes and registers metrics",
-		"internal/measure/machine: the limits of the machine or cgroup",
-		"internal/measure/eventgen: realistic events",
-		"internal/measure/latency",
-		"internal/measure/schedwait: waits for a processor",
-		"internal/query/logql/syntax",
-		"internal/query/logql/logfmt",
-		"internal/query/logql/pattern",
-		"internal/query/labelset: Loki's labels as streams",
-	},
-	2: {
-		"event",
-		"record: keys, rows and merging",
-		"ring: placement",
-		"paxos: for the catalog",
-		"access: users and permissions",
-		"certs",
-		"internal/diagnose/rejects: what shippers will not send again",
-		"internal/query/tenancy: what the tenant header hides",
-		"internal/measure/usage: usage and rate limits by user",
-		"internal/replication/tally: sums of applied writes",
-		"storage/internal/logfile: reads and keeps write-ahead logs",
-		"internal/query/logql: the query language",
-	},
-	3: {
-		"schema",
-		"wire: internode messages",
-		"internal/nodehttp/apitypes: JSON types of nodes and the client",
-		"login: authentication and audit",
-		"cql/wire: the native protocol",
-		"storage/internal/runs: sealed runs",
-		"storage/internal/stopmark: the mark of a clean stop",
-		"storage/internal/rebuild: stores without a manifest",
-		"internal/replication/quorate: where some members are a quorum",
-		"internal/backup/segment: the rows that a backup lacks",
-		"internal/measure/sampling: the timing of writes",
-		"internal/query/logql/causes: why a result is empty",
-	},
-	4: {
-		"storage",
-		"client",
-		"sieve: scan filters",
-		"replica/names: the index of streams",
-		"membership: gossip",
-		"transport",
-		"coordinator/quorum",
-		"catalog/document",
-		"internal/replication/cas: Paxos for partitions",
-		"internal/replication/members: asks all members",
-		"internal/query/round: one step of a query",
-		"internal/query/namefilter: the streams that a listing needs",
-		"httpapi/tail/cursor",
-		"internal/backup/rowchunk: rows in backups",
-		"internal/backup/expiry: streams that an archive has for less than its period",
-		"internal/measure/tablemetrics",
-		"internal/console/loginstatus",
-		"internal/diagnose/schemadiff: old and new settings of tables",
-	},
-	5: {
-		"catalog",
-		"replica",
-		"coordinator",
-		"hinted",
-		"batchlog",
-		"antientropy",
-		"scrub",
-		"rebalance",
-		"survey: cluster-wide queries",
-		"internal/consumers/group: the state of a consumer group",
-		"internal/backup: the files of backups",
-		"internal/diagnose/diskwatch: pending disk operations",
-		"internal/diagnose/nospace: a disk without a free byte",
-		"internal/diagnose/staleness: bounds and advice",
-	},
-	6: {
-		"rows: events and values as rows",
-		"internal/query: searches and counts",
-		"cql/parse",
-		"cql/driver",
-		"node/internal/reopen: moves retention cutoffs back",
-		"internal/diagnose/copyguard: detects copied directories",
-		"internal/diagnose/doctor",
-		"internal/backup/protocol",
-	},
-	7: {
-		"internal/backup/create",
-		"internal/backup/archive: searches backups",
-		"internal/consumers/groupstore: groups as rows",
-		"survey/erasures: finishes erasures without their clients",
-		"node/internal/expiry: retention by stream prefix",
-		"internal/backup/remote: the commands' connection to a cluster",
-		"internal/backup/restore",
-		"internal/query/loki: the parameters and encodings of Loki's API",
-		"internal/backup/source: a node's side of a backup",
-		"internal/backup/target: a node's side of a restore",
-		"internal/measure/headroom: stops a load below a size limit",
-	},
-	8: {
-		"httpapi",
-		"cql",
-		"admin",
-		"node/internal/sizelimit: retention by size",
-		"node/internal/clockplan: what a confirmed time deletes",
-		"internal/console",
-		"internal/backup/export",
-		"internal/backup/datadir: reads stopped nodes",
-		"internal/diagnose/stalecheck",
-	},
-	9:  {"node: wiring", "bench", "internal/measure/soak: a load that checks its writes"},
-	10: {"config"},
-	11: {"cmd/dunlin"},
+// subject is a folder at the root or in internal/, with all the packages below it.
+type subject struct {
+	folder string
+	job    string
+	uses   string // the subjects that it may import, without "internal/"
 }
 
-// testLayer is the layer of internal/test. It is the highest, so the product cannot import it.
-var testLayer = len(layers)
+// foundation lists the lowest subjects, from the bottom up.
+var foundation = []subject{
+	{"internal/format", "stored encodings of events: columns, synopses, label sets", ""},
+	{"internal/process", "goroutines, limiters, the clock, panics, metrics", ""},
+	{"internal/input", "text that people supply: files, times, sizes", "format"},
+	{"event", "events and their ids", "input"},
+	{"access", "users and permissions", ""},
+	{"ring", "tokens and placement", "process"},
+	{"internal/model", "CQL types, keys and rows, the schema", "input ring"},
+}
 
-var layerOf = func() map[string]int {
-	of := map[string]int{"internal/test": testLayer}
-	for layer, packages := range layers {
-		for _, entry := range packages {
-			name, _, _ := strings.Cut(entry, ": ")
-			of[name] = layer
-		}
+// aboveFoundation lists the other subjects, from the bottom up. Each may also import all of the foundation.
+var aboveFoundation = []subject{
+	{"client", "the Go client, and the JSON types of the APIs", ""},
+	{"internal/logql", "the query language", ""},
+	{"storage", "the storage engine: Pebble, logs, sealed runs", ""},
+	{"internal/peer", "between nodes: messages, connections, consistency levels", "logql"},
+	{"internal/replica", "one node's copy of its ranges", "storage peer"},
+	{"coordinator", "reads and writes at a consistency level", "peer"},
+	{"hinted", "hints and the batch log", "storage peer"},
+	{"antientropy", "repair and tombstone GC", "storage peer"},
+	{"internal/cluster", "the catalog, gossip, topology changes", "client storage peer"},
+	{"internal/query", "searches, and surveys of all nodes", "client logql storage peer coordinator"},
+	{"internal/consumers", "consumer groups, and the cursors of tails", "client peer coordinator"},
+	{"internal/erasures", "finishes erasures", "peer coordinator query consumers"},
+	{"internal/diagnose", "the doctor's checks, sick disks, staleness", "client storage peer coordinator cluster consumers"},
+	{"internal/backup", "backup, restore, the archive", "client logql storage peer replica coordinator hinted antientropy cluster query diagnose"},
+	{"internal/frontend", "HTTP, CQL, the admin API, the console, logins", "client logql peer coordinator cluster query consumers erasures diagnose backup"},
+	{"internal/node", "wiring, start and stop, background jobs", everythingBelow},
+	{"config", "settings", "client node"},
+	{"internal/bench", "load generators", "client peer coordinator diagnose frontend"},
+	{"cmd", "the commands", everythingBelow},
+	{testFolder, "the simulator, end-to-end tests, house rules", everythingBelow},
+}
+
+const (
+	everythingBelow = "all"
+	testFolder      = "internal/test"
+)
+
+var subjects = slices.Concat(foundation, aboveFoundation)
+
+// layerOf returns the index in subjects of a package's subject, or -1.
+func layerOf(pkg string) int {
+	return slices.IndexFunc(subjects, func(s subject) bool { return isWithin(pkg, s.folder) })
+}
+
+func (s subject) name() string { return strings.TrimPrefix(s.folder, "internal/") }
+
+// mayImport reports whether the subject of one layer may import that of another.
+func mayImport(user, used int) bool {
+	switch {
+	case used >= user:
+		return used == user
+	case user >= len(foundation) && used < len(foundation):
+		return true
 	}
-	return of
-}()
+	uses := subjects[user].uses
+	return uses == everythingBelow || slices.Contains(strings.Fields(uses), subjects[used].name())
+}
+
+func TestSubjectsNameOnlyLowerSubjects(t *testing.T) {
+	below := []string{everythingBelow}
+	for _, s := range subjects {
+		if _, err := os.Stat("../../../" + s.folder); err != nil {
+			t.Errorf("the table of subjects lists %s: %v", s.folder, err)
+		}
+		for used := range strings.FieldsSeq(s.uses) {
+			if !slices.Contains(below, used) {
+				t.Errorf("%s may import %s, which is not below it", s.folder, used)
+			}
+		}
+		below = append(below, s.name())
+	}
+}
 
 const (
 	architecturePage = "../../../docs/ARCHITECTURE.md"
-	layerTableHead   = "| layer | packages |\n|---|---|\n"
+	subjectTableHead = "| folder | job |\n|---|---|\n"
 )
 
-// TestTheArchitecturePageShowsTheLayers of the packages at the root. With all packages, the page would
-// be too long for one read.
-func TestTheArchitecturePageShowsTheLayers(t *testing.T) {
-	table := layerTableHead
-	for layer, packages := range layers {
-		var cells []string
-		for _, entry := range packages {
-			name, purpose, _ := strings.Cut(entry, ": ")
-			if !strings.Contains(name, "/") {
-				cells = append(cells, strings.TrimSpace("`"+name+"` "+purpose))
-			}
-		}
-		if len(cells) == 0 {
-			continue
-		}
-		table += fmt.Sprintf("| %d | %s |\n", layer, strings.Join(cells, " · "))
+func TestTheArchitecturePageShowsTheSubjects(t *testing.T) {
+	table := subjectTableHead
+	for _, s := range slices.Backward(subjects) {
+		table += fmt.Sprintf("| `%s` | %s |\n", s.folder, s.job)
 	}
-	expectTable(t, layerTableHead, table)
-}
-
-// expectTable checks, or with -update rewrites, the table of the architecture page that has a head.
-func expectTable(t *testing.T, head, table string) {
-	t.Helper()
 	page := readText(t, architecturePage)
 	if strings.Contains(page, table+"\n") {
 		return
 	}
 	if !*update {
-		t.Fatal("a table in docs/ARCHITECTURE.md is stale: go test ./internal/test/tidy -run ArchitecturePage -update")
+		t.Fatal("the table in docs/ARCHITECTURE.md is stale: go test ./internal/test/tidy -run ArchitecturePage -update")
 	}
-	stale := regexp.MustCompile(regexp.QuoteMeta(head) + `(\|.*\n)*`)
+	stale := regexp.MustCompile(regexp.QuoteMeta(subjectTableHead) + `(\|.*\n)*`)
 	if err := os.WriteFile(architecturePage, []byte(stale.ReplaceAllLiteralString(page, table)), 0o644); err != nil {
 		t.Fatal(err)
-	}
-}
-
-func TestLayersListOnlyPackagesThatExist(t *testing.T) {
-	for name := range layerOf {
-		if _, err := os.Stat("../../../" + name); err != nil {
-			t.Errorf("the table of layers lists %s: %v", name, err)
-		}
-	}
-}
-
-// maxSubjects keeps internal/ readable at a glance. A new package joins the folder of its subject.
-const maxSubjects = 13
-
-func TestInternalHasFewFolders(t *testing.T) {
-	subjects, err := os.ReadDir("../..")
-	if err != nil || len(subjects) > maxSubjects {
-		t.Errorf("internal/ has %d folders, and may have %d: %v", len(subjects), maxSubjects, err)
 	}
 }

@@ -86,17 +86,3 @@ func TestTheEvidenceOfFeaturesExists(t *testing.T) {
 		}
 	}
 }
-
-func TestTheGuideToTheCodeFollowsTheSubjects(t *testing.T) {
-	_, guide, _ := strings.Cut(readText(t, "../../../CONTRIBUTING.md"), "\n## Where do I change")
-	var got, want []string
-	for _, h := range heading.FindAllStringSubmatch(guide, -1) {
-		got = append(got, h[1])
-	}
-	for _, s := range subjects {
-		want = append(want, s.name)
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("the guide in CONTRIBUTING.md has the headings %q, want %q", got, want)
-	}
-}

@@ -13,8 +13,8 @@ var centralTypes = []struct {
 }{
 	{"storage", "Engine", 148, 76},
 	{"storage/internal/runs", "Store", 70, 18},
-	{"replica", "Replica", 154, 89},
-	{"node", "Node", 150, 103},
+	{"internal/replica", "Replica", 154, 89},
+	{"internal/node", "Node", 150, 103},
 }
 
 func TestCentralTypesDoNotGrow(t *testing.T) {

@@ -41,7 +41,7 @@ func TestNoInitNoJunkDrawers(t *testing.T) {
 		"base": true, "metrics": true, "errors": true, "log": true,
 	}
 	for _, f := range sources(t) {
-		if banned[path.Base(f.pkg)] && f.pkg != "types" { // that one is about the types of CQL, as go/types is about those of Go
+		if banned[path.Base(f.pkg)] && f.pkg != "internal/model/types" { // that one is about the types of CQL, as go/types is about those of Go
 			t.Errorf("%s: a package named %s collects everything and says nothing", f.path, f.pkg)
 		}
 		for _, d := range f.ast.Decls {

@@ -32,7 +32,7 @@ func TestNoDecisionByWording(t *testing.T) {
 			needed[function] = true
 			if readersOfMessages[function] == "" {
 				t.Errorf("%s: %s depends on the wording of a message; use a typed error or a reason code, "+
-					"and internal/diagnose/oldtext for the messages of earlier releases", at, function)
+					"and internal/input/oldtext for the messages of earlier releases", at, function)
 			}
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/measure/eventgen"
+	"github.com/dunlindb/dunlin/internal/bench/eventgen"
 )
 
 const (

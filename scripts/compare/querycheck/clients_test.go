@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/api"
 	prometheus "github.com/prometheus/client_golang/api/prometheus/v1"
 
-	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/test/querygen"
 )
 
@@ -32,7 +32,7 @@ func runNode(t *testing.T, input []byte, args ...string) []byte {
 
 // TestGrammar gives Grafana's grammar the examples of the parser's tests, and generated queries.
 func TestGrammar(t *testing.T) {
-	examples, err := os.ReadFile(root + "/internal/query/logql/testdata/accepted.txt")
+	examples, err := os.ReadFile(root + "/internal/logql/testdata/accepted.txt")
 	must(t, err)
 	queries := slices.DeleteFunc(strings.Split(string(examples), "\n"), func(line string) bool { return line == "" || line[0] == '#' })
 	draw := rand.New(rand.NewPCG(1, 1))

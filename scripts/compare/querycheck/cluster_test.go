@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/measure/eventgen"
+	"github.com/dunlindb/dunlin/internal/bench/eventgen"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/chdb"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )

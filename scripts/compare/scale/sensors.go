@@ -8,9 +8,9 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/dunlindb/dunlin/cql/driver"
-	"github.com/dunlindb/dunlin/cql/wire"
-	"github.com/dunlindb/dunlin/internal/measure/eventgen"
+	"github.com/dunlindb/dunlin/internal/bench/eventgen"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/driver"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/loop"
 )
 

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/dunlindb/dunlin/bench"
+	"github.com/dunlindb/dunlin/internal/bench"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/dunlindb/dunlin/bench"
-	"github.com/dunlindb/dunlin/internal/measure/eventgen"
+	"github.com/dunlindb/dunlin/internal/bench"
+	"github.com/dunlindb/dunlin/internal/bench/eventgen"
 )
 
 // payload is what the events of a load hold.

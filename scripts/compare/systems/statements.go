@@ -6,7 +6,7 @@ import (
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
-	"github.com/dunlindb/dunlin/bench"
+	"github.com/dunlindb/dunlin/internal/bench"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
-	"github.com/dunlindb/dunlin/bench"
+	"github.com/dunlindb/dunlin/internal/bench"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dunlindb/dunlin/bench"
+	"github.com/dunlindb/dunlin/internal/bench"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/bench"
+	"github.com/dunlindb/dunlin/internal/bench"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 )
 

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/measure/eventgen"
+	"github.com/dunlindb/dunlin/internal/bench/eventgen"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/dunlindb/dunlin/internal/measure/filespace"
+	"github.com/dunlindb/dunlin/internal/process/filespace"
 )
 
 // Keeper is a file system that keeps the logs of one store for as long as rows are read from them.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/format/columns"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
 // This file spares packs by the details that synopses have from version 2 on. Where a detail is

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 )
 

@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 )
 

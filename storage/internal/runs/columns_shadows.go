@@ -3,7 +3,7 @@ package runs
 import (
 	"bytes"
 
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
 // shadowBytesMax limits the headers that a ColumnScan reads for one leaf, and so its memory too.

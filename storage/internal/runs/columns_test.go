@@ -22,10 +22,10 @@ import (
 	"github.com/dunlindb/dunlin/internal/format/columns"
 	"github.com/dunlindb/dunlin/internal/format/synopsis"
 	"github.com/dunlindb/dunlin/internal/format/words"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/types"
+	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
-	"github.com/dunlindb/dunlin/token"
-	"github.com/dunlindb/dunlin/types"
 )
 
 var eventShape = record.Shape{Table: 1, Clustering: []record.Component{{Type: types.TimeUUID}}}

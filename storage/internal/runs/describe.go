@@ -4,7 +4,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 
 	"github.com/dunlindb/dunlin/internal/format/synopsis"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )

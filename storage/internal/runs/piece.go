@@ -7,8 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/conc/elastic"
-	"github.com/dunlindb/dunlin/internal/replication/bulk"
+	"github.com/dunlindb/dunlin/internal/model/bulk"
+	"github.com/dunlindb/dunlin/internal/process/elastic"
 	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 

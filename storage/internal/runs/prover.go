@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/internal/format/synopsis"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
 // A Prover looks for the stream in so many runs, and reads so many synopses. Each costs a seek, and

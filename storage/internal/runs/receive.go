@@ -9,8 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/replication/bulk"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/bulk"
+	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )

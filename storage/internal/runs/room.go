@@ -1,6 +1,6 @@
 package runs
 
-import "github.com/dunlindb/dunlin/internal/conc"
+import "github.com/dunlindb/dunlin/internal/process/conc"
 
 // The size of a seal is chosen at the start, for the room that the disk has then. This file keeps the
 // logs from filling a disk whose room has shrunk since.

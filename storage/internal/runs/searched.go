@@ -1,6 +1,6 @@
 package runs
 
-import "github.com/dunlindb/dunlin/internal/conc"
+import "github.com/dunlindb/dunlin/internal/process/conc"
 
 // A search walks each unsealed row, where it would skip most sealed ones by their synopses. With large
 // memtables gigabytes wait for a seal, so more memory would make searches slower. But a small seal

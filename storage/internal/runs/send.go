@@ -8,9 +8,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
-	"github.com/dunlindb/dunlin/token"
 )
 
 // Offer lists the runs that another store may copy, and holds them. Larger classes come first, and

@@ -16,11 +16,11 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/archive"
 	"github.com/dunlindb/dunlin/internal/backup/coverage"
+	"github.com/dunlindb/dunlin/internal/logql"
+	"github.com/dunlindb/dunlin/internal/logql/causes"
+	"github.com/dunlindb/dunlin/internal/peer/round"
 	"github.com/dunlindb/dunlin/internal/query"
-	"github.com/dunlindb/dunlin/internal/query/logql"
-	"github.com/dunlindb/dunlin/internal/query/logql/causes"
 	"github.com/dunlindb/dunlin/internal/query/loki"
-	"github.com/dunlindb/dunlin/internal/query/round"
 )
 
 // Searcher has the query methods of client.Client. It needs the options Progress and Warning.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 // The exit codes by which a shell, or env in a script's first line, says that it could not start a command.

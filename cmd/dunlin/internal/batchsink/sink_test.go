@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 // The sizes of batches, in lines: in a pipe as it is, in a grown pipe, and in a file.

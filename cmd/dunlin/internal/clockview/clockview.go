@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
-	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 )
 
 func instant(t time.Time) string {

@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/archive"
 	"github.com/dunlindb/dunlin/internal/backup/coverage"
-	"github.com/dunlindb/dunlin/internal/query/logql"
-	"github.com/dunlindb/dunlin/internal/query/logql/causes"
-	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/internal/logql"
+	"github.com/dunlindb/dunlin/internal/logql/causes"
+	"github.com/dunlindb/dunlin/internal/peer/round"
 )
 
 const notCoveredInArchive = `The cluster keeps its copies, and the next backup stores them again: run "dunlin event erase" without --archive too. ` +

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/query/logql/causes"
+	"github.com/dunlindb/dunlin/internal/logql/causes"
 )
 
 // The command holds all matches in memory, and each becomes a tombstone.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 )
 
 // Remarks says where the stored events may differ from what the user expects of the file.

@@ -6,7 +6,7 @@ import (
 	"io"
 	"strconv"
 
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 	"github.com/dunlindb/dunlin/internal/query/running"
 )
 

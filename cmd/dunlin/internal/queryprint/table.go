@@ -4,7 +4,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 )
 
 // gap is the number of spaces between columns.

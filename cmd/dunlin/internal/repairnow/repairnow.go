@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
-	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 const (

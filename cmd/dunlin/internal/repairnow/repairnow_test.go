@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 func status(first int64, starting bool, peers ...admin.RepairPeer) admin.Repair {

@@ -12,9 +12,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/dunlindb/dunlin/cmd/dunlin/text"
-	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 	"github.com/dunlindb/dunlin/internal/format/backfill"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"net"
 	"strconv"
 
-	"github.com/dunlindb/dunlin/node"
+	"github.com/dunlindb/dunlin/internal/node"
 )
 
 // gossipAttempts limits the search for a port that is free for both TCP and UDP.

@@ -17,8 +17,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/conc"
-	"github.com/dunlindb/dunlin/node"
+	"github.com/dunlindb/dunlin/internal/node"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
 const (

@@ -5,10 +5,10 @@ import (
 	"maps"
 	"math"
 
+	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/coordinator"
-	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // A count ends with the page that reaches one of these limits. Events of other types count too.

@@ -11,13 +11,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/coordinator"
-	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
-	"github.com/dunlindb/dunlin/rows"
-	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/quorum"
 )
 
 // readTimeout keeps replicas that hang from holding up a request that shows a group.

@@ -8,10 +8,10 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client/groupsync"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 func TestTallyMatchesRecordsInAnyOrder(t *testing.T) {

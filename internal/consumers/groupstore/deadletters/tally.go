@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client/groupsync"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
-	"github.com/dunlindb/dunlin/internal/nodehttp/apitypes"
 )
 
 // newestMax limits the letters that a count lists.

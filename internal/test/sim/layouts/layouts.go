@@ -15,9 +15,9 @@ import (
 	"hash/fnv"
 	"slices"
 
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // Watch remembers what was seen.

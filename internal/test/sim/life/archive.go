@@ -12,8 +12,8 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/archive"
 	times "github.com/dunlindb/dunlin/internal/backup/coverage"
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
-	"github.com/dunlindb/dunlin/internal/query/logql"
-	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/internal/logql"
+	"github.com/dunlindb/dunlin/internal/peer/round"
 )
 
 // archivedEvent identifies an event that a search of the backups has found.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 func TestAFaultExcusesOnlyWhatItMust(t *testing.T) {

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/cql/driver"
-	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/driver"
+	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
+	"github.com/dunlindb/dunlin/internal/model/types"
 	"github.com/dunlindb/dunlin/internal/test/sim"
-	"github.com/dunlindb/dunlin/types"
 )
 
 // statement is a CQL request before it is sent.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 	"github.com/dunlindb/dunlin/internal/test/sim/disk"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 // A tail reads the rows that a replica lacks several times a second, and each read tries to repair them.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 // The time and the work that healing may take. The time includes the faults that are still running,

@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 	"github.com/dunlindb/dunlin/internal/test/sim"
 	"github.com/dunlindb/dunlin/internal/test/sim/network"
 )

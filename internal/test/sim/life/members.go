@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 // found bootstraps a cluster on empty machines, as docs/install.md says.

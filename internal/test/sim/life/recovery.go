@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 // A fault outlasts its cause: peers must notice each other again, and damage must be repaired. Its

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 func TestEvidenceEndsAnExcuse(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 	"github.com/dunlindb/dunlin/ring"
 )
 

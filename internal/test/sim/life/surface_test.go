@@ -57,7 +57,7 @@ func (s *surface) addOpenAPI(t *testing.T) {
 			RequestBodies map[string]requestBody `yaml:"requestBodies"`
 		}
 	}
-	must(t, yaml.Unmarshal([]byte(readFile(t, "../../../../httpapi/openapi.yaml")), &api))
+	must(t, yaml.Unmarshal([]byte(readFile(t, "../../../frontend/httpapi/openapi.yaml")), &api))
 	for path, item := range api.Paths {
 		delete(item, "parameters") // the names of streams and keys, without which no request succeeds
 		if path == "/" {
@@ -94,7 +94,7 @@ func (s *surface) addOpenAPI(t *testing.T) {
 
 // addAdminRoutes takes the routes from the listing that the compatibility check uses.
 func (s *surface) addAdminRoutes(t *testing.T) {
-	list := exec.Command("go", "test", "-vet=off", "-tags", "surface", "-run", "^TestListSurface$", "-v", "./admin", "./internal/console")
+	list := exec.Command("go", "test", "-vet=off", "-tags", "surface", "-run", "^TestListSurface$", "-v", "./internal/frontend/admin", "./internal/frontend/console")
 	list.Dir = "../../../.."
 	out, err := list.CombinedOutput()
 	routes := regexp.MustCompile(`(?m)^surface: route \w+ (\w+ /\S*)$`).FindAllStringSubmatch(string(out), -1)

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/sim/disk"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 // sealJournals loads a few batches, with a pause after each in which the nodes seal them.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
 // schemaPatience is how long the operator repeats a change of the schema. A majority is always up, but

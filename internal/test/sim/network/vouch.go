@@ -7,8 +7,8 @@ import (
 	"net"
 	"slices"
 
+	"github.com/dunlindb/dunlin/internal/peer/transport"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/transport"
 )
 
 // Vouch is the transport.Handshake of a node on a network where nobody lies: each end says

@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/catalog/invite"
+	"github.com/dunlindb/dunlin/internal/cluster/invite"
 )
 
 // Dunlin is a cluster. Unless flags say otherwise it has the default settings:

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/dunlindb/dunlin/internal/format/synopsis"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
 // Features is safe for concurrent use. The zero value has none.

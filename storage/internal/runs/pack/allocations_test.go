@@ -7,7 +7,7 @@ package pack
 import (
 	"testing"
 
-	"github.com/dunlindb/dunlin/internal/measure/eventgen"
+	"github.com/dunlindb/dunlin/internal/bench/eventgen"
 )
 
 func TestReuseAllocatesNothing(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/format/columns"
 	"github.com/dunlindb/dunlin/internal/format/varint"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
 // Columns decodes single columns of a pack whose keys end in a timeuuid, and builds no row. Each

@@ -3,7 +3,7 @@ package pack
 import (
 	"math/bits"
 
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // A filter is a Bloom filter of tokens: a version byte, and then blocks of one cache line.

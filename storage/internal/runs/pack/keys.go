@@ -3,8 +3,8 @@ package pack
 import (
 	"encoding/binary"
 
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // A key is a stem, which the rows of a partition share, and a suffix: the clustering columns.

@@ -12,10 +12,10 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/measure/eventgen"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
-	"github.com/dunlindb/dunlin/types"
+	"github.com/dunlindb/dunlin/internal/bench/eventgen"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/types"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 type row struct{ key, value []byte }

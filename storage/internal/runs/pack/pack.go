@@ -6,7 +6,7 @@ import (
 	"sort"
 
 	"github.com/dunlindb/dunlin/internal/format/varint"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
 var (

@@ -14,8 +14,8 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/format/varint"
 	"github.com/dunlindb/dunlin/internal/format/words"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 type fataler interface {

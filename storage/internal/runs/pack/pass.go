@@ -3,7 +3,7 @@ package pack
 import (
 	"math/bits"
 
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
 // Passed describes a row that Pass has added.

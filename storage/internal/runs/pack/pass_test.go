@@ -9,8 +9,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/dunlindb/dunlin/internal/measure/eventgen"
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/bench/eventgen"
+	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
 // cut finishes and checks a pack of the first n rows, if there are any.

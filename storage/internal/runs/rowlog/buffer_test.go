@@ -9,8 +9,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 func free(int) func() { return func() {} }

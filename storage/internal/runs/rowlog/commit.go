@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/batchrepr"
 
-	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
 // A commit is stored as

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"sort"
 
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // Cursor walks the keys of a View in either direction, and merges the fragments of each. It belongs to

@@ -6,8 +6,8 @@ import (
 	"hash/crc32"
 	"sort"
 
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // timeSlices is into how many equal parts an eviction divides a buffer. A pointer names its row's part.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/dunlindb/dunlin/internal/panics"
-	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // arena is the bytes of a buffer's commits.

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/conc/elastic"
+	"github.com/dunlindb/dunlin/internal/process/elastic"
 	"github.com/dunlindb/dunlin/storage/internal/logfile"
 )
 

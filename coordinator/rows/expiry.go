@@ -1,0 +1,49 @@
+package rows
+
+import (
+	"time"
+
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+)
+
+// TTLMax is the longest time to live, as in Cassandra: 20 years.
+const TTLMax = 20 * 365 * 24 * time.Hour
+
+// CheckExpiry refuses an expiry from a caller whose appends to a stream are restricted: see Maker.Restricted.
+func CheckExpiry(ev *event.Event, stream []byte, restricted func(stream []byte) bool) error {
+	if ev.Expires.IsZero() || !restricted(stream) {
+		return nil
+	}
+	return &event.FieldError{Field: "expires", Reason: "needs the permission --write on the stream, because it deletes the event"}
+}
+
+// AppendUntil is Append for an event that expires at a time, unless that is zero.
+//
+// An event whose time has passed lives for up to a second. An expired row acts as a tombstone, and one
+// with an earlier expiry could be collected on its first replica before the others have it.
+func (m *Maker) AppendUntil(w *coordinator.Write, expires time.Time, stream []byte, id event.ID, typ, data []byte) (int, error) {
+	if expires.IsZero() {
+		return m.AppendFor(w, 0, stream, id, typ, data)
+	}
+	t, err := Table(w.View(), schema.EventsTable)
+	if err != nil {
+		return 0, err
+	}
+	keep := expires.Sub(time.Unix(w.TTLStart(t).Seconds(), 0))
+	if keep > TTLMax {
+		return 0, &event.FieldError{Field: "expires", Reason: "is more than 20 years ahead, the longest TTL: omit it to keep the event"}
+	}
+	return m.AppendFor(w, max(keep, time.Second), stream, id, typ, data)
+}
+
+// Expires returns when the TTL of an event ends, or the zero time.
+func Expires(row *record.Row) time.Time {
+	data := row.Cell(schema.EventsData)
+	if data == nil || data.TTL == 0 {
+		return time.Time{}
+	}
+	return time.Unix(data.Expiry, 0)
+}

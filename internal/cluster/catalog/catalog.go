@@ -1,0 +1,492 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/dunlindb/dunlin/internal/cluster/document"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/conc"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/ring"
+)
+
+// Meta is the durable store of small values: *storage.Meta. Set returns after the
+// value is synced.
+type Meta interface {
+	Get(key string) ([]byte, bool, error)
+	Set(key string, value []byte) error
+	SetAll(values map[string][]byte) error // all or none; nil removes a key
+}
+
+// Caller makes control calls by the node's transport.
+type Caller interface {
+	Control(ctx context.Context, address, kind string, body []byte) ([]byte, error)
+	Probe(ctx context.Context, address string) (wire.Hello, error)
+	// Knock is Control with a body that is made for the node that answers.
+	Knock(ctx context.Context, address, kind string, body func(theirs wire.Hello) ([]byte, error)) ([]byte, error)
+	// Where is the address of a member: where it was met last, or else its recorded one.
+	Where(m ring.Member) string
+}
+
+// Env is what a Catalog uses of the node around it. Every field is needed.
+type Env struct {
+	Meta   Meta
+	Caller Caller
+	// Store, Boot and Ceiling are what storage found and made at this start.
+	Store   uuid.UUID
+	Boot    uint64
+	Ceiling hlc.Timestamp
+	// Key is this node's own, by which others know it.
+	Key ring.Key
+	// Token returns the join token that this node was given, empty if none was. One that lasts
+	// is good at this node for as long as it is given it, whatever the document says.
+	Token func() (token string, lasts bool, err error)
+	// Entropy makes UUIDs and keys: crypto/rand.Reader, or the simulator's.
+	Entropy io.Reader
+	// Rand spreads retries; Catalog guards it, nobody else may use it.
+	Rand *rand.Rand
+	// Passed reports whether a time has passed by this node's clock, but for what clocks
+	// may be apart.
+	Passed func(hlc.Timestamp) bool
+	// Now is this node's clock, which dates a loss of events. It may be nil: the system's.
+	Now func() time.Time
+	// OnAdopt makes the rest of the node serve by a new document, which is durable
+	// by then and becomes visible in View when OnAdopt returns. Calls come one at
+	// a time, in rising order. It is not called for the document found on disk by
+	// Open: the node begins with View. When it fails the document is adopted
+	// again at the next occasion.
+	OnAdopt func(*schema.View) error
+	// Space returns an error while the disk has no free space at all. It may be nil: there always is some.
+	Space func() error
+	// Stalled returns an error while the disk hangs. It may be nil: it never does.
+	Stalled func() error
+	// StalledAdoption takes the place of Stalled for a request that needs a newer version. Such a request
+	// waits for a disk that is slow, if no other node has a better one. It may be nil: requests always wait.
+	StalledAdoption func() error
+	// Alive reports whether another member can be expected to answer. It may be nil: all can.
+	Alive func(ring.NodeID) bool
+	// OnGone hears, once, that this node is no member any more, with a *document.GoneError. It
+	// must not wait for the catalog. It may be nil.
+	OnGone func(error)
+	// OnJoin hears that this node has let another one in, or why its token has not. It may be nil.
+	OnJoin     func(ring.Member, error)
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+	// Panics recovers a panic in the function that is passed to Propose. Nil: it is not recovered.
+	Panics *panics.Guard
+	// MaxFeatureLevel makes this node support no higher level, as an older release does; 0: no limit.
+	MaxFeatureLevel schema.FeatureLevel
+}
+
+func (e *Env) validate() error {
+	switch {
+	case e.Meta == nil || e.Caller == nil || e.OnAdopt == nil || e.Passed == nil || e.Token == nil:
+		return errors.New("catalog: Env.Meta, Env.Caller, Env.OnAdopt, Env.Passed and Env.Token are required")
+	case e.Store == uuid.Nil || e.Boot == 0 || e.Key == ring.Key{}:
+		return errors.New("catalog: Env.Store, Env.Boot and Env.Key are required")
+	case e.Entropy == nil || e.Rand == nil || e.Logger == nil || e.Registerer == nil:
+		return errors.New("catalog: Env.Entropy, Env.Rand, Env.Logger and Env.Registerer are required")
+	}
+	return nil
+}
+
+// Keys in Meta.
+const (
+	nodeKey     = "catalog/node"      // this node's UUID, as text
+	documentKey = "catalog/document"  // the root of the adopted document, as decided
+	partPrefix  = "catalog/part/"     // + hash: a part that it names
+	acceptorKey = "catalog/acceptor"  // acceptorRecord
+	abortedKey  = "catalog/aborted"   // its presence: the joining of this node was once aborted
+	goneKey     = "catalog/gone"      // how this node left the cluster
+	peerPrefix  = "catalog/identity/" // + UUID: Identity last heard of a peer
+)
+
+// slot is a lock that may be held over I/O: a mutex may not (see doc.go).
+type slot chan struct{}
+
+func newSlot() slot { return make(slot, 1) }
+
+func (s slot) acquire(ctx context.Context) error {
+	select {
+	case s <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (s slot) release() { <-s }
+
+// Catalog is this node's copy of the document, and its part in deciding the next.
+type Catalog struct {
+	cfg     Config
+	env     Env
+	self    ring.NodeID
+	startID uuid.UUID // random, told to others beside the boot number
+	log     *slog.Logger
+	metrics *metrics
+
+	current atomic.Pointer[decided] // what the node serves by
+	durable atomic.Pointer[decided] // what is on disk: current, or the one that OnAdopt is at
+	last    atomic.Pointer[decided] // the document that was read last, decided or not
+	onDisk  *decided                // guarded by adopting
+	// was is by what this node was joining when it stopped: a member has to confirm it
+	// before it counts. It does not change after Open.
+	was *decided
+	// entered is closed once this node is a member.
+	entered chan struct{}
+	// previous is the document before; its members hear of the current one too.
+	previous atomic.Pointer[decided]
+	gone     atomic.Bool
+	heldBack atomic.Bool // see HeldBack
+	founding atomic.Bool // this node looks whether there is a cluster already
+
+	joins      joinQueue
+	waiting    waiting
+	proposing  slot // one proposal of this node at a time
+	adopting   slot // guards the move from one version to the next
+	voting     slot // guards acceptor and its copy on disk
+	pulling    slot // one catch-up at a time
+	recovering slot // guards the decision on a recovery
+	acceptor   acceptorRecord
+
+	refreshing shared // looks for the newest version
+	publishing shared // tells the others of a definition
+
+	peers    *peers
+	news     chan news                     // newer documents that were heard of
+	announce chan struct{}                 // a document was decided here: tell the others
+	compare  chan struct{}                 // a stranger has a newer document, it says: ask a member
+	doubted  chan struct{}                 // this node may be no member any more
+	later    atomic.Pointer[chan struct{}] // closed when the current version changes
+
+	randMu sync.Mutex // guards rand
+	rand   *rand.Rand
+}
+
+// Open loads what an earlier run left in Meta. The first start gives the node its
+// UUID. It refuses a document that this version cannot read, and a zone or
+// datacenter other than the one the node joined with.
+func Open(cfg Config, env Env) (*Catalog, error) {
+	if err := errors.Join(cfg.Validate(), env.validate()); err != nil {
+		return nil, err
+	}
+	if env.OnJoin == nil {
+		env.OnJoin = func(ring.Member, error) {}
+	}
+	if env.Alive == nil {
+		env.Alive = func(ring.NodeID) bool { return true }
+	}
+	c := &Catalog{
+		cfg: cfg, env: env, log: env.Logger, rand: env.Rand,
+		proposing: newSlot(), adopting: newSlot(), voting: newSlot(), pulling: newSlot(), recovering: newSlot(),
+		joins:      joinQueue{turn: newSlot()},
+		refreshing: shared{turn: newSlot()}, publishing: shared{turn: newSlot()},
+		news: make(chan news, newsMax), announce: make(chan struct{}, 1),
+		compare: make(chan struct{}, 1), doubted: make(chan struct{}, 1), entered: make(chan struct{}),
+	}
+	c.later.Store(newLater())
+	for _, load := range []func() error{c.loadNode, c.loadDocument, c.loadAcceptor, c.loadPeers} {
+		if err := load(); err != nil {
+			return nil, err
+		}
+	}
+	c.metrics = newMetrics(env.Registerer)
+	if e := c.current.Load(); e != nil {
+		c.metrics.serve(e)
+	}
+	return c, nil
+}
+
+func (c *Catalog) loadNode() (err error) {
+	if c.startID, err = uuid.NewRandomFromReader(c.env.Entropy); err != nil {
+		return fmt.Errorf("catalog: generate an id for this start: %w", err)
+	}
+	text, ok, err := c.env.Meta.Get(nodeKey)
+	if err != nil {
+		return fmt.Errorf("catalog: read this node's id: %w", err)
+	}
+	if ok {
+		if c.self, err = uuid.ParseBytes(text); err != nil {
+			return fmt.Errorf("catalog: this node's stored id is not a UUID: %w", err)
+		}
+		return nil
+	}
+	if c.self, err = uuid.NewRandomFromReader(c.env.Entropy); err != nil {
+		return fmt.Errorf("catalog: generate this node's id: %w", err)
+	}
+	if err := c.env.Meta.Set(nodeKey, []byte(c.self.String())); err != nil {
+		return fmt.Errorf("catalog: store this node's id: %w", err)
+	}
+	return nil
+}
+
+func (c *Catalog) loadDocument() error {
+	e, err := c.load()
+	if err != nil {
+		return fmt.Errorf("catalog: read the stored catalog: %w", err)
+	}
+	if e == nil {
+		return nil
+	}
+	me, ok := e.doc.Member(c.self)
+	if r, removed := e.doc.WasRemoved(c.self); !ok && removed {
+		return &document.GoneError{Kind: r.Kind, Version: r.Version}
+	}
+	if kind, gone, err := c.env.Meta.Get(goneKey); err == nil && gone {
+		return &document.GoneError{Kind: string(kind), Version: e.doc.Number}
+	}
+	if _, aborted, err := c.env.Meta.Get(abortedKey); !ok && err == nil && aborted {
+		c.log.Info("this node's join was aborted; it can join again", "cluster", e.doc.Name, "catalog_version", e.doc.Number)
+		return nil
+	}
+	if !ok {
+		return fmt.Errorf("catalog: the stored catalog of cluster %s does not list this node, %s, as a member", e.doc.Cluster, c.self)
+	}
+	if err := cmp.Or(c.place(zoneOf(e.doc, me), me.Datacenter), e.doc.CheckExposed(c.cfg.Exposed)); err != nil {
+		return err
+	}
+	if e.doc.OnlyJoins(c.self) {
+		c.was = e
+		return nil
+	}
+	c.durable.Store(e)
+	c.current.Store(e)
+	close(c.entered)
+	return nil
+}
+
+// place takes from the document where this node is, if the configuration leaves it open,
+// and refuses one that says otherwise.
+func (c *Catalog) place(zone, datacenter string) error {
+	keepFormer := func(setting string, configured *string, former, actual string) {
+		if former != actual {
+			return
+		}
+		c.log.Warn("an earlier release read this name as a number or a date, and the node keeps that value: put it in the settings file, in quotes",
+			"setting", setting, "configured", *configured, "kept", actual)
+		*configured = actual
+	}
+	keepFormer("zone", &c.cfg.Zone, c.cfg.FormerZone, zone)
+	keepFormer("datacenter", &c.cfg.Datacenter, c.cfg.FormerDatacenter, datacenter)
+	c.cfg.Zone, c.cfg.Datacenter = cmp.Or(c.cfg.Zone, zone), cmp.Or(c.cfg.Datacenter, datacenter)
+	remedy := "set zone and datacenter to those values"
+	switch {
+	case datacenter != c.cfg.Datacenter:
+		remedy += "; a member cannot change its datacenter"
+	case zone != c.cfg.Zone:
+		remedy += fmt.Sprintf(", or change the zone with: dunlin node zone %s %s", c.self, c.cfg.Zone)
+	default:
+		return nil
+	}
+	return fmt.Errorf("catalog: this node is configured for zone %q in datacenter %q but is a member in zone %q of %q: %s",
+		c.cfg.Zone, c.cfg.Datacenter, zone, datacenter, remedy)
+}
+
+// Rejoining reports whether this node was joining a cluster when it stopped, and has not
+// been confirmed yet: Join does that, without seeds too.
+func (c *Catalog) Rejoining() bool { return c.was != nil && c.current.Load() == nil }
+
+// belongs is the last document of the cluster that this node belongs to; nil: to none.
+func (c *Catalog) belongs() *document.Document {
+	if e := c.current.Load(); e != nil {
+		return e.doc
+	}
+	if c.was != nil {
+		return c.was.doc
+	}
+	return nil
+}
+
+// zoneOf is the zone that a member is in or on its way to.
+func zoneOf(d *document.Document, m ring.Member) string {
+	if c := d.Layout.Change; c != nil && c.Zones[m.ID] != "" {
+		return c.Zones[m.ID]
+	}
+	return m.Zone
+}
+
+func (c *Catalog) loadAcceptor() error {
+	text, ok, err := c.env.Meta.Get(acceptorKey)
+	if err != nil {
+		return fmt.Errorf("catalog: read the Paxos state: %w", err)
+	}
+	if !ok {
+		return nil
+	}
+	if err := json.Unmarshal(text, &c.acceptor); err != nil {
+		return fmt.Errorf("catalog: the stored Paxos state cannot be read: %w", err)
+	}
+	return nil
+}
+
+// Self is this node's UUID. It never changes.
+func (c *Catalog) Self() ring.NodeID { return c.self }
+
+// MemberOf is the member that a key belongs to, by the adopted document.
+func (c *Catalog) MemberOf(key ring.Key) (ring.NodeID, bool) {
+	d := c.Document()
+	if d == nil {
+		return ring.NodeID{}, false
+	}
+	m, ok := d.MemberOf(key)
+	return m.ID, ok
+}
+
+// View is what to serve by; nil before the node is a member.
+func (c *Catalog) View() *schema.View {
+	if e := c.current.Load(); e != nil {
+		return e.view
+	}
+	return nil
+}
+
+// Document is the adopted document, nil before the node is a member. It is shared
+// and must not be changed.
+func (c *Catalog) Document() *document.Document {
+	if e := c.current.Load(); e != nil {
+		return e.doc
+	}
+	return nil
+}
+
+// Version is the adopted document's version; 0 before the node is a member.
+func (c *Catalog) Version() uint64 {
+	if e := c.current.Load(); e != nil {
+		return e.doc.Number
+	}
+	return 0
+}
+
+// Durable is which catalog version this node has on disk, and the hash of its document:
+// during OnAdopt it is the new one.
+func (c *Catalog) Durable() (schema.Version, document.Hash) {
+	if d := c.durable.Load(); d != nil {
+		return d.at(), d.hash
+	}
+	return schema.Version{}, document.Hash{}
+}
+
+// GossipKey is that of the document on disk, whose version Durable tells.
+func (c *Catalog) GossipKey() []byte {
+	if d := c.durable.Load(); d != nil {
+		return d.doc.GossipKey
+	}
+	return nil
+}
+
+// versionOf is the catalog version of which a node speaks.
+func versionOf(h wire.Hello) schema.Version {
+	return schema.Version{Generation: h.Generation, Number: h.Version}
+}
+
+// Hello is what this node says of itself to others.
+func (c *Catalog) Hello() wire.Hello {
+	h := wire.Hello{
+		Node: c.self, Key: c.env.Key, Store: c.env.Store, Boot: c.env.Boot, Start: c.startID, Ceiling: c.env.Ceiling, Addresses: c.cfg.Addresses,
+	}
+	// A joiner dials its peers from its first OnAdopt, when the document is stored but not served yet.
+	confirmed := cmp.Or(c.current.Load(), c.durable.Load())
+	h.Version = confirmed.at().Number
+	if known := cmp.Or(confirmed, c.was); known != nil {
+		h.Cluster, h.ClusterName, h.Generation = known.doc.Cluster, known.doc.Name, known.doc.Generation
+	}
+	return h
+}
+
+func (c *Catalog) identity() Identity {
+	return Identity{Node: c.self, Store: c.env.Store, Boot: c.env.Boot, Start: c.startID, Ceiling: c.env.Ceiling}
+}
+
+// member is this node as it wants to be a member.
+func (c *Catalog) member() ring.Member {
+	return ring.Member{
+		ID: c.self, Key: c.env.Key, Addresses: c.cfg.Addresses, State: ring.Normal, Voter: true,
+		Zone: cmp.Or(c.cfg.Zone, document.DefaultZone), Datacenter: cmp.Or(c.cfg.Datacenter, document.DefaultDatacenter),
+	}
+}
+
+// Run learns newer documents, tells others of those decided here, keeps this node's
+// addresses up to date, takes back that it is to be replaced, has the gossip key changed
+// that a node knows which is gone, finds out when all members are upgraded, and begins queued
+// changes of replication, until ctx ends. It returns when its goroutines have.
+func (c *Catalog) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	for _, loop := range []func(context.Context){c.runLearner, c.runAnnouncer, c.runAddresses, c.runReplaced, c.runKeys, c.runUpgrade, c.runVotes, c.runQueued} {
+		wg.Go(func() { loop(ctx) })
+	}
+	wg.Wait()
+	return nil
+}
+
+// Handle answers a control call of another member.
+func (c *Catalog) Handle(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
+	answer, err := c.handle(ctx, from, kind, body)
+	return answer, crossing(err)
+}
+
+func (c *Catalog) handle(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
+	switch kind {
+	case callPrepare, callAccept:
+		return c.handleBallot(ctx, from, kind, body)
+	case callParts:
+		return c.handleParts(from, body)
+	case callPull:
+		return c.handlePull(from, body)
+	case callStanding:
+		return c.handleStanding(ctx, from)
+	case callLearn:
+		return nil, c.handleLearn(ctx, from, body)
+	case CallJoin:
+		return c.handleJoin(ctx, from, body)
+	case callKnows:
+		return c.handleKnows(ctx, from, body)
+	case callReaches:
+		return c.handleReaches(ctx, from, body)
+	case callGone:
+		conc.Signal(c.doubted)
+		return nil, nil
+	case callRecover:
+		return nil, c.handleRecover(ctx, from, body)
+	}
+	return nil, document.Invalidf("unknown request type %q", kind)
+}
+
+// bounded gives a context a deadline unless it has one.
+func bounded(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	if _, ok := ctx.Deadline(); ok {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, limit)
+}
+
+// backoff counts the pauses of one operation, each of which may be twice as long as the last.
+type backoff struct{ retries int }
+
+// manyRetries gives a pause the full range up to Config.BackoffMax.
+const manyRetries = 64
+
+// pause waits for a random while; false: ctx ended first.
+func (c *Catalog) pause(ctx context.Context, b *backoff) bool {
+	upper := conc.Backoff(2*c.cfg.BackoffMin, c.cfg.BackoffMax, b.retries)
+	b.retries++
+	c.randMu.Lock()
+	wait := c.cfg.BackoffMin + time.Duration(c.rand.Int64N(int64(upper)))
+	c.randMu.Unlock()
+	return conc.Sleep(ctx, wait) == nil
+}

@@ -1,0 +1,79 @@
+package catalog
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/internal/cluster/document"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/ring"
+)
+
+// Change begins a change of the layout that somebody asks for, or finds that it was begun
+// or is done. alive tells whether a member is.
+func (c *Catalog) Change(ctx context.Context, r *apitypes.ChangeRequest, alive func(ring.NodeID) bool) error {
+	if r.Kind == apitypes.KindReplace || r.Kind == apitypes.KindRemove {
+		// One version cannot both end a change and announce another.
+		err := c.Propose(ctx, func(d document.Document) (document.Document, error) { return d.MakeWay(r, alive) })
+		if err != nil {
+			return err
+		}
+	}
+	return c.Propose(ctx, func(d document.Document) (document.Document, error) { return d.Begin(r, alive) })
+}
+
+// Advance takes a change on to its next phase, from the one it is in as far as the
+// caller knows. fence is that of ring.Change.
+func (c *Catalog) Advance(ctx context.Context, change uint64, from ring.Phase, fence hlc.Timestamp) error {
+	return c.Propose(ctx, func(d document.Document) (document.Document, error) {
+		if now := d.Layout.Change; now == nil || now.ID != change || now.Phase != from {
+			return d, document.ErrUnchanged
+		}
+		return d.Advance(fence)
+	})
+}
+
+// Confirm has a version decided that changes nothing, unless one that was decided
+// already comes to light.
+func (c *Catalog) Confirm(ctx context.Context) error {
+	from := c.Version()
+	return c.Propose(ctx, func(d document.Document) (document.Document, error) {
+		if d.Number != from {
+			return d, document.ErrUnchanged
+		}
+		return d, nil
+	})
+}
+
+// Abort drops a change, if it is still on its way.
+func (c *Catalog) Abort(ctx context.Context, change uint64) error {
+	return c.Propose(ctx, func(d document.Document) (document.Document, error) {
+		if now := d.Layout.Change; now == nil || now.ID != change {
+			return d, document.ErrUnchanged
+		}
+		return d.Abort()
+	})
+}
+
+// AbortAny is AbortPending, for callers that need only the kind and the id of what was dropped.
+func (c *Catalog) AbortAny(ctx context.Context) (kind string, id uint64, err error) {
+	aborted, err := c.AbortPending(ctx)
+	return aborted.Kind, aborted.Change, err
+}
+
+// AbortPending drops what document.Document.AbortPending drops, and returns that.
+func (c *Catalog) AbortPending(ctx context.Context) (apitypes.Aborted, error) {
+	var dropped atomic.Pointer[apitypes.Aborted] // another proposal of this node may call the change
+	dropped.Store(&apitypes.Aborted{})
+	err := c.Propose(ctx, func(d document.Document) (document.Document, error) {
+		next, aborted, err := d.AbortPending()
+		if err == nil { // else an earlier try may have been decided: what it dropped is returned
+			dropped.Store(&aborted)
+		}
+		return next, err
+	})
+	aborted := *dropped.Load()
+	aborted.Aborted = err == nil && aborted.Kind != ""
+	return aborted, err
+}

@@ -1,0 +1,155 @@
+package catalog
+
+import (
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/google/uuid"
+
+	"github.com/dunlindb/dunlin/internal/cluster/document"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+)
+
+// partsMax bounds the parts that are asked for in one call; those of an answer have
+// bundleMax bytes at most, but for the first.
+const partsMax = 1024
+
+// read reads a document that came from an address, and asks there for the parts that it
+// names and that are lacking here.
+func (c *Catalog) read(ctx context.Context, raw []byte, from string) (*decided, error) {
+	if e := c.last.Load(); e != nil && e.hash == document.HashOf(raw) {
+		return e, nil // it was proposed or voted on here
+	}
+	for {
+		e, err := decode(raw, c.current.Load(), c.durable.Load(), c.was)
+		var lacking *document.LackingError
+		if !errors.As(err, &lacking) || from == "" {
+			if err == nil {
+				c.last.Store(e)
+			}
+			return e, err
+		}
+		parts, err := c.askParts(ctx, from, lacking.Parts)
+		if err != nil {
+			return nil, err
+		}
+		raw = document.AddParts(raw, parts)
+	}
+}
+
+// askParts asks a node for parts of the document that it has: it gives some of them.
+func (c *Catalog) askParts(ctx context.Context, from string, hashes []document.Hash) ([][]byte, error) {
+	body, err := json.Marshal(partsRequest{Parts: hashes[:min(len(hashes), partsMax)]})
+	if err != nil {
+		return nil, fmt.Errorf("catalog: encode a request for parts: %w", err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
+	defer cancel()
+	text, err := c.env.Caller.Control(ctx, from, callParts, body)
+	if err != nil {
+		return nil, fmt.Errorf("catalog: fetch parts of the catalog from %s: %w", from, err)
+	}
+	var answer partsAnswer
+	if err := parse(callParts, text, &answer); err != nil {
+		return nil, err
+	}
+	wanted := map[document.Hash]bool{}
+	for _, hash := range hashes {
+		wanted[hash] = true
+	}
+	for _, raw := range answer.Parts {
+		if !wanted[document.PartHash(raw)] {
+			return nil, document.Invalidf("%s sent a different part of the catalog than was requested", from)
+		}
+	}
+	if len(answer.Parts) == 0 {
+		return nil, fmt.Errorf("catalog: the catalog of %s has changed in the meantime", from)
+	}
+	return answer.Parts, nil
+}
+
+func (c *Catalog) handleParts(from wire.Hello, body []byte) ([]byte, error) {
+	var req partsRequest
+	if err := parse(callParts, body, &req); err != nil {
+		return nil, err
+	}
+	cur := c.current.Load()
+	if cur == nil {
+		return nil, ErrNoCatalog
+	}
+	// A node that has just joined does not know yet that it belongs here.
+	if m, _ := cur.doc.Member(from.Node); m.Key != from.Key || from.Cluster != uuid.Nil {
+		if err := c.Admit(from); err != nil {
+			return nil, err
+		}
+	}
+	var answer partsAnswer
+	size := 0
+	for _, hash := range req.Parts {
+		for _, e := range []*decided{c.durable.Load(), cur, c.previous.Load()} {
+			if e == nil || e.encoded.Part(hash) == nil {
+				continue
+			}
+			raw := e.encoded.Part(hash).Raw
+			if size += len(raw); size > bundleMax && len(answer.Parts) > 0 {
+				return json.Marshal(answer)
+			}
+			answer.Parts = append(answer.Parts, raw)
+			break
+		}
+	}
+	return json.Marshal(answer)
+}
+
+func partKey(hash document.Hash) string { return partPrefix + hex.EncodeToString(hash[:]) }
+
+// store makes a document durable, with other values: the parts that are not on disk yet
+// come with it, and those that it does not name go. c.adopting is held.
+func (c *Catalog) store(next *decided, values map[string][]byte) error {
+	values[documentKey] = next.encoded.Root
+	var before *document.Encoded
+	if c.onDisk != nil {
+		before = c.onDisk.encoded
+		for _, p := range before.Without(next.encoded) {
+			values[partKey(p.Hash)] = nil
+		}
+	}
+	for _, p := range next.encoded.Without(before) {
+		values[partKey(p.Hash)] = p.Raw
+	}
+	if err := c.env.Meta.SetAll(values); err != nil {
+		return fmt.Errorf("catalog: store version %s: %w", next.doc.Version, err)
+	}
+	c.onDisk = next
+	return nil
+}
+
+// load reads the document on disk; nil if there is none.
+func (c *Catalog) load() (*decided, error) {
+	root, ok, err := c.env.Meta.Get(documentKey)
+	if err != nil || !ok {
+		return nil, err
+	}
+	raw := document.AddParts(nil, [][]byte{root})
+	for {
+		e, err := decode(raw, nil)
+		var lacking *document.LackingError
+		if !errors.As(err, &lacking) {
+			c.onDisk = e
+			return e, err
+		}
+		for _, hash := range lacking.Parts {
+			part, ok, err := c.env.Meta.Get(partKey(hash))
+			if err != nil {
+				return nil, err
+			}
+			if !ok {
+				return nil, fmt.Errorf("its part %s is missing", hash)
+			}
+			raw = document.AddParts(raw, [][]byte{part})
+		}
+	}
+}

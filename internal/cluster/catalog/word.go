@@ -1,0 +1,178 @@
+package catalog
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/internal/cluster/document"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/conc"
+	"github.com/dunlindb/dunlin/ring"
+)
+
+// One member may be wrong. What it says of the catalog is held against what others say, as far
+// as they answer: a cluster of two, or what a partition has left of one, has to go on.
+
+// askedTogether is how many members are asked at once whether another one is right.
+const askedTogether = 3
+
+// knowsRequest asks whether a member has a document, or has voted for it.
+type knowsRequest struct {
+	At   schema.Version `json:"at"`
+	Hash document.Hash  `json:"hash"`
+}
+
+type knowsAnswer struct {
+	Knows bool `json:"knows"`
+	Later bool `json:"later,omitempty"` // it has a later one, and cannot tell
+}
+
+// believe refuses a document of which a member says that it was decided, if most voters say
+// that they have neither it nor voted for it: then it was not. A recovery is not voted on.
+func (c *Catalog) believe(ctx context.Context, next *decided) error {
+	cur := c.current.Load()
+	if cur == nil || next.at().Generation != cur.at().Generation || !next.at().After(cur.at()) || c.votedFor(ctx, next.at(), next.hash) {
+		return nil
+	}
+	body, err := json.Marshal(knowsRequest{next.at(), next.hash})
+	if err != nil {
+		return fmt.Errorf("catalog: encode a request: %w", err)
+	}
+	// Whoever brought the document waits: nobody is waited for long.
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout/4)
+	defer cancel()
+	voters := cur.doc.Layout.Voters()
+	deny := 0
+	if me, _ := cur.doc.Member(c.self); me.Voter {
+		deny++
+	}
+	others := slices.DeleteFunc(c.others(ring.NodeID{}), func(m ring.Member) bool { return !m.Voter })
+	for asked := range slices.Chunk(others, askedTogether) {
+		known, denied := c.anyKnows(ctx, asked, body)
+		if deny += denied; known {
+			return nil
+		}
+	}
+	if deny <= len(voters)/2 {
+		return nil
+	}
+	c.metrics.conflicts.Inc()
+	return document.Invalidf("catalog version %s (%s) was never agreed: %d of %d voters do not know it", next.at(), next.hash, deny, len(voters))
+}
+
+// anyKnows asks some members at once, until one knows the document. denied counts those that
+// do not.
+func (c *Catalog) anyKnows(ctx context.Context, members []ring.Member, body []byte) (known bool, denied int) {
+	ask := func(ctx context.Context, m ring.Member) (answer knowsAnswer, err error) {
+		text, err := c.control(ctx, m, callKnows, body)
+		if err == nil {
+			err = parse(callKnows, text, &answer)
+		}
+		return answer, err
+	}
+	for got := range askAll(ctx, members, ask) {
+		switch {
+		case got.err != nil: // a silent member neither confirms nor denies
+		case got.answer.Knows:
+			return true, denied
+		case !got.answer.Later:
+			denied++
+		}
+	}
+	return false, denied
+}
+
+func (c *Catalog) handleKnows(ctx context.Context, from wire.Hello, body []byte) ([]byte, error) {
+	var req knowsRequest
+	if err := parse(callKnows, body, &req); err != nil {
+		return nil, err
+	}
+	if err := c.Admit(from); err != nil {
+		return nil, err
+	}
+	at, hash := c.Durable()
+	return json.Marshal(knowsAnswer{
+		Knows: at == req.At && hash == req.Hash || c.votedFor(ctx, req.At, req.Hash),
+		Later: at.After(req.At),
+	})
+}
+
+// votedFor reports whether this node has accepted a document as a voter.
+func (c *Catalog) votedFor(ctx context.Context, at schema.Version, hash document.Hash) bool {
+	if c.voting.acquire(ctx) != nil {
+		return false
+	}
+	defer c.voting.release()
+	r := &c.acceptor
+	return r.Version == at && len(r.State.Value) > 0 && document.HashOf(r.State.Value) == hash
+}
+
+// doubt takes note that a member does not know this node any more.
+func (c *Catalog) doubt(err error) {
+	switch wire.RefusalKind(err) {
+	case kindGone, kindUnknown:
+		conc.Signal(c.doubted)
+	}
+}
+
+// askWhetherGone finds out whether this node is no member any more, as somebody says: two
+// members have to say so, or the only one that answers.
+func (c *Catalog) askWhetherGone(ctx context.Context) {
+	wait := backoff{}
+	for range 10 {
+		if c.gone.Load() {
+			return
+		}
+		in := 0
+		out := map[string]int{}
+		for _, m := range c.others(ring.NodeID{}) {
+			err := c.pull(ctx, m)
+			switch kind := wire.RefusalKind(err); kind {
+			case kindGone, kindUnknown:
+				out[kind]++
+			case "":
+				if err == nil {
+					in++
+				}
+			}
+			if in > 1 || out[kindGone] > 1 || out[kindUnknown] > 1 {
+				break
+			}
+		}
+		cur := c.current.Load()
+		switch {
+		case len(out) == 0:
+			return
+		case in >= out[kindGone]+out[kindUnknown]: // they may not have heard yet
+		case out[kindGone] > 0:
+			c.end(c.removed(cur.doc, "removed"))
+			return
+		case cur.doc.OnlyJoins(c.self):
+			c.end(&document.GoneError{Version: cur.doc.Number})
+			return
+		default:
+			return
+		}
+		if !c.pause(ctx, &wait) {
+			return
+		}
+	}
+}
+
+// removed notes that this node, which last had a document, may not come back, and how it went.
+func (c *Catalog) removed(d *document.Document, kind string) *document.GoneError {
+	gone := &document.GoneError{Kind: kind, Version: d.Number}
+	// A recovery gives up a leaving node only before the cutover, when it still holds its ranges.
+	if me, _ := d.Member(c.self); me.State == ring.Leaving && kind != apitypes.KindRecover {
+		gone.Kind = apitypes.KindDecommission // it missed only that it is over
+	}
+	// On disk, so that it does not serve by its old document after a restart.
+	if err := c.env.Meta.Set(goneKey, []byte(gone.Kind)); err != nil {
+		c.log.Warn("could not record that this node is no longer a member", "error", err)
+	}
+	return gone
+}

@@ -1,0 +1,80 @@
+package document
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/ring"
+)
+
+// The formats of documents. What older versions may ignore does not change the format, and they
+// keep it; what they must not ignore raises the format of the documents that say it.
+const (
+	formatOpen  = 4 // the oldest one
+	formatUsers = 5 // users, and protection
+	formatCQL   = 6 // says that all members know what CQL defines, writes and asks
+
+	// Format is the format of feature level 1. For the newest one, see NewestFormat.
+	Format = formatCQL
+)
+
+// FormatOf is the format of documents at a feature level. Each level is a format of its own, so
+// that a release which does not support the level cannot read the catalog, and cannot come back.
+func FormatOf(level schema.FeatureLevel) int { return formatUsers + int(level) }
+
+// LevelOf is the highest feature level of a node that reads formats up to the given one.
+func LevelOf(format int) schema.FeatureLevel {
+	return schema.FeatureLevel(max(format-formatUsers, 0))
+}
+
+// NewestFormat is the newest format that this version reads.
+func NewestFormat() int { return FormatOf(schema.NewestFeatureLevel()) }
+
+// OldestFormat is the oldest format that says all of the document. That one is written.
+func (d *Document) OldestFormat() int {
+	switch {
+	case d.Upgraded():
+		return d.Format
+	case d.Protected() || len(d.Users) > 0:
+		return formatUsers
+	}
+	return formatOpen
+}
+
+// FeatureLevel is the cluster's feature level.
+func (d *Document) FeatureLevel() schema.FeatureLevel { return LevelOf(d.Format) }
+
+// Upgraded reports whether all members run a version that has CQL. That stays so: older
+// versions cannot read the document.
+func (d *Document) Upgraded() bool { return d.FeatureLevel() >= schema.FeatureCQL }
+
+// Upgrade is RaiseFeatureLevel to the level that has CQL.
+func (d Document) Upgrade(readers []ring.NodeID) (Document, error) {
+	return d.RaiseFeatureLevel(schema.FeatureCQL, readers)
+}
+
+// RaiseFeatureLevel returns the document at a higher level. Every member must be among the
+// supporters: one may have joined since they were asked.
+func (d Document) RaiseFeatureLevel(level schema.FeatureLevel, supporters []ring.NodeID) (Document, error) {
+	if d.FeatureLevel() >= level {
+		return d, ErrUnchanged
+	}
+	for _, m := range d.Layout.Members {
+		if !slices.Contains(supporters, m.ID) {
+			return d, Conflictf("node %s has not reported that it supports feature level %d", m.ID, level)
+		}
+	}
+	d.Format = FormatOf(level)
+	return d, nil
+}
+
+// CheckReader refuses a node that cannot read the document, by the newest format that it reads.
+// Versions that do not say (0) read the one with users.
+func (d *Document) CheckReader(node ring.NodeID, format int) error {
+	if format = max(format, formatUsers); format >= d.Format {
+		return nil
+	}
+	return &RefusedError{Node: node.String(), Reason: "version", Detail: fmt.Sprintf(
+		"it runs an older release of Dunlin than the cluster (it reads catalog formats up to %d, the cluster has %d): upgrade it", format, d.Format)}
+}

@@ -1,0 +1,102 @@
+package document
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/internal/cluster/certs"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+)
+
+// FirstAdministrator is the user that a protected cluster begins with.
+const FirstAdministrator = "admin"
+
+// Protected reports whether clients need TLS and a login.
+func (d *Document) Protected() bool { return len(d.Authorities) > 0 }
+
+// Protect gives an open cluster its authority, and an administrator with a secret unless it
+// has one. A user that is only called admin does not become one.
+func (d Document) Protect(a certs.Authority, secret access.Hash) (Document, error) {
+	if d.Protected() {
+		return d, ErrUnchanged
+	}
+	d.Authorities = certs.Authorities{a}
+	if slices.ContainsFunc(d.Users, access.User.Administrator) {
+		return d, nil
+	}
+	add := access.Change{Kind: access.AddUser, Name: FirstAdministrator, Grants: []access.Grant{access.Administer()}, Secret: secret}
+	for i := 2; ; i++ {
+		if _, taken := d.Users.Find(add.Name); !taken {
+			return d.ChangeUser(&add)
+		}
+		add.Name = FirstAdministrator + strconv.Itoa(i)
+	}
+}
+
+// ChangeUser makes a change of a user. It never says ErrUnchanged: by an old version that may be
+// untrue, and only a vote finds out.
+func (d Document) ChangeUser(c *access.Change) (_ Document, err error) {
+	if d.Users, err = c.Apply(d.Users); err != nil {
+		return d, err
+	}
+	if err := d.CheckUserName(c.Name); err != nil {
+		return d, err
+	}
+	if !d.Upgraded() && d.Users.NeedCQL() {
+		return d, Conflictf("the define permission can be granted only when all members run this release of Dunlin: finish the upgrade first")
+	}
+	if c.WriteRate != 0 && d.FeatureLevel() < schema.FeatureUserLimits {
+		return d, Conflictf(`a user can be limited only when all members run this release: finish the upgrade ("dunlin status" shows the feature level)`)
+	}
+	if slices.Contains(c.Grants, access.Monitoring()) && d.FeatureLevel() < schema.FeatureMonitorPermission {
+		return d, Conflictf(`--monitor can be granted only when all members run this release: finish the upgrade ("dunlin status" shows the feature level), ` +
+			`and scrape as an administrator until then`)
+	}
+	missing := d.missing()
+	for _, g := range c.Grants {
+		if c.Kind != access.RevokeGrants && missing(g.On) {
+			return d, Conflictf(`there is no %s: "dunlin status" lists the tables`, g.On)
+		}
+	}
+	return d, nil
+}
+
+// shortUserName is the longest name that a member below schema.FeatureLargeRows can change or drop.
+const shortUserName = 64
+
+// CheckUserName refuses a name that is too long for the cluster's feature level.
+func (d *Document) CheckUserName(name string) error {
+	if len(name) > shortUserName && d.FeatureLevel() < schema.FeatureLargeRows {
+		return Conflictf(`a user name can have more than %d characters only when all members run this release: finish the upgrade ("dunlin status" shows the feature level)`, shortUserName)
+	}
+	return nil
+}
+
+// Has reports whether the keyspace or table of a scope exists.
+func (d *Document) Has(s access.Scope) bool { return !d.missing()(s) }
+
+// missing returns the opposite of Has, for many scopes.
+func (d *Document) missing() func(access.Scope) bool {
+	exists := map[access.Scope]bool{access.Everything(): true}
+	for _, k := range d.Schema.Keyspaces {
+		if !k.Offline() {
+			exists[access.Scope{Keyspace: k.Name}] = true
+		}
+	}
+	for _, t := range d.Schema.Tables {
+		if t.Offline == nil {
+			exists[access.Scope{Keyspace: t.Keyspace, Table: t.Name}] = true
+		}
+	}
+	return func(s access.Scope) bool { return !exists[access.Scope{Keyspace: s.Keyspace, Table: s.Table}] }
+}
+
+// CheckExposed refuses a node that would serve an open cluster to its network unasked. exposed
+// says what exposes it; empty: nothing does.
+func (d *Document) CheckExposed(exposed string) error {
+	if exposed == "" || d.Protected() {
+		return nil
+	}
+	return Invalidf(`%.300s, but this cluster was bootstrapped without authentication: run "dunlin auth on" first, or pass --insecure`, exposed)
+}

@@ -1,0 +1,128 @@
+package cursor
+
+import (
+	"bytes"
+	"encoding/base64"
+	"reflect"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/ring/token"
+)
+
+// staircase has a span for each of the first ranges, each in the middle of a slice, and one for the rest.
+func staircase(spans, keyBytes int) Cursor {
+	c := At(now, Part{})
+	c.Spans[0].Ranges = token.Between(token.RangeID(spans-1), token.Ranges-1)
+	for i := range spans - 1 {
+		id := token.RangeID(i)
+		half := &Half{To: now, Key: bytes.Repeat([]byte{'k'}, keyBytes)}
+		c.Spans = append(c.Spans, Span{At: now - 1000 + hlc.Timestamp(i), Ranges: token.Between(id, id), Half: half})
+	}
+	c.settle()
+	return c
+}
+
+func spanOf(c Cursor, id token.RangeID) Span {
+	for _, s := range c.Spans {
+		if s.Ranges.Has(id) {
+			s.Ranges = token.Set{}
+			return s
+		}
+	}
+	panic("a range is in no span")
+}
+
+func parsed(t interface{ Fatal(...any) }, text string) Cursor {
+	c, err := Parse(text, now)
+	if err != nil {
+		t.Fatal(text, err)
+	}
+	return c
+}
+
+// A bounded cursor may repeat events, but never skips one.
+func TestBoundedIsNeverAhead(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		c, _ := drawCursor(t, 40)
+		level := rapid.SampledFrom([]schema.FeatureLevel{schema.FeatureGroupReports - 1, schema.FeatureGroupReports}).Draw(t, "level")
+		exact := c.String()
+		short := parsed(t, c.Bounded(level, drawRanges(t, "stalled")))
+		if c.String() != exact {
+			t.Error("the reader's own cursor has changed")
+		}
+		for id := range c.Part.Ranges().All() {
+			got, want := spanOf(short, id), spanOf(c, id)
+			if got.At > want.At || got.Half != nil && !reflect.DeepEqual(got, want) {
+				t.Fatalf("range %d is at %+v, and the text says %+v", id, want, got)
+			}
+		}
+	})
+}
+
+func TestBounds(t *testing.T) {
+	const before, since = schema.FeatureGroupReports - 1, schema.FeatureGroupReports
+	for _, test := range []struct {
+		level           schema.FeatureLevel
+		spans, keyBytes int
+		want            int
+		version         byte
+	}{
+		{before, 4, 1060, 4, 1}, // the longest stream name, with the rest of a key
+		{before, 5, 40, 4, 1},
+		{since, 4, 40, 4, 1},
+		{since, 5, 40, 5, 2},
+		{since, 32, 40, 32, 2},
+		{since, 100, 40, 32, 2},
+		{since, 32, 1060, 6, 2},
+	} {
+		c := staircase(test.spans, test.keyBytes)
+		text := c.Bounded(test.level, token.Set{})
+		_, more, _ := strings.Cut(text, "~")
+		body, _ := base64.RawURLEncoding.DecodeString(more)
+		if got := len(parsed(t, text).Spans); got != test.want || body[0] != test.version || len(text) > 8<<10 {
+			t.Errorf("%+v: %d spans in %d bytes of version %d", test, got, len(text), body[0])
+		}
+	}
+}
+
+func TestBoundedKeepsTheSpanThatIsBeingRead(t *testing.T) {
+	c := staircase(6, 10)
+	for live := range token.RangeID(6) { // the ranges before it are stalled
+		var stalled token.Set
+		for id := range live {
+			stalled.Add(id)
+		}
+		short := parsed(t, c.Bounded(schema.FeatureGroupReports-1, stalled))
+		if got, want := spanOf(short, live), spanOf(c, live); !reflect.DeepEqual(got, want) {
+			t.Errorf("range %d is at %+v, and the text says %+v", live, want, got)
+		}
+	}
+}
+
+func TestContinueKeepsTheMiddleOfASlice(t *testing.T) {
+	var old []Cursor
+	for i := range 8 {
+		c := At(now-10, Part{i + 1, 8})
+		old = append(old, c.Within(token.AllRanges(), now, []byte{byte(i)}))
+	}
+	c, err := Continue(Part{}, token.AllRanges(), old)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for id := range token.AllRanges().All() {
+		if got, want := spanOf(c, id), spanOf(old[id%8], id); !reflect.DeepEqual(got, want) {
+			t.Fatalf("range %d begins at %+v, want %+v", id, got, want)
+		}
+	}
+
+	// The reader of this cursor lacks events that the Halves claim.
+	c, err = Continue(Part{}, token.AllRanges(), append(old, At(now-5, Part{})))
+	if want := At(now-10, Part{}); err != nil || !reflect.DeepEqual(c, want) {
+		t.Errorf("overlapping cursors give %+v, %v", c, err)
+	}
+}

@@ -1,0 +1,40 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/dunlindb/dunlin/client/apitypes"
+)
+
+// Joining is how nodes come in.
+type Joining interface {
+	// Init founds a cluster, unless the node is a member of one.
+	Init(ctx context.Context) (apitypes.Invitation, error)
+	// Invite makes a token that is good for a while.
+	Invite(ctx context.Context, ttl time.Duration) (apitypes.Invitation, error)
+	RevokeInvitations(ctx context.Context) error
+}
+
+func (s *Server) init(w http.ResponseWriter, r *http.Request) {
+	var request struct{}
+	if !readBody(w, r, &request) {
+		return
+	}
+	operate(w, r, "init", "", s.env.Node.Init)
+}
+
+func (s *Server) invite(w http.ResponseWriter, r *http.Request) {
+	var request apitypes.InviteRequest
+	if !readBody(w, r, &request) {
+		return
+	}
+	operate(w, r, "node invite", asJSON(request), func(ctx context.Context) (apitypes.Invitation, error) {
+		return s.env.Node.Invite(ctx, time.Duration(request.Seconds*float64(time.Second)))
+	})
+}
+
+func (s *Server) revokeInvitations(w http.ResponseWriter, r *http.Request) {
+	operate(w, r, "node invite --revoke", "", func(ctx context.Context) (struct{}, error) { return struct{}{}, s.env.Node.RevokeInvitations(ctx) })
+}

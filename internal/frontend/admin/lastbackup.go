@@ -1,0 +1,78 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"unicode"
+
+	"github.com/dunlindb/dunlin/client/apitypes"
+)
+
+// BackupRecorder keeps the record of the last backup of the whole cluster: *node.Node.
+type BackupRecorder interface {
+	RecordBackup(ctx context.Context, report apitypes.BackupReport) error
+	// LastBackup is nil if there has been none.
+	LastBackup() *apitypes.LastBackup
+}
+
+// The record is part of every catalog version, so it must stay small.
+const (
+	backupIDMax          = 128
+	backupDestinationMax = 1024
+)
+
+func (s *Server) reportBackup(w http.ResponseWriter, r *http.Request) {
+	var report apitypes.BackupReport
+	if !readBody(w, r, &report) {
+		return
+	}
+	if field, detail := checkBackupReport(report); field != "" {
+		fail(w, http.StatusBadRequest, detail, field)
+		return
+	}
+	if s.env.Backups == nil {
+		fail(w, http.StatusNotImplemented, "this node does not record backups", "")
+		return
+	}
+	operate(w, r, "backup report", asJSON(report), func(ctx context.Context) (apitypes.BackupRecorded, error) {
+		whole := len(report.Tables) == 0
+		if whole {
+			if err := s.env.Backups.RecordBackup(ctx, report); err != nil {
+				return apitypes.BackupRecorded{}, err
+			}
+		}
+		return apitypes.BackupRecorded{Recorded: whole, LastBackup: s.env.Backups.LastBackup()}, nil
+	})
+}
+
+// checkBackupReport names the field of a report that is wrong, if there is one.
+func checkBackupReport(report apitypes.BackupReport) (field, detail string) {
+	valid := func(text string, limit int) bool {
+		return text != "" && len(text) <= limit && !strings.ContainsFunc(text, unicode.IsControl)
+	}
+	if !valid(report.ID, backupIDMax) {
+		return "id", fmt.Sprintf("give the backup's id: 1 to %d bytes, without control characters", backupIDMax)
+	}
+	if !valid(report.Destination, backupDestinationMax) {
+		return "destination", fmt.Sprintf("give the backup's directory or URL: 1 to %d bytes, without control characters", backupDestinationMax)
+	}
+	if report.Endpoint != "" && !valid(report.Endpoint, backupDestinationMax) {
+		return "endpoint", fmt.Sprintf("give the S3 server's URL: at most %d bytes, without control characters", backupDestinationMax)
+	}
+	const noCredentials = "give the URL without credentials: it is stored, logged and shown"
+	switch {
+	case hasCredentials(report.Destination):
+		return "destination", noCredentials
+	case hasCredentials(report.Endpoint):
+		return "endpoint", noCredentials
+	}
+	return "", ""
+}
+
+func hasCredentials(location string) bool {
+	u, err := url.Parse(location)
+	return err == nil && u.User != nil
+}

@@ -1,0 +1,25 @@
+package admin
+
+import (
+	"context"
+
+	"github.com/dunlindb/dunlin/client/apitypes"
+)
+
+// Changing is the part of a node that changes who holds what. An error with a method
+// Conflict() bool that reports true is a refusal by the state of the cluster; the
+// others, no majority apart, blame the request.
+type Changing interface {
+	// Plan says what a change would move; nothing happens.
+	Plan(ctx context.Context, r apitypes.ChangeRequest) (apitypes.LayoutPlan, error)
+	// Change begins a change, or finds that it has begun or is done already.
+	Change(ctx context.Context, r apitypes.ChangeRequest) (apitypes.LayoutPlan, error)
+	// Abort drops the change on its way, or what a replace prepared; refused once reads
+	// ask the new replicas.
+	Abort(ctx context.Context) (apitypes.Aborted, error)
+	// Progress is what the change on its way has done; nil if there is none.
+	Progress(ctx context.Context) (*apitypes.ChangeProgress, error)
+	// Recover raises the generation and makes the survivors the only members; a dry run
+	// only returns what would keep it from that.
+	Recover(ctx context.Context, r apitypes.RecoverRequest) error
+}

@@ -1,0 +1,137 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+
+	"github.com/dunlindb/dunlin/client/apitypes"
+)
+
+// Undoer lists, brings back and forgets offline tables: *node.Node. A name is "keyspace.table", or
+// "keyspace" for all of its tables.
+type Undoer interface {
+	OfflineTables(ctx context.Context) (apitypes.OfflineTables, error)
+	Undrop(ctx context.Context, name string, options apitypes.UndropOptions) (apitypes.Undropped, error)
+	Forget(ctx context.Context, name string, options apitypes.ForgetOptions) (apitypes.OfflineTables, error)
+}
+
+// Merger is an Undoer that also merges truncated tables: *node.Node.
+type Merger interface {
+	MergeStep(ctx context.Context, name string, options apitypes.MergeOptions) (apitypes.Merged, error)
+}
+
+var tableOrKeyspace = regexp.MustCompile(`^\w+(\.\w+)?$`)
+
+// undoing wraps a handler that needs Env.Undo, and limits its time.
+func (s *Server) undoing(handle http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if s.env.Undo == nil {
+			fail(w, http.StatusNotImplemented, "this node does not support offline tables", "")
+			return
+		}
+		if name := r.PathValue("table"); name != "" && !tableOrKeyspace.MatchString(name) {
+			fail(w, http.StatusBadRequest, fmt.Sprintf("the name is %.300q: give keyspace.table, or a keyspace", name), "table")
+			return
+		}
+		if r.URL.RawQuery != "" { // an ignored ?id= would widen what is deleted
+			fail(w, http.StatusBadRequest, "this route takes no query parameters: options go into a JSON body", "")
+			return
+		}
+		timed(handle)(w, r)
+	}
+}
+
+func (s *Server) offlineTables(w http.ResponseWriter, r *http.Request) {
+	tables, err := s.env.Undo.OfflineTables(r.Context())
+	respond(w, tables, err, unavailable)
+}
+
+func (s *Server) undrop(w http.ResponseWriter, r *http.Request) {
+	name := r.PathValue("table")
+	var options apitypes.UndropOptions
+	if r.ContentLength != 0 && !readBody(w, r, &options) {
+		return
+	}
+	isTable := strings.Contains(name, ".")
+	if as := options.As; as != "" && (!tableOrKeyspace.MatchString(as) || strings.Contains(as, ".") != isTable) {
+		fail(w, http.StatusBadRequest, fmt.Sprintf("the new name is %.300q: give keyspace.table for a table, and a keyspace for a keyspace", as), "as")
+		return
+	}
+	done, err := s.env.Undo.Undrop(r.Context(), name, options)
+	respond(w, done, audit(w, "table undrop", name+" "+asJSON(options), err), refuseUndo)
+}
+
+func (s *Server) merge(w http.ResponseWriter, r *http.Request) {
+	name := r.PathValue("table")
+	var options apitypes.MergeOptions
+	if r.ContentLength != 0 && !readBody(w, r, &options) {
+		return
+	}
+	merger, ok := s.env.Undo.(Merger)
+	switch {
+	case !ok:
+		fail(w, http.StatusNotImplemented, "this node does not support merging tables", "")
+	case !strings.Contains(name, "."):
+		fail(w, http.StatusBadRequest, fmt.Sprintf("the name is %.300q: tables are merged one at a time, so give keyspace.table", name), "table")
+	default:
+		done, err := merger.MergeStep(r.Context(), name, options)
+		// The cursor has the key of a row, which does not belong in a log.
+		respond(w, done, audit(w, "table merge", name+" "+asJSON(apitypes.MergeOptions{ID: cmp.Or(done.ID, options.ID)}), err), refuseUndo)
+	}
+}
+
+func (s *Server) forget(w http.ResponseWriter, r *http.Request) {
+	name := r.PathValue("table")
+	var options apitypes.ForgetOptions
+	if r.ContentLength != 0 && !readBody(w, r, &options) {
+		return
+	}
+	done, err := s.env.Undo.Forget(r.Context(), name, options)
+	if !options.DryRun {
+		err = audit(w, "table forget", name+" "+asJSON(options), err)
+	}
+	respond(w, done, err, refuseUndo)
+}
+
+// NotOfflineError says that a name has no offline table that a request could be about.
+type NotOfflineError struct{ Detail string }
+
+// Error is the detail.
+func (e *NotOfflineError) Error() string { return e.Detail }
+
+// UnfinishedMergeError is a failed step of a merge that has begun. Its problem has the status of Err,
+// and apitypes.ReasonMergeUnfinished.
+type UnfinishedMergeError struct {
+	Err   error
+	Steps string // how to finish or abandon the merge
+}
+
+func (e *UnfinishedMergeError) Error() string { return e.Err.Error() + "\n" + e.Steps }
+func (e *UnfinishedMergeError) Unwrap() error { return e.Err }
+
+// The errors of Merger that are no conflict. They are wrapped.
+var (
+	ErrMergeUnavailable = errors.New("a merge needs all members")
+	ErrMergeNoRoom      = errors.New("the merge does not fit on every disk")
+	ErrMergeCursor      = errors.New(`"after" is not the "next" of a step of this merge`)
+)
+
+func refuseUndo(w http.ResponseWriter, err error) {
+	switch {
+	case errors.As(err, new(*NotOfflineError)):
+		failWith(w, http.StatusNotFound, err, "table")
+	case errors.Is(err, ErrMergeUnavailable):
+		unavailable(w, err)
+	case errors.Is(err, ErrMergeNoRoom):
+		failWith(w, http.StatusInsufficientStorage, err, "")
+	case errors.Is(err, ErrMergeCursor):
+		failWith(w, http.StatusBadRequest, err, "after")
+	default:
+		refuseTableChange(w, err)
+	}
+}

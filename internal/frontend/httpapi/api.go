@@ -1,0 +1,201 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/coordinator/rows"
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/consumers/groupstore"
+	"github.com/dunlindb/dunlin/internal/diagnose/rejects"
+	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
+	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/frontend/httpapi/tail"
+	"github.com/dunlindb/dunlin/internal/frontend/login"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/process/bounds"
+	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/process/workers"
+	"github.com/dunlindb/dunlin/internal/query/running"
+	"github.com/dunlindb/dunlin/internal/query/survey"
+	"github.com/dunlindb/dunlin/ring"
+)
+
+// Env is what the front door uses of the node around it. Every field but Prefixes, Matches, Finisher, Queries, Running, Groups, Rejects,
+// Rejections, Unready and Panics is needed.
+type Env struct {
+	Coordinator rows.Coordinator
+	Changes     tail.Source
+	Self        ring.NodeID // for what watermarks say of local levels
+	Erasure     Erasure
+	Logins      *login.Logins
+	// Prefixes serves /v1/prefix. Nil: those routes respond with 501.
+	Prefixes PrefixErasure
+	// Matches serves /v1/erasure. Nil: those routes respond with 501.
+	Matches QueryErasure
+	// Finisher finishes erasures. Nil: /v1/erasure/finish and /v1/erasures respond with 501, and no check covers copies.
+	Finisher ErasureFinisher
+	// Queries serves /loki. Nil: those routes respond with 501.
+	Queries queryEngine
+	// Running lists the queries in progress for administrators. Nil: nobody sees them.
+	Running *running.Registry
+	// Groups serves /v1/groups. Nil: those routes respond with 501.
+	Groups *groupstore.Store
+	// Rejects records what shippers will not send again. Nil: only their responses tell.
+	Rejects *rejects.Recorder
+	// Rejections has those records of all members. Nil: empty results do not mention them.
+	Rejections rejectionSource
+	// Unready lists why the node should not be sent requests, for /ready. Nil: there is no reason.
+	Unready func() []string
+	// View is the catalog's present view; nil before this node joined a cluster.
+	View func() *schema.View
+	// Cluster identifies the cluster; zero before this node has joined one. Nil: GET / does not name it.
+	Cluster func() apitypes.Cluster
+	// Physical reads the wall clock, for events that name no time.
+	Physical func() time.Time
+	// IDs makes the ids of events that bring none; its incarnation is drawn at
+	// random for each start.
+	IDs        *event.IDs
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+	// Panics recovers the panics of requests. Nil: they are not recovered.
+	Panics *panics.Guard
+}
+
+// Erasure gives an erasure its timestamp, and tells who may still have on disk what was deleted: *survey.Surveyor.
+type Erasure interface {
+	Begin(ctx context.Context, s survey.Scope) (survey.Beginning, error)
+	Erased(ctx context.Context, d survey.Deleted) ([]survey.Waiting, error)
+}
+
+// PrefixErasure finds and checks all streams of a prefix: *survey.Surveyor.
+type PrefixErasure interface {
+	StoredNames(ctx context.Context, q survey.NameQuery) (survey.NamePage, error)
+	PrefixErased(ctx context.Context, d survey.DeletedPrefix) ([]survey.Waiting, error)
+}
+
+func (e *Env) validate() error {
+	switch {
+	case e.Coordinator == nil || e.Changes == nil || e.Erasure == nil || e.View == nil:
+		return errors.New("httpapi: Env.Coordinator, Env.Changes, Env.Erasure and Env.View are needed")
+	case e.Logins == nil || e.Physical == nil || e.IDs == nil:
+		return errors.New("httpapi: Env.Logins, Env.Physical and Env.IDs are needed")
+	case e.Logger == nil || e.Registerer == nil:
+		return errors.New("httpapi: Env.Logger and Env.Registerer are needed")
+	}
+	return nil
+}
+
+// API is the front door as an http.Handler. Run serves it.
+type API struct {
+	cfg     Config
+	env     Env
+	guard   *Guard
+	mux     *http.ServeMux
+	metrics *metrics
+	bulk    *ingest.Ingester
+	tails   *tail.Tailer
+	limits  rows.Limits
+
+	searches *searchLimiter
+	workers  workers.Pool // for the reads of POST /v1/read; open during Run
+
+	draining atomic.Bool // responses close their connections
+
+	connections, requests, zstd, memory *bounds.Bound
+	pages                               *bounds.Bound // of memory: what large pages may have
+	eventSize, valueSize, nameSize      rowSize
+	makers                              sync.Pool // of *rows.Maker
+	rooms                               sync.Pool // of *[]byte with pieceBytes, empty
+}
+
+// memoryPatience is how long a request waits for memory. Those before it are at work, or are
+// ended: its turn comes, and a refusal would only have it come again.
+const memoryPatience = 5 * time.Second
+
+// New checks the configuration and registers metrics. It starts nothing.
+func New(cfg Config, env Env) (*API, error) {
+	if err := errors.Join(cfg.Validate(), env.validate()); err != nil {
+		return nil, err
+	}
+	a := &API{
+		cfg:         cfg,
+		env:         env,
+		guard:       NewGuard(cfg.Hosts),
+		mux:         http.NewServeMux(),
+		limits:      rows.Limits{EventBytes: cfg.EventBytes, KeyBytes: cfg.KeyBytes, MaxFuture: cfg.MaxFuture, Node: env.Coordinator},
+		connections: bounds.New("connections", int64(cfg.Connections), bounds.Patience),
+		requests:    bounds.NewPlaces("requests", int64(cfg.Requests), bounds.Patience),
+		zstd:        bounds.NewPlaces("zstd bodies", int64(cfg.ZstdBodies), bounds.Patience),
+		memory:      bounds.New("bytes of bodies and answers", cfg.MemoryBytes, memoryPatience),
+		pages:       bounds.New("bytes of large pages", cfg.MemoryBytes/4*3, memoryPatience),
+	}
+	a.eventSize.bytes.Store(512)
+	a.nameSize.bytes.Store(64)
+	routes := a.routes()
+	var err error
+	if a.searches, err = newSearchLimiter(env.Registerer, cfg.MemoryBytes, env.Running); err != nil {
+		return nil, fmt.Errorf("httpapi: register metrics: %w", err)
+	}
+	if a.metrics, err = newMetrics(env.Registerer, a, routes); err != nil {
+		return nil, fmt.Errorf("httpapi: register metrics: %w", err)
+	}
+	a.bulk, err = ingest.New(cfg.Bulk, a.limits, ingest.Env{
+		Coordinator: env.Coordinator, Physical: env.Physical, IDs: env.IDs, Memory: a.memory, Logger: env.Logger, Registerer: env.Registerer,
+		Panics: env.Panics,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("httpapi: bulk: %w", err)
+	}
+	a.tails, err = tail.New(cfg.Tail, tail.Env{Source: env.Changes, View: env.View, Self: env.Self, Logger: env.Logger, Registerer: env.Registerer, Panics: env.Panics})
+	if err != nil {
+		return nil, fmt.Errorf("httpapi: tail: %w", err)
+	}
+	a.register(routes)
+	return a, nil
+}
+
+// ServeHTTP answers one request.
+func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	out := a.newAnswer(w, r)
+	defer out.holder.Close()
+	defer out.usage.Close()
+	defer a.observe(out, r, time.Now())
+	if err := a.env.Panics.Run(panics.HTTP, func() { a.dispatch(out, r) }); err != nil {
+		a.fail(out, r, err)
+	}
+	// HTTP/2 would keep the rest of the answer until its client reads, when the place is another's.
+	if r.ProtoMajor == 2 && out.writing.Load() {
+		_ = out.Push() // a client that is gone hears nothing
+	}
+}
+
+// dispatch checks where a request comes from, and passes it to its route.
+func (a *API) dispatch(out *answer, r *http.Request) {
+	out.Header()["Cross-Origin-Resource-Policy"] = sameOrigin // a page of another site can not even embed an answer
+	if r.Body != nil && r.Body != http.NoBody {
+		out.rc.SetReadDeadline(time.Now().Add(a.cfg.BodyTimeout))
+	}
+	path := r.URL.EscapedPath()
+	out.level = levelInPath(path)
+	switch err := a.guard.Check(r); {
+	case err != nil:
+		stranger := a.env.Logins.Anonymous(r.RemoteAddr)
+		a.fail(out, r, stranger.Refuse("request", "", err))
+	case !canonical(path):
+		a.fail(out, r, &problem.NotFoundError{Detail: `the path has an empty, "." or ".." segment: pass such a name in ?stream=`})
+	case out.level != "":
+		http.StripPrefix("/r/"+out.level, a.mux).ServeHTTP(out, r)
+	default:
+		a.mux.ServeHTTP(out, r)
+	}
+}

@@ -1,0 +1,146 @@
+package httpapi
+
+import (
+	"net/http"
+	"strconv"
+
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/coordinator/rows"
+	"github.com/dunlindb/dunlin/internal/erasures"
+	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/query/survey"
+)
+
+// getErased tells who may still have events on disk that a stream had when it was deleted.
+func (a *API) getErased(w *answer, r *http.Request) error {
+	q, err := a.request(r, "at")
+	if err != nil {
+		return err
+	}
+	at, err := deletedAt(q.query)
+	if err != nil {
+		return err
+	}
+	t, err := rows.Table(a.env.View(), schema.EventsTable)
+	if err != nil {
+		return err
+	}
+	waiting, err := a.env.Erasure.Erased(r.Context(), survey.Deleted{Table: t.ID, Partition: rows.StreamPartition(q.stream), At: at})
+	if err == nil {
+		waiting, err = a.withCopies(w, r, erasures.Subject{Stream: string(q.stream), At: at}, waiting)
+	}
+	if err != nil {
+		return err
+	}
+	return w.erasure(waiting)
+}
+
+// getPrefixErased is getErased for all streams with a prefix.
+func (a *API) getPrefixErased(w *answer, r *http.Request) error {
+	q, err := a.request(r, "prefix", "at")
+	if err != nil {
+		return err
+	}
+	table, prefix, err := a.prefixToErase(w, q.query)
+	if err != nil {
+		return err
+	}
+	at, err := deletedAt(q.query)
+	if err != nil {
+		return err
+	}
+	waiting, err := a.env.Prefixes.PrefixErased(r.Context(), survey.DeletedPrefix{Table: table, Prefix: prefix, At: at})
+	if err == nil {
+		waiting, err = a.withCopies(w, r, erasures.Subject{Prefix: string(prefix), At: at}, waiting)
+	}
+	if err != nil {
+		return err
+	}
+	return w.erasure(waiting)
+}
+
+// getStoredStreams lists the streams that the erasure of a prefix has to delete.
+func (a *API) getStoredStreams(w *answer, r *http.Request) error {
+	q, err := a.request(r, "prefix", "after", "limit")
+	if err != nil {
+		return err
+	}
+	table, prefix, err := a.prefixToErase(w, q.query)
+	if err != nil {
+		return err
+	}
+	limit, err := q.limit(limitUnset, limitMax)
+	if err != nil {
+		return err
+	}
+	if err := w.holdPage(r.Context(), limit, &a.nameSize); err != nil {
+		return err
+	}
+	found, err := a.env.Prefixes.StoredNames(r.Context(), survey.NameQuery{Table: table, Prefix: prefix, After: []byte(q.query["after"]), Most: limit})
+	if err != nil {
+		return err
+	}
+	names, size := make([]string, len(found.Names)), 0
+	for i, name := range found.Names {
+		names[i] = string(name)
+		size += len(name)
+	}
+	if err := w.havePage(r.Context(), len(names), size, &a.nameSize); err != nil {
+		return err
+	}
+	page := streamsPage{Streams: names}
+	if len(names) == 0 && q.query["after"] == "" {
+		page.Warning = starWarning(string(prefix))
+	}
+	if found.More {
+		page.Next = &names[len(names)-1]
+	}
+	return w.json(http.StatusOK, page)
+}
+
+// prefixToErase checks what both routes of a prefix need. Their responses name streams, so the
+// caller must be allowed to read too.
+func (a *API) prefixToErase(w *answer, q query) (table uint32, prefix []byte, err error) {
+	if err := w.allowedToCompare(); err != nil {
+		return 0, nil, err
+	}
+	if a.env.Prefixes == nil {
+		return 0, nil, &problem.NotImplementedError{Detail: "this node cannot erase by prefix"}
+	}
+	prefix = []byte(q["prefix"])
+	if err := a.limits.CheckName("prefix", prefix); err != nil {
+		return 0, nil, err
+	}
+	t, err := rows.Table(a.env.View(), schema.EventsTable)
+	if err != nil {
+		return 0, nil, err
+	}
+	return t.ID, prefix, nil
+}
+
+func deletedAt(q query) (hlc.Timestamp, error) {
+	at, err := strconv.ParseInt(q["at"], 10, 64)
+	if err != nil || at < 1 {
+		return 0, problem.BadInput("at", "must be the timestamp from the response to the delete")
+	}
+	return hlc.Timestamp(at), nil
+}
+
+func (w *answer) erasure(waiting []survey.Waiting) error {
+	state := struct {
+		Erased  bool               `json:"erased"`
+		Waiting []apitypes.Waiting `json:"waiting"`
+	}{len(waiting) == 0, showWaiting(waiting)}
+	return w.json(http.StatusOK, state)
+}
+
+// showWaiting never returns nil.
+func showWaiting(waiting []survey.Waiting) []apitypes.Waiting {
+	shown := make([]apitypes.Waiting, len(waiting))
+	for i, one := range waiting {
+		shown[i] = apitypes.Waiting{Node: one.Node.String(), Why: one.Why, Missed: one.Missed}
+	}
+	return shown
+}

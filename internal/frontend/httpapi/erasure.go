@@ -1,0 +1,277 @@
+package httpapi
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/coordinator/rows"
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/format/labelset"
+	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
+	"github.com/dunlindb/dunlin/internal/logql"
+	"github.com/dunlindb/dunlin/internal/logql/causes"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
+	engine "github.com/dunlindb/dunlin/internal/query"
+	"github.com/dunlindb/dunlin/internal/query/survey"
+)
+
+// This file and the files erasure_*.go have the routes of an erasure by a query (ADR 91).
+//
+// The query is a secret, and so may be the names of its streams. Errors reach the node's log, the audit
+// log and the client's logs. So no error here quotes the body, or passes on the message of a parser.
+
+// QueryErasure finds and checks the matches of a query on all members: *survey.Surveyor.
+type QueryErasure interface {
+	Matches(ctx context.Context, s survey.Selection, cursor []byte) (survey.MatchPage, error)
+	MatchesErased(ctx context.Context, d survey.DeletedMatches) ([]survey.Waiting, error)
+}
+
+const (
+	erasureBodyBytes = 1 << 20
+	// earliestBegin is a timestamp of 1973. A smaller one is in a larger unit, and no write is that old,
+	// so a check would certify events that are all still there.
+	earliestBegin = 1e14
+)
+
+// erasureQuery is what a search and a check have in common.
+type erasureQuery struct {
+	apitypes.EventSelection
+	Began hlc.Timestamp `json:"began"`
+}
+
+// erasurePage is the response to a search.
+type erasurePage struct {
+	Matches    []apitypes.StoredMatch    `json:"matches"`
+	Unsearched []apitypes.Waiting        `json:"unsearched"`
+	Next       []byte                    `json:"next"`
+	Warnings   []apitypes.ErasureWarning `json:"warnings"` // of the last page
+}
+
+// searchErasure lists matches that an erasure has to delete.
+func (a *API) searchErasure(w *answer, r *http.Request) error {
+	var body struct {
+		erasureQuery
+		Cursor []byte `json:"cursor"`
+	}
+	if err := a.readErasure(w, r, &body); err != nil {
+		return err
+	}
+	selection, program, err := a.selectErasure(w, body.erasureQuery)
+	if err != nil {
+		return err
+	}
+	if err := a.searches.admit(r.Context(), w.holder); err != nil {
+		return err
+	}
+	page, err := a.findErasurePage(w, r, selection, program, body.Cursor)
+	if err != nil {
+		return err
+	}
+	text, err := json.Marshal(page)
+	if err != nil {
+		return err
+	}
+	if err := w.hold(r.Context(), len(text)); err != nil {
+		return err
+	}
+	return w.text(http.StatusOK, append(text, '\n'))
+}
+
+func (a *API) findErasurePage(w *answer, r *http.Request, selection survey.Selection, program *logql.Program, cursor []byte) (erasurePage, error) {
+	if err := a.searches.acquire(r.Context(), w.holder); err != nil {
+		return erasurePage{}, err
+	}
+	defer a.searches.running.Give(w.holder, 1)
+	found, err := a.env.Matches.Matches(r.Context(), selection, cursor)
+	if errors.Is(err, survey.ErrCursor) {
+		return erasurePage{}, problem.BadInput("cursor", "must be next from the previous page")
+	}
+	if err != nil {
+		return erasurePage{}, err
+	}
+	check := versionCheck{coordinator: a.env.Coordinator, view: a.env.View()}
+	if found.Matches, err = check.harmless(r.Context(), selection, found.Matches); err != nil {
+		return erasurePage{}, err
+	}
+	for _, m := range found.Matches {
+		if why := causes.ExplainDoubt(m.Failure); why != "" {
+			return erasurePage{}, wideErasure(why)
+		}
+	}
+	page := newErasurePage(found, selection.Table)
+	if found.Next == nil {
+		page.Warnings = erasureSampler{api: a, w: w, selection: selection, program: program}.warnings(r.Context(), found.Found)
+	}
+	return page, nil
+}
+
+func newErasurePage(found survey.MatchPage, liveTable uint32) erasurePage {
+	page := erasurePage{Matches: []apitypes.StoredMatch{}, Unsearched: []apitypes.Waiting{}, Next: found.Next, Warnings: []apitypes.ErasureWarning{}}
+	for _, m := range found.Matches {
+		page.Matches = append(page.Matches, apitypes.StoredMatch{
+			Table: m.Table, Undo: m.Table != liveTable, Stream: m.Stream, ID: m.ID, Timestamp: m.Timestamp, Error: m.Failure, Line: m.Line,
+		})
+	}
+	for _, place := range found.Unsearched {
+		page.Unsearched = append(page.Unsearched, apitypes.Waiting{Node: place.Node.String(), Why: place.Why})
+	}
+	return page
+}
+
+// checkErasure is getErased for the matches of a query.
+func (a *API) checkErasure(w *answer, r *http.Request) error {
+	var body struct {
+		erasureQuery
+		At hlc.Timestamp `json:"at"`
+	}
+	if err := a.readErasure(w, r, &body); err != nil {
+		return err
+	}
+	q, err := a.deletedQuery(w, body.erasureQuery, body.At)
+	if err != nil {
+		return err
+	}
+	var waiting []survey.Waiting
+	if a.finishesErasures() {
+		waiting, err = a.env.Finisher.CheckQuery(r.Context(), q)
+	} else {
+		waiting, err = a.env.Matches.MatchesErased(r.Context(), q.DeletedMatches)
+	}
+	if err != nil {
+		return finishProblem(err)
+	}
+	return w.erasure(waiting)
+}
+
+// readErasure checks what all routes of /v1/erasure need, and decodes the body. It refuses unknown fields: a
+// misspelled "from" would widen the erasure to all times.
+func (a *API) readErasure(w *answer, r *http.Request, into any) error {
+	if v := a.env.View(); a.env.Matches == nil || (v != nil && v.Features < schema.FeatureEventErasure) {
+		return &problem.NotImplementedError{Detail: "the cluster cannot erase by a query until all nodes run a release after 0.5"}
+	}
+	if r.URL.RawQuery != "" {
+		return problem.BadInput("URL", "has parameters, which proxies log: this route takes only a JSON body")
+	}
+	if err := labelset.CheckTenant(w.tenant.Name()); err != nil {
+		return problem.BadInput(labelset.Header, err.Error())
+	}
+	if media, _ := mediaType(r.Header); media != typeJSON {
+		return &problem.MediaTypeError{Header: "Content-Type", Value: r.Header.Get("Content-Type"), Want: typeJSON}
+	}
+	text, err := a.readWhole(w, r, whole{what: "body", limit: erasureBodyBytes}, unfolding{free: unfoldFree})
+	if err != nil {
+		return err
+	}
+	if err := loosejson.CheckCounts(text, erasureDeletesMax); err != nil {
+		return problem.BadInput("body", err.Error())
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	if decoder.Decode(into) != nil || decoder.More() {
+		return problem.BadInput("body", "is not JSON, or has an unknown or malformed field: /v1/openapi.yaml lists the fields")
+	}
+	return nil
+}
+
+// selectErasure checks the query, its times and the caller's rights.
+func (a *API) selectErasure(w *answer, q erasureQuery) (survey.Selection, *logql.Program, error) {
+	view := a.env.View()
+	t, err := rows.Table(view, schema.EventsTable)
+	if err != nil {
+		return survey.Selection{}, nil, err
+	}
+	program, err := parseSecretQuery(engine.RulesAt(view), w.tenant.Name(), q.Query)
+	if err != nil {
+		return survey.Selection{}, nil, err
+	}
+	s := survey.Selection{Table: t.ID, Program: program.Encode(), From: eventTime(q.From, event.MinTime), To: eventTime(q.To, event.MaxTime), Began: q.Began}
+	switch {
+	case !s.From.Before(s.To):
+		return s, nil, problem.BadInput("from", "is not before to")
+	case s.Began < earliestBegin:
+		return s, nil, problem.BadInput("began", "must be the value of at from /v1/erasure/begin, in microseconds")
+	}
+	return s, program, w.allowedToErase(scopesOf(streamsOfErasure(program)), access.Read, access.Write)
+}
+
+// streamsOfErasure returns the streams that a program may select.
+func streamsOfErasure(program *logql.Program) *engine.Streams {
+	names, prefix := program.Streams()
+	if names == nil {
+		return &engine.Streams{Prefixes: []string{prefix}}
+	}
+	return &engine.Streams{Names: names}
+}
+
+func parseSecretQuery(rules logql.Rules, tenant, text string) (*logql.Program, error) {
+	query, err := rules.ParseFor(tenant, text)
+	if err != nil {
+		invalid := problem.BadInput("query", "is invalid. The reason could quote a secret: to see it, run an ordinary query with another text")
+		if syntax, ok := errors.AsType[*logql.Error](err); ok {
+			invalid.Line, invalid.Column = syntax.Line, syntax.Column
+		}
+		return nil, invalid
+	}
+	if query.IsMetric() {
+		return nil, problem.BadInput("query", "is a metric query: give a selector with filters")
+	}
+	program := query.Programs()[0]
+	if mistake, ok := errors.AsType[*logql.Error](causes.CheckErasure(program)); ok {
+		refusal := wideErasure(mistake.Message)
+		refusal.Line, refusal.Column = mistake.Line, mistake.Column
+		return nil, refusal
+	}
+	return program, nil
+}
+
+func wideErasure(why string) *problem.InputError {
+	return &problem.InputError{Field: "query", Reason: "may match more than you mean: " + why, Code: apitypes.ReasonWideErasure}
+}
+
+// eventTime limits a time to those that events can have.
+func eventTime(t, ifZero time.Time) time.Time {
+	switch {
+	case t.IsZero():
+		return ifZero
+	case t.Before(event.MinTime):
+		return event.MinTime
+	case t.After(event.MaxTime):
+		return event.MaxTime
+	}
+	return t
+}
+
+// allowedToErase needs the rights on every scope. A query leaves forbidden streams out, but an erasure
+// would then report success while the text is still there.
+func (w *answer) allowedToErase(scopes []access.Scope, rights ...access.Right) error {
+	role := w.caller.Role()
+	for _, right := range rights {
+		all := access.Grant{Right: right, On: access.Streams("")}
+		if role == nil { // the cluster is open, or the login has ended
+			return w.caller.Check(&all)
+		}
+		for _, scope := range scopes {
+			if role.May(&access.Grant{Right: right, On: scope}) {
+				continue
+			}
+			// Check would write the scope to the audit log. A tenant's name is no secret.
+			lacks := all
+			if tenant := labelset.Prefix(w.tenant.Name()); strings.HasPrefix(scope.Stream, tenant) {
+				lacks.On = access.Streams(tenant)
+			}
+			denied := fmt.Errorf("an erasure needs write and read on every stream that it may select: %w", &access.DeniedError{User: w.caller.Name, Lacks: lacks})
+			return w.caller.Refuse(right.String(), "the streams of an erasure", denied)
+		}
+	}
+	return nil
+}

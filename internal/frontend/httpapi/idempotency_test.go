@@ -1,0 +1,230 @@
+package httpapi
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/dunlindb/dunlin/internal/model/schema"
+)
+
+const (
+	timedEvent    = `{"time":"2026-03-14T06:00:00.123456789Z","data":1}`
+	timelessEvent = `{"data":1}`
+	postToS       = "POST /v1/streams/s/events"
+)
+
+func keyed(key string) string { return headerIdempotencyKey + ": " + key }
+
+func (f *front) wantEvents(n int) {
+	f.t.Helper()
+	if got := f.read("streams/s/events?limit=5000"); len(got) != n {
+		f.t.Fatalf("the stream has %d events, want %d", len(got), n)
+	}
+}
+
+func TestAnIdempotencyKeyMergesOnlyRepeatedRequests(t *testing.T) {
+	const named = `{"stream":"s","time":1773468000,"data":1}` + "\n"
+	for _, c := range []struct {
+		name, request, body string
+		events              int
+		headers             []string
+	}{
+		{"single", postToS, timedEvent, 1, []string{jsonType}},
+		{"bulk", postToS, timedEvent + "\n" + timedEvent, 2, []string{linesType}},
+		{"bulk in several batches", "POST /v1/events?ack=errors", strings.Repeat(named, 5), 5, []string{linesType}},
+		{"ingest", "POST /v1/ingest?stream=s&time=time", timedEvent + timedEvent, 2, []string{jsonType}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f := start(t, newFakeStore(t), func(c *Config) { c.Bulk.BatchLines = 2 })
+			ann, an := f.users.Add("ann", "append s", "read s"), f.users.Add("an", "append s")
+			stored := 0
+			for i, step := range []struct {
+				user, key, body string
+				fresh           bool
+			}{
+				{ann, "k", c.body, true},
+				{ann, "k", c.body, false},
+				{ann, `"k"`, c.body, false},
+				{ann, "K", c.body, true},
+				{an, "k", c.body, true},
+				{an, "nk", c.body, true}, // name and key together spell those of ann
+				{ann, "k", strings.ReplaceAll(c.body, `"data":1`, `"data":2`), true},
+				{ann, "\xff\"%s" + strings.Repeat("long", 5000), c.body, true},
+				{ann, "\xfe\"%s" + strings.Repeat("long", 5000), c.body, true},
+				{ann, "\xfe\"%s" + strings.Repeat("long", 5000), c.body, false},
+			} {
+				from := fmt.Sprint("X-Forwarded-For: 10.0.0.", i) // a retry may come from another address
+				r := f.do(c.request, step.body, append(c.headers, step.user, from, keyed(step.key))...)
+				if r.StatusCode/100 != 2 || strings.Contains(r.body, "warnings") || strings.Contains(r.body, "may_double") {
+					t.Fatalf("key %.10q: %d %s", step.key, r.StatusCode, r.body)
+				}
+				if step.fresh {
+					stored += c.events
+				}
+				page := f.want(f.do("GET /v1/streams/s/events", "", ann), 200)
+				if got := len(page["events"].([]any)); got != stored {
+					t.Fatalf("after the key %.10q the stream has %d events, want %d", step.key, got, stored)
+				}
+			}
+		})
+	}
+}
+
+// A retry may reach a later release, which must derive the same ids.
+func TestTheIDsOfAnIdempotencyKeyNeverChange(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	conditional := f.want(f.do(postToS, timedEvent, jsonType, keyed("k"), ifAbsent), 201)["id"]
+	plain := f.want(f.do(postToS, timedEvent, jsonType, keyed("k")), 201)["id"]
+	if conditional != "092f0687-1f6b-11f1-8080-8080b54e02a7" || plain != "092f0687-1f6b-11f1-8cb1-e01495871f06" {
+		t.Errorf("%s and %s", conditional, plain)
+	}
+}
+
+func TestAnIdempotencyKeyKeepsTheOrderOfLines(t *testing.T) {
+	const body = `{"time":1773468000,"data":1}` + "\n" + `{"time":1773468000,"data":2}` + "\n" + `{"time":1773468000,"data":3}`
+	f := start(t, newFakeStore(t), nil)
+	for i := range 10 {
+		f.want(f.do(fmt.Sprintf("POST /v1/streams/plain%d/events", i), body, linesType, keyed(fmt.Sprint(i))), 200)
+		f.want(f.do(fmt.Sprintf("POST /v1/streams/if%d/events", i), body, linesType, keyed(fmt.Sprint(i)), ifAbsent), 201)
+		for _, stream := range []string{"plain", "if"} {
+			if got := numbers(f.read(fmt.Sprintf("streams/%s%d/events", stream, i))); got != "1,2,3" {
+				t.Errorf("%s%d has %s", stream, i, got)
+			}
+		}
+	}
+}
+
+func TestAnIdempotencyKeyOnAConditionalAppend(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	body := timedEvent + "\n" + timedEvent
+	first := f.want(f.do(postToS, body, linesType, keyed("k"), ifAbsent), 201)
+	f.want(f.do(postToS, body, linesType, keyed("k"), fmt.Sprintf("If-Match: %q", first["id"])), 200)
+	f.want(f.do(postToS, timelessEvent, jsonType, "If-Match: *"), 201)
+	for _, condition := range []string{ifAbsent, "If-Match: *"} {
+		again := f.want(f.do(postToS, body, linesType, keyed("k"), condition), 200)
+		if again["id"] != first["id"] || again["warnings"] != nil {
+			t.Errorf("first %v, then %v", first, again)
+		}
+	}
+	f.want(f.do(postToS, body, linesType, keyed("another writer's"), ifAbsent), 412)
+	f.want(f.do(postToS, body, linesType, keyed("too early"), "If-Match: *"), 400)
+	f.wantEvents(3)
+}
+
+// Without the header, one node takes any number of conditional appends at one time.
+func TestAnIdempotencyKeyRefusesNoConditionalAppend(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	condition, warned := ifAbsent, 0
+	for i := range 10 {
+		body := fmt.Sprintf(`{"time":1773468000,"data":%d}`, i)
+		r := f.do(postToS, body, jsonType, keyed(fmt.Sprint(i)), condition)
+		if f.want(r, 201)["warnings"] != nil {
+			warned++
+		} else {
+			f.want(f.do(postToS, body, jsonType, keyed(fmt.Sprint(i)), condition), 200)
+		}
+		condition = "If-Match: *"
+	}
+	if got := numbers(f.read("streams/s/events")); got != "0,1,2,3,4,5,6,7,8,9" || warned == 0 {
+		t.Errorf("%d warnings, and the events %s", warned, got)
+	}
+}
+
+// With times in whole seconds, an append often has the time of the event that it follows.
+func TestAnIdempotencyKeyAtTheTimeOfTheLastEvent(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	pair := func(i int) string {
+		return fmt.Sprintf(`{"time":1773468000,"data":%d}`+"\n"+`{"time":1773468000,"data":%d}`, 2*i, 2*i+1)
+	}
+	condition := ifAbsent
+	for i := range 8 {
+		headers := []string{linesType, condition}
+		hasKey := i%3 != 2 // the node's own ids must fit in between
+		if hasKey {
+			headers = append(headers, keyed(fmt.Sprint(i)))
+		}
+		r := f.do(postToS, pair(i), headers...)
+		first := f.want(r, 201)
+		condition = "If-Match: " + r.Header.Get("ETag")
+		if !hasKey {
+			continue
+		}
+		again := f.want(f.do(postToS, pair(i), headers...), 200)
+		if again["id"] != first["id"] || first["warnings"] != nil {
+			t.Errorf("first %v, then %v", first, again)
+		}
+		f.want(f.do(postToS, pair(i), linesType, headers[1], keyed("another writer's")), 412)
+	}
+	f.want(f.do(postToS, `{"time":1773467999,"data":0}`, jsonType, condition, keyed("too early")), 400)
+	if got := numbers(f.read("streams/s/events")); got != "0,1,2,3,4,5,6,7,8,9,10,11,12,13,14,15" {
+		t.Errorf("the stream has %s", got)
+	}
+}
+
+func TestAnIdempotencyKeyWithoutEffectGetsAWarning(t *testing.T) {
+	const mixed = timedEvent + "\n" + timelessEvent + "\n" + timelessEvent
+	f := start(t, newFakeStore(t), nil)
+	for _, c := range []struct {
+		request, body, warning string
+		headers                []string
+	}{
+		{postToS, timelessEvent, keyNeedsTime, []string{jsonType}},
+		{postToS + "?receipt=1", timelessEvent, keyNeedsTime, []string{jsonType}},
+		{postToS, mixed, keyNeedsTime, []string{linesType}},
+		{postToS + "?ack=each", mixed, keyNeedsTime, []string{linesType}},
+		{postToS + "?ack=errors", mixed, keyNeedsTime, []string{linesType}},
+		{postToS, timelessEvent, keyNeedsTime, []string{jsonType, "If-Match: *"}},
+		{"POST /v1/ingest?stream=s", timedEvent, keyNeedsTimeField, nil},
+		{postToS, timedEvent, keyIsEmpty, []string{jsonType, keyed("")}},
+		{postToS + "?ack=each", mixed, keyIsEmpty, []string{linesType, keyed(`""`)}},
+		{postToS + "?key=line", timedEvent, keyBesideKey, []string{jsonType}},
+		{"POST /v1/ingest?stream=s&time=time&key=data", timedEvent, keyBesideKey, nil},
+		{"PUT /v1/kv/b/k", "v", keyOnOtherWrites, nil},
+		{"DELETE /v1/streams/s", "", keyOnOtherWrites, nil},
+	} {
+		r := f.do(c.request, c.body, append([]string{keyed("secret")}, c.headers...)...)
+		if r.StatusCode/100 != 2 || strings.Count(r.body, c.warning) != 1 || strings.Count(r.body, keyIgnored) != 1 {
+			t.Errorf("%s %v: %d %s", c.request, c.headers, r.StatusCode, r.body)
+		}
+	}
+	// The bodies of these are other protocols'.
+	for _, c := range []struct{ request, body, media, warning string }{
+		{postToS, tourCloud, typeCloudEvent, keyOnCloudEvents},
+		{"POST " + logsPath, logsJSON("s", logAt(0, "a")), typeJSON, keyOnLogs},
+		{"POST " + pushPath, lokiPushes[""], typeJSON, keyOnLogs},
+	} {
+		r := f.do(c.request, c.body, "Content-Type: "+c.media, keyed("secret"))
+		if r.StatusCode/100 != 2 || r.Header.Get(headerWarnings) != `["`+c.warning+`"]` {
+			t.Errorf("%s: %d %v", c.request, r.StatusCode, r.Header)
+		}
+	}
+}
+
+// The header changes no id that release 0.4 derives.
+func TestAnIdempotencyKeyYieldsToOtherIDs(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	for _, key := range []string{"a", "b"} {
+		f.want(f.do(postToS+"?key=line", timedEvent, jsonType, keyed(key)), 201)
+		for _, body := range []string{`{"id":"a5d06a00-0000-11f1-8000-000000000000","data":1}`, `{"time":1773468000,"key":"k","data":1}`} {
+			if v := f.want(f.do(postToS, body, jsonType, keyed(key)), 201); v["warnings"] != nil {
+				t.Errorf("a retry of %s is safe: %v", body, v)
+			}
+		}
+	}
+	f.wantEvents(3)
+}
+
+func TestAnIdempotencyKeyDuringAnUpgrade(t *testing.T) {
+	store := newFakeStore(t)
+	catalog := threeNodes(t)
+	catalog.Features = schema.FeatureQueries
+	store.view = catalog.View()
+	f := start(t, store, nil)
+	for range 2 {
+		if r := f.do(postToS, timedEvent, jsonType, keyed("k")); !strings.Contains(r.body, keyOnOlderNodes) {
+			t.Errorf("%d %s", r.StatusCode, r.body)
+		}
+	}
+	f.wantEvents(1)
+}

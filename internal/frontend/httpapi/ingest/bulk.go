@@ -1,0 +1,498 @@
+package ingest
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/coordinator/rows"
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
+	"github.com/dunlindb/dunlin/internal/process/bounds"
+	"github.com/dunlindb/dunlin/internal/process/panics"
+)
+
+// bulk is one NDJSON body on its way in:
+//
+//	fill ──chunks──→ read ──batches, in order──→ answer
+//	                   └─→ commit (one goroutine a batch)
+//
+// read cuts chunks into lines and adds their rows to the open batch, which is sent
+// when it is full, or when no more input came for Config.Linger. A batch takes
+// a place in the pipeline when it is opened, and gives it back when its lines are
+// answered: so a body is read as fast as its lines are stored and its answers
+// are taken, and no faster.
+type bulk struct {
+	envelopes *loosejson.Unwrapper // nil without Request.Array
+
+	g       *Ingester
+	request Request
+	rc      *http.ResponseController
+	raw     io.Reader // the body as it comes
+	ctx     context.Context
+	cancel  context.CancelFunc
+	report  *report
+	// reading ends before ctx when the body must not be read on.
+	reading     context.Context
+	stopReading context.CancelCauseFunc
+
+	split    loosejson.Splitter
+	event    event.Event
+	maker    rows.Maker
+	ids      idTable
+	lines    int       // that were seen
+	bad      int       // of them, in a row and last
+	held     int64     // of memory, for the line that spans chunks
+	now      time.Time // of the last line; never goes back
+	open     *batch    // nil: none
+	opened   time.Time // when that began
+	timer    *time.Timer
+	queue    chan *batch    // that were sent, in the order of their lines
+	pipeline chan struct{}  // a place for each batch
+	commits  sync.WaitGroup // answerAll waits for each of them too
+	trouble  trouble
+
+	pacing     pacing
+	batchBytes int // Config.BatchBytes, or less while the request is paced
+}
+
+// chunk is a piece of the body, and the error that ended it.
+type chunk struct {
+	bytes []byte
+	err   error
+}
+
+// chunksAhead is how many chunks a request has: one is cut while the next is read.
+const chunksAhead = 2
+
+// run starts the goroutines, reads the body, answers, and waits for them.
+func (b *bulk) run(body io.Reader) error {
+	full, free := make(chan chunk, chunksAhead), make(chan []byte, chunksAhead)
+	for range chunksAhead {
+		free <- b.g.takeChunk()
+	}
+	var filling, answering sync.WaitGroup
+	filling.Go(func() { b.fill(body, full, free) })
+	var unanswered error
+	answering.Go(func() { unanswered = b.respond() })
+	stopped := b.g.env.Panics.Do(panics.Ingest, func() error { return b.readAll(full, free) })
+	if errors.Is(stopped, panics.ErrRecovered) {
+		b.abandonOpen(stopped)
+	}
+	b.send()
+	close(b.queue)
+	b.request.Holder.Wait() // what is left to do is the commits' and the client's
+	answering.Wait()
+	stopped = cmp.Or(unanswered, stopped)
+	err := b.finish(stopped)
+	whole := b.drop(full, free, stopped)
+	close(free)
+	filling.Wait()
+	for buf := range free {
+		b.g.putChunk(buf)
+	}
+	if b.report.cutOff {
+		b.g.metrics.cutOffs.Inc()
+		b.g.env.Logger.Warn("bulk request aborted: the client did not read the response; it should use ?ack=errors or the default summary",
+			"waited", b.g.cfg.AnswerTimeout, "lines", b.lines)
+	}
+	if b.report.broken {
+		panic(http.ErrAbortHandler) // so that the client does not take this for the end
+	}
+	if !whole && err == nil && b.report.http1 && b.report.summary.Error == nil {
+		return ErrUnread // a summary with an error has said in its header that the connection ends
+	}
+	return err
+}
+
+// readAll puts the whole request into batches. The error is why it could not.
+func (b *bulk) readAll(full <-chan chunk, free chan<- []byte) error {
+	stopped := b.read(full, free)
+	if stopped == nil && b.request.Records != nil {
+		stopped = b.readRecords()
+	}
+	b.refuseRest(stopped)
+	return stopped
+}
+
+// finish ends the response, if the client still takes it.
+func (b *bulk) finish(stopped error) error {
+	if b.report.broken {
+		return nil
+	}
+	b.request.Stamped(b.report.clock) // a second round may have passed this node's clock
+	b.report.summary.Warnings = append(b.warnings(), b.report.summary.Warnings...)
+	decided := b.lines
+	if errors.Is(stopped, panics.ErrRecovered) {
+		decided = b.report.through // the client would take later lines, of which it has heard no error, for stored
+	}
+	return b.g.env.Panics.Do(panics.Ingest, func() error { return b.report.finish(decided, stopped) })
+}
+
+// interrupt ends a request that waits for its client, since others need its place.
+func (b *bulk) interrupt() {
+	b.stopReading(nil) // the holder knows why
+	past := time.Unix(1, 0)
+	b.rc.SetReadDeadline(past)
+	if b.report.writing.Load() {
+		b.rc.SetWriteDeadline(past)
+	}
+}
+
+// fill reads the body into free chunks until it ends, or until free is closed.
+func (b *bulk) fill(body io.Reader, full chan<- chunk, free <-chan []byte) {
+	defer close(full)
+	for buf := range free {
+		n := 0
+		err := b.g.env.Panics.Do(panics.Ingest, func() (err error) {
+			n, err = body.Read(buf)
+			return err
+		})
+		full <- chunk{buf[:n], err}
+		if err != nil {
+			return
+		}
+	}
+}
+
+// drop reads past what a client still sends although it was answered: closing the
+// connection on it could reset it before the answer is read. It reports whether the
+// body's end was reached: if not, what comes next is no request.
+func (b *bulk) drop(full <-chan chunk, free chan<- []byte, stopped error) (whole bool) {
+	patience := b.g.cfg.DropTimeout
+	var ended *bounds.FullError
+	if b.report.broken || errors.As(stopped, &ended) && ended.Ended {
+		patience = -1 // there is nothing to be read
+	}
+	if stopped != nil {
+		b.rc.SetReadDeadline(time.Now().Add(patience))
+	}
+	for c := range full {
+		free <- c.bytes[:cap(c.bytes)]
+	}
+	// What fill could not decompress is still to come.
+	_, err := io.Copy(io.Discard, b.raw)
+	return err == nil
+}
+
+// read takes chunks until the body has ended. The error is why it did not.
+func (b *bulk) read(full <-chan chunk, free chan<- []byte) error {
+	for first := true; ; first = false {
+		c, err := b.next(full)
+		if err != nil {
+			return err
+		}
+		if first && b.report.form != Summary {
+			b.report.begin()
+		}
+		b.g.metrics.bodyBytes.Add(float64(len(c.bytes)))
+		b.split.Feed(c.bytes)
+		if c.err == io.EOF {
+			b.split.End()
+		}
+		err = b.cut()
+		free <- c.bytes[:cap(c.bytes)]
+		switch {
+		case err != nil:
+			return err
+		case c.err == io.EOF:
+			return nil
+		case c.err != nil:
+			return c.err
+		}
+	}
+}
+
+// readRecords takes the records that the handler has decoded.
+func (b *bulk) readRecords() error {
+	for r := range b.request.Records {
+		if b.reading.Err() != nil {
+			return context.Cause(b.reading)
+		}
+		b.g.metrics.bodyBytes.Add(float64(len(r.Text)))
+		b.lines++
+		if err := b.put(r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// cut takes the lines that end in the splitter's chunk.
+func (b *bulk) cut() error {
+	for {
+		r, ok := b.split.Next()
+		if !ok {
+			return b.hold()
+		}
+		if err := b.take(r); err != nil {
+			return err
+		}
+	}
+}
+
+// hold takes memory for what is kept of a line that spans chunks; the batch that the
+// line comes to gives it back.
+func (b *bulk) hold() error {
+	more := int64(b.split.Buffered()-b.g.cfg.ChunkBytes) - b.held
+	if more <= 0 {
+		return nil
+	}
+	b.send()
+	if err := b.g.env.Memory.Take(b.reading, b.request.Holder, more); err != nil {
+		return err
+	}
+	b.held += more
+	return nil
+}
+
+// next returns the next chunk. While none is there, the open batch is sent.
+func (b *bulk) next(full <-chan chunk) (chunk, error) {
+	// A client that sends without a pause never lets this function wait, where it would hear the stop.
+	if b.reading.Err() != nil {
+		b.request.Holder.Wait()
+		return chunk{}, b.stopCause()
+	}
+	select {
+	case c := <-full:
+		return c, nil
+	default:
+	}
+	if b.open != nil {
+		if b.timer == nil {
+			b.timer = time.NewTimer(b.g.cfg.Linger)
+		} else {
+			b.timer.Reset(b.g.cfg.Linger)
+		}
+		select {
+		case c := <-full:
+			b.timer.Stop()
+			return c, nil
+		case <-b.timer.C:
+		}
+		b.send()
+	}
+	b.request.Holder.Wait()
+	select {
+	case c := <-full:
+		return c, b.request.Holder.Work()
+	case <-b.reading.Done():
+		return chunk{}, b.stopCause()
+	}
+}
+
+// stopCause ends a wait of the holder, and says why reading has stopped. If the request was
+// interrupted, only the holder knows.
+func (b *bulk) stopCause() error {
+	return cmp.Or(b.request.Holder.Work(), context.Cause(b.reading))
+}
+
+// take adds a line to the open batch. The error ends the request.
+func (b *bulk) take(r loosejson.Record) error {
+	b.lines++
+	switch {
+	case r.Long:
+		return b.put(Record{Text: r.Text, Size: r.Size, Err: b.tooLarge()})
+	case !blank(r.Text):
+		return b.put(Record{Text: r.Text})
+	case b.held > 0:
+		b.g.env.Memory.Give(b.request.Holder, b.takeHeld())
+	}
+	return nil
+}
+
+// blank reports whether a line has nothing but white space.
+func blank(line []byte) bool {
+	return len(line) == 0 || line[0] <= ' ' && len(bytes.Trim(line, " \t\r")) == 0
+}
+
+func (b *bulk) tooLarge() error {
+	return &rows.TooLargeError{Field: "event", Limit: b.g.limits.EventBytes}
+}
+
+// takeHeld ends the splitter's use of the memory for a long line, and returns how much that is.
+func (b *bulk) takeHeld() int64 {
+	held := b.held
+	b.held = 0
+	b.split.Shrink()
+	return held
+}
+
+// put adds a record to the open batch. The error ends the request.
+func (b *bulk) put(r Record) error {
+	l := line{number: b.lines, row: noRow, err: r.Err, notes: rows.Notes{Repaired: r.Repaired}}
+	var stream []byte
+	if l.err == nil {
+		stream, l.err = b.prepare(r, &l)
+	}
+	if stream == nil {
+		stream = b.request.Stream // which its refusal names
+	}
+	err := b.pace(len(r.Text))
+	if err == nil {
+		err = b.request.Allowed(stream)
+	}
+	if err == nil && l.err == nil {
+		b.restrict(stream)
+	}
+	if err == nil && b.open == nil {
+		err = b.openBatch()
+	}
+	if err != nil {
+		b.lines-- // it was not read
+		return err
+	}
+	if l.err == nil {
+		l.err = b.add(stream, &l)
+	}
+	if l.err != nil && b.request.Refuse {
+		b.refuse(r, &l)
+	}
+	b.suggestArray(r, &l)
+	b.open.lines = append(b.open.lines, l)
+	b.open.bytes += max(len(r.Text), l.kept) // the refusal of a short line may repeat long labels
+	if b.held > 0 {
+		b.open.held += b.takeHeld()
+	}
+	if len(b.open.lines) >= b.g.cfg.BatchLines || b.open.bytes >= b.batchBytes {
+		b.send()
+	}
+	if r.Event != nil && r.Event.HasID {
+		// The entry was well formed, so its refusal says nothing about the request's other streams.
+		return b.despair(nil)
+	}
+	return b.despair(l.err)
+}
+
+// prepare makes a record the current event, with its id, and returns its stream. The error is the line's.
+func (b *bulk) prepare(r Record, l *line) (stream []byte, err error) {
+	if r.Event != nil {
+		return r.Event.Stream, b.adopt(r.Event, l)
+	}
+	stream, text, err := b.parseRecord(r, l)
+	if err == nil {
+		err = rows.CheckExpiry(&b.event, stream, b.request.Restricted)
+	}
+	if err != nil {
+		return stream, err
+	}
+	return stream, b.identify(stream, text, l)
+}
+
+// adopt checks an event that the handler has made. The error is the line's.
+func (b *bulk) adopt(ev *event.Event, l *line) (err error) {
+	if len(ev.Data)+len(ev.Type) > b.g.limits.EventBytes {
+		return b.tooLarge()
+	}
+	b.event = *ev
+	b.tick()
+	l.id, err = b.g.limits.Identify(&b.event, b.now, b.g.env.IDs)
+	l.made = err == nil
+	return cmp.Or(b.g.limits.CheckName("stream", ev.Stream), err)
+}
+
+// despair ends a request whose lines are all bad. Events that are older than what is
+// kept are not: newer ones may follow. Neither are those whose time this node cannot check.
+func (b *bulk) despair(err error) error {
+	if err == nil || errors.As(err, new(*coordinator.RetiredError)) || errors.As(err, new(*coordinator.SkewedError)) {
+		b.bad = 0
+		return nil
+	}
+	if b.bad++; b.bad < b.g.cfg.BadLines {
+		return nil
+	}
+	return &problem.BadLinesError{Count: b.bad, Last: err}
+}
+
+// parse reads a line's event, and returns its stream. The error is the line's.
+func (b *bulk) parse(text []byte, l *line) (stream []byte, err error) {
+	ev := &b.event
+	if err := b.scan(text, l); err != nil {
+		return nil, err
+	}
+	switch stream = b.request.Stream; {
+	case stream == nil && !ev.HasStream:
+		return nil, &event.FieldError{Field: "stream", Reason: "is missing: each line must name its stream"}
+	case stream == nil:
+		stream = ev.Stream
+		if err := b.g.limits.CheckName("stream", stream); err != nil {
+			return nil, err
+		}
+	case ev.HasStream && string(ev.Stream) != string(stream):
+		return nil, &event.FieldError{Field: "stream", Reason: "does not match the stream in the URL"}
+	}
+	return stream, nil
+}
+
+// identify makes that event's id. The error is the line's.
+func (b *bulk) identify(stream, text []byte, l *line) error {
+	ev := &b.event
+	chosen := ev.HasID || ev.HasKey
+	b.tick()
+	if b.request.Lines.Identify(ev, l.number, text) {
+		l.notes.MayDouble = true
+	}
+	id, err := b.g.limits.Identify(ev, b.now, b.g.env.IDs)
+	if err != nil {
+		return err
+	}
+	l.id, l.made = id, true
+	if !chosen {
+		return nil
+	}
+	return b.claimID(stream, l)
+}
+
+// add adds that event to the open batch's write. The error is the line's.
+func (b *bulk) add(stream []byte, l *line) error {
+	if !b.openWrite() {
+		return nil // the line shares why
+	}
+	row, err := b.maker.AppendUntil(b.open.write, b.event.Expires, stream, l.id, b.event.Type, b.event.Data)
+	if err != nil {
+		return err // l.row stays noRow: the write has no result for this line
+	}
+	l.row = row
+	return nil
+}
+
+// tick looks at the clock.
+func (b *bulk) tick() {
+	if now := b.g.env.Physical(); now.After(b.now) {
+		b.now = now
+	}
+}
+
+// scan reads a line's event.
+func (b *bulk) scan(text []byte, l *line) error {
+	if b.request.Mapping == nil {
+		return b.g.limits.ScanWith(text, &b.event, &b.request.Times)
+	}
+	notes, err := b.request.Mapping.Read(text, &b.event)
+	notes.Repaired = notes.Repaired || l.notes.Repaired
+	l.notes = notes
+	if err == nil && len(b.event.Data) > b.g.limits.EventBytes { // repairs make it longer
+		return b.tooLarge()
+	}
+	return err
+}
+
+// openWrite sees that the open batch has a write; false: there can be none.
+func (b *bulk) openWrite() bool {
+	x := b.open
+	if x.write == nil && x.err == nil {
+		if x.write, x.err = b.g.env.Coordinator.NewWrite(b.ctx, b.request.Options); x.err == nil {
+			timestamp := x.write.Timestamp()
+			b.request.Options.Session = timestamp // the next batch is later
+			b.request.Stamped(timestamp)
+		}
+	}
+	return x.err == nil
+}

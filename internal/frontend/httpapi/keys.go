@@ -1,0 +1,114 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"net/http"
+
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/coordinator/rows"
+	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/ring/token"
+)
+
+// scanner is an Env.Coordinator that can scan a table, as *coordinator.Coordinator does.
+type scanner interface {
+	Scan(ctx context.Context, req *coordinator.ScanRequest) (*coordinator.ScanResult, error)
+}
+
+// The key columns of dunlin.kv.
+const (
+	bucketColumn uint16 = 1
+	keyColumn    uint16 = 2
+)
+
+// keysPage is a page of keys.
+type keysPage struct {
+	Keys    []apitypes.Key `json:"keys"`
+	Next    *string        `json:"next"`
+	Warning string         `json:"warning,omitempty"`
+}
+
+// getKeys lists keys in token order. Bucket and key are hashed together, so this scans all of
+// dunlin.kv. The replicas filter, and send no values.
+func (a *API) getKeys(w *answer, r *http.Request) error {
+	q, err := a.request(r, "bucket", "prefix", "cursor", "limit", "r")
+	if err != nil {
+		return err
+	}
+	req, err := a.keysRequest(&q)
+	if err != nil {
+		return err
+	}
+	source, ok := a.env.Coordinator.(scanner)
+	if !ok {
+		return &problem.NotImplementedError{Detail: "this node cannot list keys"}
+	}
+	if err := w.holdPage(r.Context(), req.MaxRows, &a.nameSize); err != nil {
+		return err
+	}
+	result, err := source.Scan(r.Context(), req)
+	if err != nil {
+		return err
+	}
+	page := keysPage{Keys: make([]apitypes.Key, 0, len(result.Partitions))}
+	size := 0
+	for _, p := range result.Partitions {
+		names, err := record.DecodeCompositeKey(p.Key)
+		if err != nil || len(names) != 2 {
+			return fmt.Errorf("httpapi: the partition key %x of dunlin.kv is not a bucket and a key", p.Key)
+		}
+		page.Keys = append(page.Keys, apitypes.Key{Bucket: string(names[0]), Name: string(names[1])})
+		size += len(p.Key)
+	}
+	if err := w.havePage(r.Context(), len(page.Keys), size, &a.nameSize); err != nil {
+		return err
+	}
+	if result.More {
+		page.Next = new(base64.RawURLEncoding.EncodeToString(result.End.Partition))
+	}
+	if len(page.Keys) == 0 && !result.More && q.query["cursor"] == "" {
+		page.Warning = starWarning(q.query["prefix"])
+	}
+	return w.json(http.StatusOK, page)
+}
+
+// keysRequest turns the parameters of getKeys into a scan.
+func (a *API) keysRequest(q *request) (req *coordinator.ScanRequest, err error) {
+	req = &coordinator.ScanRequest{First: token.Min, Last: token.Max, Columns: []uint16{}, MaxBytes: pageBytes}
+	where := func(column uint16, op schema.Op, value string) {
+		req.Filter = append(req.Filter, schema.Condition{Column: column, Op: op, Values: [][]byte{[]byte(value)}})
+	}
+	where(schema.KVValue, schema.GreaterOrEqual, "") // CQL can leave a row without a value, which GET does not find
+	if bucket, given := q.query["bucket"]; given {
+		if err := a.limits.CheckName("bucket", []byte(bucket)); err != nil {
+			return nil, err
+		}
+		where(bucketColumn, schema.Equal, bucket)
+	}
+	if prefix := q.query["prefix"]; prefix != "" {
+		if err := a.limits.CheckName("prefix", []byte(prefix)); err != nil {
+			return nil, err
+		}
+		where(keyColumn, schema.GreaterOrEqual, prefix)
+		where(keyColumn, schema.Less, prefix+"\xff") // UTF-8 has no such byte
+	}
+	if cursor, given := q.query["cursor"]; given {
+		req.After.Partition, err = base64.RawURLEncoding.DecodeString(cursor)
+		if names, malformed := record.DecodeCompositeKey(req.After.Partition); err != nil || malformed != nil || len(names) != 2 {
+			return nil, problem.BadInput("cursor", "is not valid: pass the previous page's next, or leave it out for the first page")
+		}
+	}
+	if req.MaxRows, err = q.limit(limitUnset, limitMax); err != nil {
+		return nil, err
+	}
+	if req.Options, err = q.readOptions(); err != nil {
+		return nil, err
+	}
+	req.Table, err = rows.Table(a.env.View(), schema.KVTable)
+	return req, err
+}

@@ -1,0 +1,235 @@
+package httpapi
+
+import (
+	"cmp"
+	"fmt"
+	"hash/fnv"
+	"mime"
+	"net/http"
+	"strconv"
+
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/coordinator/rows"
+	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/ring/token"
+)
+
+// contentTypeMax bounds the Content-Type that is kept with a value.
+const contentTypeMax = 256
+
+// typeBytes is the Content-Type of values that were stored without one.
+const typeBytes = "application/octet-stream"
+
+// valueKey is the partition key of a bucket and key.
+func (a *API) valueKey(q *request, r *http.Request) ([]byte, error) {
+	return a.keyOf([]byte(q.name(r, "bucket")), []byte(q.name(r, "key")))
+}
+
+func (a *API) keyOf(bucket, key []byte) ([]byte, error) {
+	if err := a.limits.CheckName("bucket", bucket); err != nil {
+		return nil, err
+	}
+	if err := a.limits.CheckName("key", key); err != nil {
+		return nil, err
+	}
+	return record.AppendCompositeKey(nil, bucket, key), nil
+}
+
+// valueRow makes the row that a write stores.
+type valueRow func(*coordinator.Write) record.Row
+
+// putValue stores a value with its Content-Type.
+func (a *API) putValue(w *answer, r *http.Request) error {
+	if isConditional(r) {
+		return a.putValueIf(w, r)
+	}
+	q, err := a.request(r, "w", "sloppy", "ttl", "receipt")
+	if err != nil {
+		return err
+	}
+	opts, err := w.writeOptions(&q, r.Header)
+	if err != nil {
+		return err
+	}
+	partition, row, err := a.readValue(w, r, &q)
+	if err != nil {
+		return err
+	}
+	return a.writeValue(w, r, opts, partition, row)
+}
+
+// readValue reads the key and the body of a PUT.
+func (a *API) readValue(w *answer, r *http.Request, q *request) (partition []byte, _ valueRow, _ error) {
+	ttl, err := q.duration("ttl", rows.TTLMax)
+	if err != nil {
+		return nil, nil, err
+	}
+	media := r.Header.Get("Content-Type")
+	if len(media) > contentTypeMax {
+		return nil, nil, &rows.TooLargeError{Field: "Content-Type", Limit: contentTypeMax}
+	}
+	if _, _, err := mime.ParseMediaType(media); media != "" && err != nil {
+		return nil, nil, problem.BadInput("Content-Type", "is "+problem.Quoted(media)+": "+err.Error())
+	}
+	if partition, err = a.valueKey(q, r); err != nil {
+		return nil, nil, err
+	}
+	body, err := a.readBody(w, r, "value", a.cfg.ValueBytes)
+	if err != nil {
+		return nil, nil, err
+	}
+	value := rows.EncodeValue(media, body)
+	return partition, func(wr *coordinator.Write) record.Row {
+		ttl, at := rows.ExpiryIn(wr, wr.View().Builtin(schema.KVTable), ttl)
+		ts := int64(wr.Timestamp())
+		return record.Row{Liveness: record.Liveness{Timestamp: ts, TTL: ttl, Expiry: at}, Cells: []record.Cell{
+			{Column: schema.KVValue, Timestamp: ts, TTL: ttl, Expiry: at, Value: value},
+		}}
+	}, nil
+}
+
+// deleteValue deletes a key.
+func (a *API) deleteValue(w *answer, r *http.Request) error {
+	if isConditional(r) {
+		return a.deleteValueIf(w, r)
+	}
+	q, err := a.request(r, "w", "sloppy", "receipt")
+	if err != nil {
+		return err
+	}
+	opts, err := w.writeOptions(&q, r.Header)
+	if err != nil {
+		return err
+	}
+	partition, err := a.valueKey(&q, r)
+	if err != nil {
+		return err
+	}
+	return a.writeValue(w, r, opts, partition, deletedValue)
+}
+
+func deletedValue(wr *coordinator.Write) record.Row { return record.Row{Deletion: rows.Deletion(wr)} }
+
+// writeValue writes one row of dunlin.kv and answers.
+func (a *API) writeValue(w *answer, r *http.Request, opts coordinator.WriteOptions, partition []byte, row valueRow) error {
+	out, err := a.write(r.Context(), w, opts, func(wr *coordinator.Write, _ *rows.Maker) error {
+		fragment := row(wr)
+		return addValue(wr, partition, &fragment)
+	})
+	if err != nil {
+		return err
+	}
+	return w.written(http.StatusOK, out)
+}
+
+func addValue(wr *coordinator.Write, partition []byte, fragment *record.Row) error {
+	t, err := rows.Table(wr.View(), schema.KVTable)
+	if err != nil {
+		return err
+	}
+	tok := token.Of(partition)
+	key, err := t.Shape.AppendRowKey(nil, tok, partition, nil)
+	if err != nil {
+		return fmt.Errorf("httpapi: key of a value: %w", err)
+	}
+	_, err = wr.Add(t, tok, key, fragment.Append(nil))
+	return err
+}
+
+// getValue reads a value.
+func (a *API) getValue(w *answer, r *http.Request) error {
+	q, err := a.request(r, "r", "receipt")
+	if err != nil {
+		return err
+	}
+	opts, err := q.serialReadOptions()
+	if err != nil {
+		return err
+	}
+	partition, err := a.valueKey(&q, r)
+	if err != nil {
+		return err
+	}
+	t, err := rows.Table(a.env.View(), schema.KVTable)
+	if err != nil {
+		return err
+	}
+	result, err := a.read(w, r, &coordinator.ReadRequest{
+		Table: t, Partition: partition, MaxRows: 1, MaxBytes: pageBytes, Options: opts,
+	})
+	if err != nil {
+		return err
+	}
+	defer result.Release()
+	w.clock = result.Clock
+	if err := setReceipt(w.Header(), result.Receipt); err != nil {
+		return err
+	}
+	if !hasValue(result.Rows) {
+		return errNoSuchKey
+	}
+	return w.value(r, &result.Rows[0].Row)
+}
+
+var errNoSuchKey = &problem.NotFoundError{Detail: "the key does not exist"}
+
+// hasValue reports whether the read of a key has found a value. CQL can leave a row without one.
+func hasValue(found []coordinator.Row) bool {
+	return len(found) > 0 && found[0].Row.Cell(schema.KVValue) != nil
+}
+
+// value writes a stored value. Whoever stored it does not speak for this node: a
+// browser is told not to guess at its type, nor to run anything in it.
+func (w *answer) value(r *http.Request, row *record.Row) error {
+	media, value, err := rows.Value(row)
+	if err != nil {
+		return err
+	}
+	media = cmp.Or(media, typeBytes)
+	timestamp := row.Cell(schema.KVValue).Timestamp
+	version := versionOf(timestamp, value, media)
+	conditions := parsePrecondition(r.Header)
+	failing := conditions.failing(version)
+	if failing == headerIfMatch {
+		return w.failed(conditions, version, "")
+	}
+	h := w.Header()
+	h.Set("ETag", entityTag(version))
+	h.Set(headerTimestamp, strconv.FormatInt(timestamp, 10))
+	h.Set("Cache-Control", "no-cache")
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Content-Security-Policy", "sandbox; default-src 'none'")
+	if failing == headerIfNoneMatch {
+		w.WriteHeader(http.StatusNotModified)
+		return nil
+	}
+	h.Set("Content-Type", media)
+	h.Set("Content-Length", strconv.Itoa(len(value)))
+	w.WriteHeader(http.StatusOK)
+	if r.Method == http.MethodHead {
+		return nil
+	}
+	_, err = w.Write(value)
+	return err
+}
+
+// versionOf is a value's entity tag: its timestamp, and a hash because two writes
+// may have the same one.
+func versionOf(timestamp int64, value []byte, media string) string {
+	hash := fnv.New64a()
+	hash.Write(value)
+	hash.Write([]byte(media))
+	return fmt.Sprintf("%016x-%016x", uint64(timestamp), hash.Sum64())
+}
+
+// valueVersion is the version of a row; empty if it has no value.
+func valueVersion(row *record.Row) (string, error) {
+	cell := row.Cell(schema.KVValue)
+	if cell == nil {
+		return "", nil
+	}
+	media, value, err := rows.Value(row)
+	return versionOf(cell.Timestamp, value, cmp.Or(media, typeBytes)), err
+}

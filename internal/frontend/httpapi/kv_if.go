@@ -1,0 +1,71 @@
+package httpapi
+
+import (
+	"net/http"
+
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/coordinator/rows"
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+)
+
+// putValueIf is putValue with a precondition.
+func (a *API) putValueIf(w *answer, r *http.Request) error {
+	q, err := a.conditionalRequest(w, r, "ttl")
+	if err != nil {
+		return err
+	}
+	partition, row, err := a.readValue(w, r, &q.request)
+	if err != nil {
+		return err
+	}
+	return a.writeValueIf(w, r, &q, partition, row)
+}
+
+// deleteValueIf is deleteValue with a precondition.
+func (a *API) deleteValueIf(w *answer, r *http.Request) error {
+	q, err := a.conditionalRequest(w, r)
+	if err != nil {
+		return err
+	}
+	partition, err := a.valueKey(&q.request, r)
+	if err != nil {
+		return err
+	}
+	return a.writeValueIf(w, r, &q, partition, deletedValue)
+}
+
+func (a *API) writeValueIf(w *answer, r *http.Request, q *conditionalRequest, partition []byte, row valueRow) error {
+	t, err := rows.Table(a.env.View(), schema.KVTable)
+	if err != nil {
+		return err
+	}
+	if err := w.hold(r.Context(), freeBytes+w.held+int(a.valueSize.bytes.Load())); err != nil { // for the current value
+		return err
+	}
+	q.update.Read = coordinator.ReadRequest{Table: t, Partition: partition}
+	q.update.Decide = func(current *coordinator.ReadResult, wr *coordinator.Write) (any, error) {
+		var stored record.Row
+		if len(current.Rows) > 0 {
+			stored = current.Rows[0].Row
+		}
+		version, err := valueVersion(&stored)
+		if err != nil || !q.precondition.holds(version) {
+			return decision{version: version}, err
+		}
+		fragment := row(wr)
+		if err := addValue(wr, partition, &fragment); err != nil {
+			return nil, err
+		}
+		version, err = valueVersion(&fragment)
+		return decision{applied: true, version: version}, err
+	}
+	o, out, err := a.update(w, r, &q.update)
+	switch {
+	case err != nil:
+		return err
+	case !o.applied:
+		return w.failed(q.precondition, o.version, "the key does not exist")
+	}
+	return w.written(http.StatusOK, out)
+}

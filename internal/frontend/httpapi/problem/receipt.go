@@ -1,0 +1,26 @@
+package problem
+
+import (
+	"encoding/json"
+
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/coordinator"
+)
+
+// NewReceipt is a receipt as clients see it; nil for nil.
+func NewReceipt(r *coordinator.Receipt) *apitypes.Receipt {
+	if r == nil {
+		return nil
+	}
+	out := &apitypes.Receipt{
+		Version: r.Version, Timestamp: int64(r.Timestamp), Latency: float64(r.Latency.Microseconds()) / 1000,
+		Repaired: r.Repaired, Hinted: r.Hinted, Replicas: make([]apitypes.ReplicaReceipt, len(r.Replicas)),
+	}
+	for i, replica := range r.Replicas {
+		out.Replicas[i] = apitypes.ReplicaReceipt{Node: replica.Node.String(), Outcome: replica.Outcome, Latency: float64(replica.Latency.Microseconds()) / 1000}
+	}
+	return out
+}
+
+// ReceiptJSON is a receipt's JSON.
+func ReceiptJSON(r *coordinator.Receipt) ([]byte, error) { return json.Marshal(NewReceipt(r)) }

@@ -1,0 +1,65 @@
+package tail
+
+import (
+	"context"
+
+	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/ring/token"
+)
+
+// sharedState is a reader's position in its follower's log.
+type sharedState struct {
+	next uint64        // the number of the batch that continues the last one
+	mark hlc.Timestamp // of the last batch
+	// ranges are those that can use the current slice: the reader has all their events from before
+	// the slice and from its earlier batches. A range that drops out keeps its place in the cursor,
+	// and catches up alone when the next slice begins.
+	ranges token.Set
+}
+
+// take sends what the client wants of a batch of the log.
+func (d *reader) take(ctx context.Context, b *batch) error {
+	if b.epoch != d.epoch {
+		d.followSource()
+	}
+	if b.first && b.epoch == d.epoch {
+		// This also finishes the slice before, if the reader dropped out or the follower failed in it.
+		if err := d.catchUp(ctx, d.ranges.And(b.ranges), b.after, b.after); err != nil || d.done {
+			return err
+		}
+	}
+	ranges, last := d.usable(b), b.last
+	d.shared = sharedState{next: b.number + 1, mark: b.mark, ranges: ranges}
+	if !ranges.Empty() {
+		if err := d.deliver(ctx, b, ranges); err != nil || d.done {
+			return err
+		}
+	}
+	if last && b.epoch == d.epoch {
+		d.cursor.Move(ranges, d.shared.mark)
+		d.closed = max(d.closed, d.shared.mark)
+	}
+	// Without Batch, the watermark waits for the slice's end, where the cursor is just a time.
+	return d.endPage(ctx, last || d.q.Batch > 0)
+}
+
+// usable returns the ranges for which a batch continues exactly where the cursor is.
+func (d *reader) usable(b *batch) token.Set {
+	ranges := d.shared.ranges
+	switch {
+	case b.epoch != d.epoch:
+		// The batch is of another table, or lacks events that have returned since.
+		return token.Set{}
+	case b.first:
+		// Ranges that have stalled while catching up would leave a gap. Those beyond the slice have
+		// nothing to gain, and so a reader that has just joined passes over the old log quickly.
+		ranges = d.cursor.Before(b.mark).Without(d.cursor.Before(b.after)).Without(d.cursor.Halves())
+	case b.number != d.shared.next:
+		// The reader was slow, and the log has dropped batches that it lacks.
+		ranges = token.Set{}
+	case b.mark != d.shared.mark:
+		// The slice now ends earlier, but ranges that got events must finish it at its first end.
+		ranges = ranges.Without(d.cursor.Halves())
+	}
+	return ranges.And(b.ranges)
+}

@@ -1,0 +1,57 @@
+package node
+
+import (
+	"log/slog"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"github.com/dunlindb/dunlin/internal/cluster/copyguard"
+	"github.com/dunlindb/dunlin/internal/input/oldtext"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+)
+
+// TestJoiningNodeBlamesNobody: members dial it before it has the catalog. A member that took its
+// refusal for a verdict on itself would stop taking writes, if it has no other peer.
+func TestJoiningNodeBlamesNobody(t *testing.T) {
+	cfg := DefaultConfig()
+	cfg.DataDir = t.TempDir()
+	cfg.Bootstrap = true // it is a member only once it runs
+	cfg.ReplicationFactor = 1
+	assignFreePorts(t, &cfg.Listen.HTTPPort, &cfg.Listen.InternodePort, &cfg.Listen.GossipPort, &cfg.Listen.AdminPort, &cfg.Listen.CQLPort)
+	env, err := SystemEnv(slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, err := Open(cfg, env)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = n.admit(wire.Hello{Node: uuid.New(), Cluster: uuid.New()})
+	if wire.RefusalKind(err) != copyguard.KindStarting {
+		t.Errorf("a member's hello is refused with kind %q: %v", wire.RefusalKind(err), err)
+	}
+	if err := n.closeStores(); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestOlderDirectoryIsRefusedByKindAndWords: the refused node reads the kind, or the words if it runs
+// release 0.5. The node's own hello stands in for a member's, so that only the catalog judges it.
+func TestOlderDirectoryIsRefusedByKindAndWords(t *testing.T) {
+	n := runSingleNode(t)
+	later := n.hello()
+	later.Boot++
+	if err := n.catalog.Admit(later); err != nil {
+		t.Fatal(err)
+	}
+	err := n.admit(n.hello())
+	if wire.RefusalKind(err) != copyguard.KindOlderDirectory || !oldtext.OlderDirectory(err.Error()) {
+		t.Errorf("an earlier start is refused with kind %q: %v", wire.RefusalKind(err), err)
+	}
+
+	later.Store = uuid.Nil
+	if err := n.admit(later); err == nil || wire.RefusalKind(err) == copyguard.KindOlderDirectory {
+		t.Errorf("a hello without a store id is refused with kind %q: %v", wire.RefusalKind(err), err)
+	}
+}

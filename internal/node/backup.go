@@ -1,0 +1,86 @@
+package node
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
+	"github.com/dunlindb/dunlin/internal/backup/source"
+	"github.com/dunlindb/dunlin/internal/cluster/catalog"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/ring"
+)
+
+// backupSource is what a backup reads of this node: an admin.BackupSource.
+type backupSource struct {
+	*source.Reader
+	node *Node
+}
+
+func (n *Node) newBackupSource() *backupSource {
+	env := source.Env{
+		View: n.catalog.View, Refresh: n.catalog.Refresh, Scan: n.coordinator.Scan, Pace: n.coordinator.Pace, ClockFault: n.fitness.Fault,
+		Sums: n.coordinator.Sums, Now: n.wall.Now, GivesWay: n.env.Yield != nil,
+	}
+	return &backupSource{Reader: source.New(env, n.cfg.Storage.MemoryBudget), node: n}
+}
+
+// Catalog returns the schema and the users, with every change that was acknowledged before the call.
+func (b *backupSource) Catalog(ctx context.Context, q protocol.CatalogRequest) (*protocol.Catalog, error) {
+	n := b.node
+	now := n.wall.Now()
+	if n.View() == nil {
+		return nil, catalog.ErrNoCatalog
+	}
+	if err := n.fitness.Fault(); err != nil && !q.AllowStale {
+		return nil, fmt.Errorf("this node cannot date a backup: %w", err)
+	}
+	err := n.catalog.Refresh(ctx)
+	if err != nil && !q.AllowStale {
+		return nil, fmt.Errorf("cannot confirm that this node has the newest schema: %w", err)
+	}
+	view := n.View()
+	c := &protocol.Catalog{
+		Cluster: view.Cluster, Version: view.Version.Number, Time: now, Unconfirmed: err != nil,
+		Users: n.catalog.Document().Users, Skips: view.Features >= schema.FeatureSkippingBackups,
+	}
+	c.Events = n.catalog.Document().Completeness() // read after the view, so it knows every loss that the view shows
+	if last := n.LastBackup(); last != nil {
+		c.LastReport = last.Finished
+	}
+	for _, k := range view.Keyspaces() {
+		c.AddKeyspace(k)
+		c.Types = append(c.Types, view.TypesOf(k.Name)...)
+	}
+	for _, t := range view.OnlineTables() {
+		c.Tables = append(c.Tables, t.Table)
+	}
+	for i := range view.Ring.Members() {
+		if m := view.Ring.Member(uint16(i)); m.ID != n.Self() && m.State != ring.Dead {
+			c.Peers = append(c.Peers, m.Admin)
+		}
+	}
+	c.Sizes = b.sizes(view)
+	return c, nil
+}
+
+// sizes extrapolates from this node's share of each table to one copy of it. They only drive a
+// progress bar, so an error leaves them out.
+func (b *backupSource) sizes(view *schema.View) map[uint32]int64 {
+	var ids []uint32
+	for _, t := range view.OnlineTables() {
+		ids = append(ids, t.ID)
+	}
+	stats, err := b.node.engine.Stats(ids)
+	if err != nil {
+		return nil
+	}
+	sizes := make(map[uint32]int64, len(ids))
+	for _, t := range view.OnlineTables() {
+		members := view.Ring.Members()
+		replicas := min(max(view.Ring.Factors(t.Placement).Sum(), 1), members)
+		here := stats.Tables[t.ID]
+		sizes[t.ID] = int64(here.Bytes+here.Unflushed) * int64(members) / int64(replicas)
+	}
+	return sizes
+}

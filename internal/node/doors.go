@@ -1,0 +1,127 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/cluster/certs"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
+	"github.com/dunlindb/dunlin/internal/frontend/console"
+	"github.com/dunlindb/dunlin/internal/frontend/httpapi"
+	"github.com/dunlindb/dunlin/internal/frontend/login"
+	"github.com/dunlindb/dunlin/internal/node/clockplan"
+	"github.com/dunlindb/dunlin/internal/process/bounds"
+	"github.com/dunlindb/dunlin/internal/query"
+)
+
+// frontDoors are the ports for clients and operators: taken by Open, served by
+// Run.
+type frontDoors struct {
+	api           *httpapi.API
+	admin         *admin.Server
+	console       *console.Console
+	httpListener  net.Listener
+	adminListener net.Listener
+	keeper        *certs.Keeper
+	key           string // of the admin port, for this start
+}
+
+func (n *Node) openFrontDoors() (*frontDoors, error) {
+	adminListener, err := n.listen(n.cfg.Listen.AdminPort, "listen.admin_port")
+	if err != nil {
+		return nil, err
+	}
+	httpListener, err := n.listen(n.cfg.Listen.HTTPPort, "listen.http_port")
+	if err != nil {
+		return nil, err
+	}
+	cfg := n.cfg.httpapi()
+	short, _, _ := strings.Cut(n.env.Hostname, ".")
+	cfg.Hosts = append(cfg.Hosts, n.env.Hostname, short)
+	keeper, err := n.openProtection(cfg.Hosts)
+	if err != nil {
+		return nil, err
+	}
+	n.exportLastBackup()
+	api, err := n.openHTTP(cfg)
+	if err != nil {
+		return nil, err
+	}
+	guard := httpapi.NewGuard(cfg.Hosts)
+	web := n.newConsole(api, guard)
+	connections := bounds.New("connections", int64(places(1)), bounds.Patience)
+	restoreMemory := n.newRestoreMemory()
+	limiters := bounds.Collector("dunlin_admin", connections, web.Statements, n.backups.Permits, restoreMemory)
+	if err := n.env.Registry.Register(limiters); err != nil {
+		return nil, fmt.Errorf("node: register metrics: %w", err)
+	}
+	key, _ := access.Generate()
+	ops, err := admin.New(admin.Env{
+		Node: n, Access: n, Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: guard, Connections: connections, PublicMetrics: n.cfg.MetricsPublic,
+		Local: n, Data: n, Tables: n, Undo: n, BackupSource: n.backups, Backups: n, Examiner: n, Staleness: n,
+		Restores: n.newRestores(), RestoreMemory: restoreMemory, Retention: n.expirer, Catalog: n.catalog,
+		Console: web, Traffic: n.reporter, Queries: n.reporter, Synopses: n.survey, Clocks: clockplan.New(n.fitness, n.catalog, n.survey), Panics: n.panics,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &frontDoors{api: api, admin: ops, console: web, httpListener: keeper.Listen(httpListener, "http/1.1", "h2"), adminListener: keeper.Listen(adminListener), keeper: keeper, key: key}, nil
+}
+
+// openProtection builds what all front doors share: logins, and a certificate for some names.
+func (n *Node) openProtection(hosts []string) (_ *certs.Keeper, err error) {
+	n.logins, err = login.New(login.Env{
+		Policy: n.catalog.Policy, Joined: func() bool { return n.View() != nil }, Plain: n.cfg.Insecure,
+		Audit: cmp.Or(n.env.Audit, n.env.Logger), Registerer: n.env.Registry,
+	})
+	if err != nil {
+		return nil, err
+	}
+	hosts = append([]string{n.cfg.Listen.Host, n.cfg.advertiseHost(), "localhost", "127.0.0.1", "::1"}, hosts...)
+	slices.Sort(hosts)
+	return certs.New(certs.Config{Hosts: slices.Compact(hosts), CertFile: n.cfg.TLS.CertFile, KeyFile: n.cfg.TLS.KeyFile},
+		certs.Env{Authorities: n.catalog.Authorities, Now: n.wall.Now, Logger: n.log, Registerer: n.diskRegisterer()})
+}
+
+func (n *Node) openHTTP(cfg httpapi.Config) (*httpapi.API, error) {
+	var incarnation [4]byte
+	if _, err := io.ReadFull(n.env.Entropy, incarnation[:]); err != nil {
+		return nil, fmt.Errorf("node: generate an incarnation id: %w", err)
+	}
+	n.ids = event.NewIDs(uint32(incarnation[0])<<24 | uint32(incarnation[1])<<16 | uint32(incarnation[2])<<8 | uint32(incarnation[3]))
+	return httpapi.New(cfg, httpapi.Env{
+		Groups:      n.consumers.Store,
+		Matches:     n.survey,
+		Finisher:    n.erasures,
+		Coordinator: n.coordinator, Changes: n.coordinator, Self: n.Self(), Erasure: n.survey, Prefixes: n.survey, View: n.catalog.View, Physical: n.wall.Now,
+		Logins: n.logins, IDs: n.ids, Logger: n.log, Registerer: n.env.Registry, Panics: n.panics,
+		Queries: &query.Engine{
+			Coordinator: n.coordinator, View: n.catalog.View, Panics: n.panics,
+			Permits: n.replica.QueryPermits(), MemoryBudget: n.cfg.Storage.MemoryBudget,
+		},
+		Running: &n.reporter.Running, Unready: n.Unready, Rejects: n.rejects, Rejections: n.reporter,
+		Cluster: func() apitypes.Cluster {
+			doc := n.catalog.Document()
+			if doc == nil {
+				return apitypes.Cluster{}
+			}
+			return apitypes.Cluster{Name: doc.Name, ID: doc.Cluster.String()}
+		},
+	})
+}
+
+func (d *frontDoors) runAdmin(ctx context.Context) error {
+	return d.admin.Run(ctx, d.adminListener)
+}
+
+func (d *frontDoors) runHTTP(ctx context.Context) error {
+	return d.api.Run(ctx, d.httpListener)
+}

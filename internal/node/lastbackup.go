@@ -1,0 +1,53 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/internal/cluster/document"
+	"github.com/dunlindb/dunlin/internal/process/metric"
+)
+
+// RecordBackup records in the catalog that a backup of the whole cluster has just finished.
+func (n *Node) RecordBackup(ctx context.Context, r apitypes.BackupReport) error {
+	// A time in the future would silence the alert on old backups.
+	if err := n.unfit(); err != nil {
+		return document.Conflictf("report the backup to another node: %v", err)
+	}
+	backup := document.Backup{ID: r.ID, Destination: r.Destination, Endpoint: r.Endpoint, Finished: n.wall.Now().UTC()}
+	if r.LeftDamage {
+		backup.DamageFound = backup.Finished
+	}
+	return n.catalog.Propose(ctx, func(d document.Document) (document.Document, error) {
+		return d.RecordBackup(backup)
+	})
+}
+
+// LastBackup is the last backup of the whole cluster, or nil if none was recorded.
+func (n *Node) LastBackup() *apitypes.LastBackup {
+	doc := n.catalog.Document()
+	if doc == nil || doc.LastBackup == nil {
+		return nil
+	}
+	return new(apitypes.LastBackup(*doc.LastBackup))
+}
+
+func (n *Node) exportLastBackup() {
+	seconds := func(of func(*apitypes.LastBackup) time.Time) func() float64 {
+		return func() float64 {
+			last := n.LastBackup()
+			if last == nil || of(last).IsZero() {
+				return 0
+			}
+			return float64(of(last).Unix())
+		}
+	}
+	set := metric.MustSet(n.env.Registry, "dunlin_backup_")
+	set.GaugeFunc("last_success_seconds",
+		"Unix time at which the last backup of the whole cluster finished; 0 if there has been none. It is the same on all nodes.",
+		seconds(func(b *apitypes.LastBackup) time.Time { return b.Finished }))
+	set.GaugeFunc("last_damage_seconds",
+		"Unix time at which a backup of the whole cluster last found damage in earlier backups that it could not repair; 0 if none has.",
+		seconds(func(b *apitypes.LastBackup) time.Time { return b.DamageFound }))
+}

@@ -1,0 +1,441 @@
+package node
+
+import (
+	"context"
+	"crypto/ed25519"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/dunlindb/dunlin/antientropy"
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/hinted"
+	"github.com/dunlindb/dunlin/hinted/batchlog"
+	"github.com/dunlindb/dunlin/internal/cluster/catalog"
+	"github.com/dunlindb/dunlin/internal/cluster/copyguard"
+	"github.com/dunlindb/dunlin/internal/cluster/rebalance"
+	"github.com/dunlindb/dunlin/internal/consumers/groupstore"
+	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
+	"github.com/dunlindb/dunlin/internal/diagnose/nospace"
+	"github.com/dunlindb/dunlin/internal/diagnose/rejects"
+	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
+	"github.com/dunlindb/dunlin/internal/diagnose/traffic"
+	"github.com/dunlindb/dunlin/internal/erasures"
+	"github.com/dunlindb/dunlin/internal/frontend/login"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/node/cqlports"
+	"github.com/dunlindb/dunlin/internal/node/crashes"
+	"github.com/dunlindb/dunlin/internal/node/credentials"
+	"github.com/dunlindb/dunlin/internal/node/custody"
+	"github.com/dunlindb/dunlin/internal/node/expiry"
+	"github.com/dunlindb/dunlin/internal/node/fitness"
+	"github.com/dunlindb/dunlin/internal/node/reopen"
+	"github.com/dunlindb/dunlin/internal/node/report"
+	"github.com/dunlindb/dunlin/internal/node/roster"
+	"github.com/dunlindb/dunlin/internal/node/sizelimit"
+	"github.com/dunlindb/dunlin/internal/node/topology"
+	"github.com/dunlindb/dunlin/internal/node/undo"
+	"github.com/dunlindb/dunlin/internal/peer/transport"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/conc"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/query/survey"
+	"github.com/dunlindb/dunlin/internal/replica"
+	"github.com/dunlindb/dunlin/internal/replica/scrub"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/storage"
+)
+
+// Node is one running node. Make it with Open; Run serves until its context
+// ends, and closes everything.
+type Node struct {
+	cfg     Config
+	env     Env
+	log     *slog.Logger
+	metrics *metrics
+	panics  *panics.Guard
+	started time.Time
+	crashes *crashes.Record
+
+	diskWatch   *diskwatch.Watch
+	figures     figures
+	space       *nospace.Watch
+	engine      *storage.Engine
+	key         ed25519.PrivateKey
+	wall        *hlc.Wall
+	clock       *hlc.Clock
+	ceiling     *fitness.Ceiling
+	outlier     *fitness.Outlier
+	fitness     *fitness.Monitor
+	transport   *transport.Transport
+	peers       *roster.Roster
+	catalog     *catalog.Catalog
+	admission   *copyguard.Guard
+	replica     *replica.Replica
+	coordinator *coordinator.Coordinator
+	hints       *hinted.Handoff // nil: switched off
+	batches     *batchlog.Log
+	custody     *custody.Holder
+	antientropy *antientropy.AntiEntropy // nil: switched off
+	scrub       *scrub.Scrub
+	survey      *survey.Surveyor
+	erasures    *erasures.Finisher
+	late        *replica.LateResolver
+	reopener    *reopen.Reopener
+	sizeLimiter *sizelimit.Limiter
+	expirer     *expiry.Expirer
+	undo        *undo.Policy
+	consumers   *groupstore.Monitor
+	reporter    *report.Reporter
+	rejects     *rejects.Recorder
+	staleness   *staleness.Recorder
+	backups     *backupSource
+	rebalance   *rebalance.Driver // nil: anti-entropy is switched off
+	topology    *topology.Manager
+	credentials *credentials.Issuer
+	logins      *login.Logins
+	ids         *event.IDs // of all doors
+	doors       *frontDoors
+	cql         *cqlDoor
+	listeners   []net.Listener
+
+	gone      chan error            // one slot: why this node is no member any more
+	adopted   chan struct{}         // one slot: the catalog has changed
+	wakeLate  chan struct{}         // the same, for the job that notes since when each range has had its replicas
+	republish chan struct{}         // the same, for the file of what clients trust
+	early     atomic.Bool           // that retention waits for voters' clocks was said
+	outcast   atomic.Pointer[error] // why most peers refuse this node; nil: they do not
+	serving   atomic.Bool           // clients are served; /readyz adds what else must hold
+}
+
+// Open acquires the data directory and the listeners, and builds the node. It
+// starts no goroutine of its own and serves nothing yet. Errors that an operator
+// can mend are one clear line.
+func Open(cfg Config, env Env) (*Node, error) {
+	if err := errors.Join(cfg.Validate(), env.validate()); err != nil {
+		return nil, err
+	}
+	watch := diskwatch.New()
+	env.FS = watch.Wrap(env.FS)
+	n := &Node{cfg: cfg, env: env, diskWatch: watch, metrics: newMetrics(env.Registry), started: time.Now(), gone: make(chan error, 1), adopted: make(chan struct{}, 1)}
+	n.wakeLate = make(chan struct{}, 1)
+	n.space = nospace.New(env.FS, cfg.DataDir, env.Logger)
+	n.log = slog.New(n.space.Quiet(limitRepeats(env.Logger.Handler())))
+	n.republish = make(chan struct{}, 1)
+	n.panics = panics.New(n.log)
+	n.figures = n.newFigures()
+	err := errors.Join(env.Registry.Register(n.panics), watch.Export(env.Registry))
+	if err != nil {
+		return nil, fmt.Errorf("node: register metrics: %w", err)
+	}
+	n.engine, err = storage.OpenTentative(cfg.storage(), storage.Env{
+		FS: env.FS, Logger: n.log, Registerer: n.diskRegisterer(), Fatal: env.Fatal, Yield: env.Yield, Simulated: env.Simulated,
+		Outgrown: n.outgrown, AcceptDamagedLogs: env.AcceptDamagedLogs,
+	})
+	if err != nil {
+		return nil, err
+	}
+	n.crashes = crashes.Open(crashes.Env{
+		Dir: absolute(cfg.DataDir), SetOutput: env.SetCrashOutput, Disk: watch, Panics: n.panics, Logger: n.log, Registerer: env.Registry,
+	})
+	if err := n.build(); err != nil {
+		return nil, errors.Join(err, n.closeStores())
+	}
+	return n, nil
+}
+
+// build makes the parts, in the order of the diagram in doc.go.
+func (n *Node) build() error {
+	found, err := n.openClock()
+	if err != nil {
+		return err
+	}
+	caller := &lateCaller{}
+	if n.key, err = openKey(n.engine.Meta(), n.env.Entropy); err != nil {
+		return err
+	}
+	if err := n.openCatalog(caller, found); err != nil {
+		return err
+	}
+	server := &server{node: n}
+	if err := n.openTransport(server); err != nil {
+		return err
+	}
+	caller.Transport = n.transport
+	n.peers = roster.New(roster.Env{
+		Catalog: n.catalog, Transport: n.transport, Internode: n.cfg.addresses().Internode, Seeds: n.seeds(), Logger: n.log,
+		Unmet: func(id ring.NodeID) bool { return n.admission.Unmet(id) }, // which is built later
+	})
+	n.outlier = n.newOutlier()
+	n.replica, err = replica.New(n.cfg.replica(), replica.Env{
+		Engine: n.engine, Self: n.catalog.Self(), View: n.catalog.View, CatchUp: n.catalog.CatchUp,
+		Clock: n.clock, Stalled: n.ceiling.Stalled, StalledWrites: n.stalledReplica, CPUQuota: n.env.CPUQuota,
+		Horizon: n.Horizon, Panics: n.panics, Logger: n.log, Registerer: n.env.Registry,
+	})
+	if err != nil {
+		return err
+	}
+	server.Replica = n.replica
+	if err := errors.Join(n.openAdmission(), n.openHealing(), n.openRebalance()); err != nil {
+		return err
+	}
+	server.custody = n.custody
+	if err := n.openCoordinator(); err != nil {
+		return err
+	}
+	if n.rejects, err = rejects.NewRecorder(n.log, n.env.Registry); err != nil {
+		return fmt.Errorf("node: register metrics: %w", err)
+	}
+	n.topology = topology.New(topology.Env{Catalog: n.catalog, Driver: n.rebalance, Alive: n.peers.AliveOrSelf, Now: n.wall.Now})
+	n.credentials = n.newIssuer()
+	n.backups = n.newBackupSource()
+	n.late = replica.NewLateResolver(n.replica, replica.LatePeers{Alive: n.peers.Alive, Ask: n.transport.ControlTo, AppendAgain: n.coordinator.AppendAgain})
+	n.reopener = n.newReopener()
+	n.consumers = n.newConsumerGroups()
+	if n.erasures, err = newFinisher(n); err != nil {
+		return err
+	}
+	n.expirer = n.newExpirer()
+	n.sizeLimiter = n.newSizeLimiter()
+	n.undo = n.newUndo()
+	n.reporter = n.newReporter()
+	n.watch()
+	if n.doors, err = n.openFrontDoors(); err != nil {
+		return err
+	}
+	n.cql, err = n.openCQL(n.doors.keeper)
+	return err
+}
+
+func (n *Node) openCoordinator() (err error) {
+	n.metrics.tables = n.newTableMetrics()
+	n.metrics.traffic = traffic.NewMeter(n.env.Registry)
+	n.staleness = staleness.NewRecorder(n.catalog.Self())
+	if err := n.env.Registry.Register(n.staleness); err != nil {
+		return fmt.Errorf("node: register metrics: %w", err)
+	}
+	env := coordinator.Env{
+		Self: n.catalog.Self(), View: n.catalog.View, Peers: n.transport, Liveness: n.peers, Clock: n.clock,
+		CatchUp: n.catalog.CatchUp, Unfit: n.unfit, Stalled: n.stalled, StalledReads: n.stalledReads, Rand: n.env.random(2),
+		Logger: n.log, Registerer: n.metrics.traffic, TableMetrics: n.metrics.tables, Samples: n.staleness, Panics: n.panics,
+		Increment:    n.registerIncrement(),
+		Query:        transport.Register(n.transport, queryMethod, n.replica.Query),
+		IndexEntries: n.replica.IndexEntries,
+	}
+	env.Vote, env.MaxSkew = transport.Register(n.transport, voteMethod, n.replica.Vote), n.cfg.Clock.MaxSkew
+	if n.hints != nil {
+		env.Hints = n.hints
+	}
+	n.coordinator, err = coordinator.New(n.cfg.coordinator(), env)
+	return err
+}
+
+func (n *Node) openCatalog(caller catalog.Caller, ceiling hlc.Timestamp) error {
+	id := n.engine.Identity()
+	var err error
+	n.catalog, err = catalog.Open(n.cfg.catalog(), catalog.Env{
+		Meta: n.engine.Meta(), Caller: caller, Store: id.Store, Boot: id.Boot, Ceiling: ceiling,
+		Key:     ring.Key(n.key.Public().(ed25519.PublicKey)),
+		Entropy: n.env.Entropy, Rand: n.env.random(1), OnAdopt: n.adopt, OnGone: n.onGone, OnJoin: n.auditJoin, Now: n.wall.Now,
+		Passed: func(t hlc.Timestamp) bool { return !t.Time().After(n.wall.Now().Add(n.cfg.Clock.MaxSkew)) },
+		Token:  n.cfg.joinToken(n.env.FS).Read, Space: n.space.Check, Stalled: n.ceiling.Stalled, StalledAdoption: n.stalledReplica,
+		Logger: n.log, Registerer: n.env.Registry, Panics: n.panics, MaxFeatureLevel: n.env.MaxFeatureLevel,
+		Alive: func(id ring.NodeID) bool { return n.peers.Reachable(id) }, // which is built later
+	})
+	if err != nil {
+		return err
+	}
+	if n.catalog.View() == nil && !n.catalog.Rejoining() && !n.cfg.Bootstrap && len(n.cfg.Join) == 0 {
+		return fmt.Errorf("node: %s belongs to no cluster yet: start with --bootstrap to create one, or with --join HOST to join one", n.cfg.DataDir)
+	}
+	return nil
+}
+
+func (n *Node) openTransport(handler transport.Handler) error {
+	listener, err := n.listen(n.cfg.Listen.InternodePort, "listen.internode_port")
+	if err != nil {
+		return err
+	}
+	handshake, err := n.handshake()
+	if err != nil {
+		return err
+	}
+	cfg := n.cfg.transport()
+	if n.env.DataConnections != 0 {
+		cfg.DataConnections = n.env.DataConnections
+	}
+	n.transport, err = transport.New(cfg, transport.Env{
+		Self: n.catalog.Self(), Listener: listener, Dial: n.env.Network.Dial, Handshake: handshake, Handler: handler,
+		Member: n.catalog.MemberOf, Admit: n.admit, Transient: transientRefusal, Screen: n.screen, Hello: n.hello, Clock: n.clock, Machine: n.env.Physical,
+		Wall: n.wall.Now, CatalogVersion: n.catalog.Version, OnPeerVersion: n.catalog.Learn, Compresses: n.compresses,
+		Synced: syncedPosition(n.catalog, n.engine.LogPosition()),
+		Rand:   n.env.random(3), Logger: n.log, Registerer: n.env.Registry, Panics: n.panics,
+	})
+	return err
+}
+
+func (n *Node) handshake() (transport.Handshake, error) {
+	if n.env.Handshake != nil {
+		return n.env.Handshake(n.key)
+	}
+	return transport.NewTLS(n.key)
+}
+
+// server is this node as other nodes see it: a transport.Handler.
+type server struct {
+	*replica.Replica                 // set before anything is served
+	custody          *custody.Holder // the same
+	node             *Node
+}
+
+// Apply stores a group here, or holds it: for another replica that is not alive, or as a logged batch.
+func (s *server) Apply(from ring.NodeID, g wire.Group, deadline time.Time, sink wire.Sink, tag uint32) {
+	switch g.Action() {
+	case wire.StoreRows, wire.AwaitCatalog:
+		s.Replica.Apply(from, g, deadline, sink, tag)
+	case wire.HoldHint, wire.LogBatch, wire.ForgetBatch:
+		awaitCatalog := wire.Group{Version: g.Version}
+		s.Replica.Apply(from, awaitCatalog, deadline, s.custody.Pending(g, deadline, sink), tag)
+	}
+}
+
+// Control answers rare calls: anti-entropy's and the catalog's.
+func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
+	if kind == copyguard.CallInquire {
+		return s.node.admission.Handle(ctx, from, kind, body)
+	}
+	if err := s.node.screenCaller(from); err != nil {
+		return nil, err
+	}
+	switch {
+	case kind == copyguard.CallStep:
+		return s.node.admission.Handle(ctx, from, kind, body)
+	case isAntiEntropy(kind):
+		return s.node.compare(ctx, from, kind, body)
+	case kind == rebalance.Call:
+		return s.node.move(from)
+	case kind == survey.Call:
+		return s.forMember(from, func() ([]byte, error) { return s.node.survey.Answer(ctx, body) })
+	case kind == erasures.Call:
+		return s.forMember(from, func() ([]byte, error) { return s.node.erasures.Respond(ctx, body) })
+	case kind == replica.LateCall:
+		return s.forMember(from, func() ([]byte, error) { return s.node.late.Respond(ctx, body) })
+	case kind == reopen.Call:
+		return s.forMember(from, func() ([]byte, error) { return s.node.reopener.Respond(ctx, body) })
+	case kind == sizelimit.Call:
+		return s.forMember(from, func() ([]byte, error) { return s.node.sizeLimiter.Respond(ctx, body) })
+	case kind == report.CallDoctor, kind == report.CallStaleness, kind == report.CallTraffic, kind == report.CallQueries, kind == report.CallRejections:
+		return s.forMember(from, func() ([]byte, error) { return s.node.reporter.Respond(kind, body) })
+	case kind == fitness.CallClock:
+		return s.forMember(from, func() ([]byte, error) { return s.node.fitness.Respond(ctx, body) })
+	case kind == fitness.CallSyncTime:
+		return s.forMember(from, s.node.outlier.Respond)
+	case kind == cqlports.CallAccepts || kind == cqlports.CallCloses:
+		s.node.cql.ports.Hear(from, kind == cqlports.CallCloses)
+		return nil, nil
+	case kind == wire.ChangesKind:
+		return s.node.changes(ctx, from, body)
+	}
+	return s.node.catalog.Handle(ctx, from, kind, body)
+}
+
+// forMember responds to a call only if both this node and the caller are members.
+func (s *server) forMember(from wire.Hello, respond func() ([]byte, error)) ([]byte, error) {
+	v := s.node.View()
+	if v == nil {
+		return nil, wire.Refuse("refused", "this node is not a member yet")
+	}
+	if err := onlyMembers(v, from); err != nil {
+		return nil, err
+	}
+	return respond()
+}
+
+// Stranger answers calls of nodes that are no members: they may join.
+func (s *server) Stranger(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
+	if kind == copyguard.CallInquire {
+		return s.node.admission.Handle(ctx, from, kind, body) // one that is joining again knows no members yet
+	}
+	if err := s.node.screen(from); err != nil {
+		return nil, err
+	}
+	if kind == catalog.CallJoin && s.node.antientropy == nil {
+		return nil, wire.Refuse("refused", "%v", errNoJoin)
+	}
+	return s.node.catalog.Stranger(ctx, from, kind, body)
+}
+
+// lateCaller breaks the circle between catalog, which calls through transport,
+// and transport, which needs to know who the catalog says this node is.
+type lateCaller struct{ *transport.Transport }
+
+// Where is the address at which a member is to be reached.
+func (c *lateCaller) Where(m ring.Member) string {
+	return c.Transport.Where(transport.Peer{ID: m.ID, Address: m.Internode})
+}
+
+// adoptDeadline bounds how long the committers may take to switch to a version.
+const adoptDeadline = 30 * time.Second
+
+// adopt makes the node serve by a new catalog version.
+func (n *Node) adopt(v *schema.View) error {
+	ctx, cancel := context.WithTimeout(context.Background(), adoptDeadline)
+	defer cancel()
+	if err := n.replica.Adopt(ctx, v); err != nil {
+		return err
+	}
+	n.peers.Set(v)
+	if n.antientropy != nil {
+		n.antientropy.Wake()
+	}
+	for _, job := range []chan struct{}{n.adopted, n.wakeLate, n.republish} {
+		conc.Signal(job)
+	}
+	return nil
+}
+
+// Coordinator is the node's coordinator, for callers in the same process.
+func (n *Node) Coordinator() *coordinator.Coordinator { return n.coordinator }
+
+// Replica is this node as a replica, for callers in the same process.
+func (n *Node) Replica() *replica.Replica { return n.replica }
+
+// View is the catalog version that the node serves by; nil before it is a member.
+func (n *Node) View() *schema.View { return n.catalog.View() }
+
+// Self is the node's id.
+func (n *Node) Self() ring.NodeID { return n.catalog.Self() }
+
+// Registry holds the node's metrics.
+func (n *Node) Registry() *prometheus.Registry { return n.env.Registry }
+
+// closeStores closes what Open acquired and no part owns.
+func (n *Node) closeStores() error {
+	var errs []error
+	if n.replica != nil {
+		n.replica.Close()
+	}
+	for _, l := range n.listeners {
+		if err := l.Close(); err != nil && !errors.Is(err, net.ErrClosed) { // its server may have closed it
+			errs = append(errs, err)
+		}
+	}
+	return errors.Join(append(errs, n.engine.Close())...)
+}
+
+// listen opens a listener that closeStores will close.
+func (n *Node) listen(port int, key string) (net.Listener, error) {
+	l, err := n.env.Network.Listen(n.cfg.listenAddress(port))
+	if err != nil {
+		return nil, fmt.Errorf("node: %s: %w", key, err)
+	}
+	n.listeners = append(n.listeners, l)
+	return l, nil
+}

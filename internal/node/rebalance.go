@@ -1,0 +1,81 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/cluster/rebalance"
+	"github.com/dunlindb/dunlin/internal/node/topology"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+)
+
+// rebalanceEvery is how often it is looked whether a change of the layout can go on.
+const rebalanceEvery = time.Second
+
+// openRebalance builds what carries changes of the layout out. Without anti-entropy
+// nothing can be moved.
+func (n *Node) openRebalance() (err error) {
+	if n.antientropy == nil {
+		return nil
+	}
+	n.rebalance, err = rebalance.New(n.cfg.rebalance(), rebalance.Env{
+		Self: n.catalog.Self(), Replica: n.replica, Engine: n.engine, Stored: n.rowBytes, Catalog: n.catalog, Ask: n.transport.ControlTo, Alive: n.peers.Alive,
+		Verified: n.antientropy.VerifiedBy, Moved: n.antientropy.Moved, Held: n.custody.Owed, Abstains: n.replica.Abstains,
+		Logger: n.log, Registerer: n.env.Registry,
+	})
+	return err
+}
+
+// moving reports whether a change of the layout is on its way.
+func (n *Node) moving() bool {
+	v := n.View()
+	return v != nil && v.Ring.Change() != nil
+}
+
+// keepPace tells the coordinator whether data moves, or a backup reads.
+func (n *Node) keepPace(context.Context) (idle bool, err error) {
+	n.coordinator.KeepPace(n.backups.Active() || n.moving())
+	return true, nil
+}
+
+// pace is which part of its ordinary speed urgent work may have.
+func (n *Node) pace() float64 {
+	if !n.moving() {
+		return 1
+	}
+	return n.coordinator.Pace()
+}
+
+// move answers a member's call about the change on its way.
+func (n *Node) move(from wire.Hello) ([]byte, error) {
+	v := n.View()
+	if v == nil || n.rebalance == nil {
+		return nil, wire.Refuse("off", "%v", topology.ErrStill)
+	}
+	if err := onlyMembers(v, from); err != nil {
+		return nil, err
+	}
+	return n.rebalance.Handle()
+}
+
+// onGone hears that this node is no member any more: Run ends with why.
+func (n *Node) onGone(why error) {
+	select {
+	case n.gone <- why:
+	default:
+	}
+}
+
+// awaitGone ends the node when it is no member any more.
+func (n *Node) awaitGone(ctx context.Context) error {
+	select {
+	case why := <-n.gone:
+		return why
+	case <-ctx.Done():
+		return nil
+	}
+}
+
+// errNoJoin refuses to join, and those that ask to: a new node gets its data by anti-entropy.
+var errNoJoin = errors.New("node: cannot join while anti-entropy is turned off: set antientropy.enabled to true, on the members too")

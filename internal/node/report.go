@@ -1,0 +1,71 @@
+package node
+
+import (
+	"context"
+	"crypto/tls"
+	"path/filepath"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
+	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
+	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
+	"github.com/dunlindb/dunlin/internal/node/report"
+)
+
+// newReporter builds what describes this node and its cluster to operators.
+func (n *Node) newReporter() *report.Reporter {
+	env := report.Env{
+		Self: n.Self(), Version: n.cfg.Version, DataDir: absolute(n.cfg.DataDir), Started: n.started,
+		Physical: n.env.Physical, Now: n.wall.Now, View: n.View, Document: n.catalog.Document, Panics: n.panics,
+		Call: n.transport.ControlTo, Peers: n.transport.Status, Gossip: n.peers.Gossiped,
+		Reachable: n.peers.Reachable, Alive: n.peers.AliveOrSelf, Progress: n.Progress,
+		Unready: n.Unready, Stalled: n.ceiling.Stalled, Insecurity: n.insecurity, Clock: n.fitness.Report, Certificate: n.certificateReport, LastCrash: n.crashes.Last,
+		Disk: reportedDisk{n.engine, n.figures.volume}, DiskSpeed: n.diskWatch.State,
+		Stored: n.rowBytes, Quarantined: n.quarantined, Abstains: n.replica.Abstains, Retention: n.retentionReport,
+		Samples: n.staleness, Traffic: n.metrics.traffic, Groups: n.consumers.Groups, Moved: n.catalog.Moved, Cursor: n.engine.Cursor,
+		Rejects:    n.rejects,
+		LostWrites: n.admission.LostWrites,
+		Labels:     diskwatch.NewFigure[doctor.Label](n.diskWatch, n.panics),
+		Settings:   n.cfg.sharedSettings(), EventsWindow: n.cfg.EventsWindow,
+	}
+	if n.hints != nil {
+		env.Hints = n.hints.Status
+	}
+	if n.antientropy != nil {
+		env.AntiEntropy = n.antientropy.Status
+		env.Move = n.rebalance.State
+	}
+	return report.New(env)
+}
+
+// Examine asks all members for their reports, at once. Members that are known to be unreachable
+// are not waited for.
+func (n *Node) Examine(ctx context.Context) (*doctor.Snapshot, error) { return n.reporter.Examine(ctx) }
+
+// Staleness asks all members at once about a table ("keyspace.table") and the samples of a window.
+// The error may be a *schema.NotFoundError.
+func (n *Node) Staleness(ctx context.Context, table string, window time.Duration) (*staleness.Cluster, error) {
+	return n.reporter.Staleness(ctx, table, window)
+}
+
+func (n *Node) certificateReport() *doctor.Certificate {
+	if n.cfg.TLS.CertFile == "" {
+		return nil
+	}
+	c, _, err := n.figures.certificate.Get(func() (*tls.Certificate, error) {
+		defer n.diskWatch.Begin(&diskwatch.Operation{Kind: "read", Path: n.cfg.TLS.CertFile}).End()
+		return n.doors.keeper.Certificate()
+	})
+	if err != nil || c == nil {
+		return nil // the node would not have started, and keeps the last good files
+	}
+	return &doctor.Certificate{File: absolute(n.cfg.TLS.CertFile), Left: c.Leaf.NotAfter.Sub(n.wall.Now())}
+}
+
+// absolute makes a path usable in a command that runs in another directory.
+func absolute(path string) string {
+	if whole, err := filepath.Abs(path); err == nil {
+		return whole
+	}
+	return path
+}

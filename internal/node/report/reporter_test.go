@@ -1,0 +1,85 @@
+package report
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/cluster/document"
+	"github.com/dunlindb/dunlin/internal/cluster/membership"
+	"github.com/dunlindb/dunlin/internal/cluster/rebalance"
+	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
+	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/transport"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/test/kit"
+	"github.com/dunlindb/dunlin/ring"
+)
+
+// TestMembersWithoutAReport has one member for each way to give no report. This node lacks the
+// parts that describe it, so that asking itself panics.
+func TestMembersWithoutAReport(t *testing.T) {
+	const self, old, hanging, down, refusing = 1, 2, 3, 4, 5
+	v := kit.Cluster(t, kit.Members(5), 3).View()
+	table := v.Tables()[0].FullName()
+	env := Env{
+		Moved: func() *document.Moved { return nil },
+		Self:  kit.Node(self), Physical: time.Now, Now: time.Now, Panics: kit.Guard(t, panics.Admin, 3),
+		View:      func() *schema.View { return v },
+		Document:  func() *document.Document { return &document.Document{} },
+		Peers:     func() []transport.PeerStatus { return nil },
+		Gossip:    func(ring.NodeID) membership.Status { return membership.Status{} },
+		Reachable: func(id ring.NodeID) bool { return id != kit.Node(down) },
+		Call: func(ctx context.Context, to ring.NodeID, kind string, _ []byte) ([]byte, error) {
+			switch {
+			case to == kit.Node(old) && kind == rebalance.Call:
+				return json.Marshal(rebalance.State{Stored: 7})
+			case to == kit.Node(old):
+				return nil, wire.Refuse("invalid", "unknown request type")
+			case to == kit.Node(refusing):
+				return nil, wire.Refuse("refused", "no")
+			}
+			<-ctx.Done()
+			return nil, ctx.Err()
+		},
+	}
+	panicked := panics.ErrRecovered.Error()
+	synctest.Test(t, func(t *testing.T) {
+		r := New(env)
+		s, err := r.Examine(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for number, want := range map[int]doctor.Member{
+			self:     {Err: panicked},
+			old:      {Stored: 7},
+			hanging:  {Err: "no response within 3s"},
+			down:     {Err: "it is not connected"},
+			refusing: {Err: "refused: no"},
+		} {
+			want.Member = kit.Member(number)
+			if got := s.Members[number-1]; got != want {
+				t.Errorf("the diagnosis has %+v, want %+v", got, want)
+			}
+		}
+
+		want := []staleness.Member{
+			{Err: panicked},
+			{Up: true, Err: "its release does not measure staleness: upgrade it"},
+			{Err: "no response within 3s"},
+			{Err: "it is not reachable"},
+			{Up: true, Err: "refused: no"},
+		}
+		if c, err := r.Staleness(t.Context(), table, time.Minute); err != nil || !slices.Equal(c.Members, want) {
+			t.Errorf("staleness: %+v, %v", c, err)
+		}
+		if c, err := r.Traffic(t.Context()); err != nil || len(c.Silent) != 5 || len(c.Members) != 0 {
+			t.Errorf("traffic: %+v, %v", c, err)
+		}
+	})
+}

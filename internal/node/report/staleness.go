@@ -1,0 +1,111 @@
+package report
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/hinted"
+	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/members"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/ring"
+)
+
+type stalenessRequest struct {
+	Keyspace string        `json:"keyspace"`
+	Table    string        `json:"table"`
+	Window   time.Duration `json:"window"`
+}
+
+// Staleness asks all members at once about a table ("keyspace.table") and the samples of a window.
+// The error may be a *schema.NotFoundError.
+func (r *Reporter) Staleness(ctx context.Context, table string, window time.Duration) (*staleness.Cluster, error) {
+	v := r.env.View()
+	if v == nil {
+		return nil, errNoMember
+	}
+	keyspace, name, _ := strings.Cut(table, ".")
+	t := v.TableNamed(keyspace, name)
+	if t == nil {
+		return nil, &schema.NotFoundError{Table: table}
+	}
+	body, _ := json.Marshal(stalenessRequest{Keyspace: keyspace, Table: name, Window: window}) // strings and a number
+	began := time.Now()
+	replies := ask[staleness.MemberReport](ctx, r, v, reportTimeout, CallStaleness, body)
+	c := &staleness.Cluster{View: v, Table: t, Window: window, Elapsed: time.Since(began)}
+	for _, reply := range replies {
+		c.Members = append(c.Members, stalenessMember(reply.Get()))
+	}
+	return c, nil
+}
+
+// stalenessMember counts a member as up if it has sent any response, even a refusal.
+func stalenessMember(report staleness.MemberReport, err error) staleness.Member {
+	switch {
+	case err == nil:
+		return staleness.Member{Up: true, Report: &report}
+	case errors.Is(err, members.ErrTooOld):
+		return staleness.Member{Up: true, Err: "its release does not measure staleness: upgrade it"}
+	}
+	return staleness.Member{Up: wire.RefusalKind(err) != "" || errors.Is(err, members.ErrUnreadable), Err: err.Error()}
+}
+
+// localStaleness serves CallStaleness. It reads no rows, and calls no peer.
+func (r *Reporter) localStaleness(body []byte) (*staleness.MemberReport, error) {
+	var request stalenessRequest
+	if err := json.Unmarshal(body, &request); err != nil {
+		return nil, wire.Refuse("refused", "the request cannot be read: %v", err)
+	}
+	unknown := wire.Refuse("refused", "it does not know the table yet")
+	v := r.env.View()
+	t := v.TableNamed(request.Keyspace, request.Table)
+	if t == nil {
+		return nil, unknown
+	}
+	out := r.env.Samples.Report(v.Ring.PlacementName(t.Placement), request.Window)
+	out.DamagedRanges = len(r.env.Quarantined())
+	r.addHintAges(out)
+	if r.env.AntiEntropy == nil {
+		out.AntiEntropyOff = true
+		return out, nil
+	}
+	for _, status := range r.env.AntiEntropy().Tables {
+		if status.Keyspace == request.Keyspace && status.Table == request.Table {
+			out.OldestUnverified = status.OldestUnverified
+			out.NeverVerified = status.Never
+			return out, nil
+		}
+	}
+	return nil, unknown
+}
+
+func (r *Reporter) addHintAges(out *staleness.MemberReport) {
+	out.SinceCountedReplay = time.Since(r.env.Started)
+	if r.env.Hints == nil {
+		return
+	}
+	add := func(target ring.NodeID, q hinted.QueueStatus, counted bool) {
+		if q.Hints == 0 {
+			return
+		}
+		h := staleness.Hints{Target: target, Count: q.Hints, Counted: counted}
+		if !q.Oldest.IsZero() {
+			h.Age = max(0, r.env.Now().Sub(q.Oldest))
+		}
+		out.Hints = append(out.Hints, h)
+	}
+	for _, t := range r.env.Hints() {
+		add(t.Target, t.Plain, false)
+		add(t.Target, t.Counted, true)
+		switch {
+		case t.Counted.Replaying:
+			out.SinceCountedReplay = 0
+		case !t.Counted.LastReplay.IsZero():
+			out.SinceCountedReplay = min(out.SinceCountedReplay, time.Since(t.Counted.LastReplay))
+		}
+	}
+}

@@ -1,0 +1,155 @@
+package transport
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/peer/transport/slot"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+)
+
+// Config bounds the transport. The zero value is not valid: use DefaultConfig.
+type Config struct {
+	// Slots is the number of unanswered requests per peer; at most 65,536.
+	Slots int
+	// QueueBytes bounds the encoded bytes of unanswered requests per peer.
+	QueueBytes int
+	// DataConnections is the most connections for writes and reads that this node opens to one
+	// peer, up to 8; 0 means 1. Each after the first adds Slots, and together they add less than
+	// half of QueueBytes.
+	DataConnections int
+	// FrameBytes is the size at which a frame is closed; a larger request goes
+	// alone.
+	FrameBytes int
+	// RequestBytes and AnswerBytes bound one encoded request and answer; a
+	// request over the smaller of the two ends' bounds is refused before it is
+	// queued.
+	RequestBytes, AnswerBytes int
+	// ControlBytes bounds the body of a control call and of its answer.
+	ControlBytes int
+	// ControlCalls bounds the control calls served at once.
+	ControlCalls int
+	// Readers bounds the reads and listings executed at once for peers, ReadQueue
+	// those that wait for a reader. As many reads and scans are executed for this node itself.
+	Readers, ReadQueue int
+	// LargeBytes bounds the frames over 64 KiB that peers' requests hold in memory, and as
+	// much again their answers.
+	LargeBytes int
+	// Arriving bounds the connections that have not shown a member's key and said hello,
+	// Strangers those that have shown another key. At either limit the oldest connection is
+	// closed, so Strangers has to be well above the joiners that the catalog lets wait.
+	Arriving, Strangers int
+	// StrangerBytes bounds what a stranger says after its hello.
+	StrangerBytes int
+
+	// DialTimeout bounds an attempt to connect, hello included; GreetTimeout
+	// bounds how long who has connected may take for the same, and a stranger for its call.
+	DialTimeout, GreetTimeout time.Duration
+	// OnceTimeout bounds the work at a call of who is no peer, such as one that joins.
+	OnceTimeout time.Duration
+	// BackoffMin and BackoffMax bound the pause between attempts to connect.
+	BackoffMin, BackoffMax time.Duration
+	// CallTimeout is the deadline of Read, List and Control whose context has none.
+	CallTimeout time.Duration
+	// DrainTimeout bounds the wait for open requests when Run's context ends.
+	DrainTimeout time.Duration
+}
+
+// DefaultConfig returns the defaults.
+func DefaultConfig() Config {
+	return Config{
+		Slots:         8192,
+		QueueBytes:    4 << 20,
+		FrameBytes:    64 << 10,
+		RequestBytes:  2 << 20,
+		AnswerBytes:   36 << 20, // a page, and at its end a row of 32 MiB
+		ControlBytes:  8 << 20,
+		ControlCalls:  64,
+		Readers:       32,
+		ReadQueue:     1024,
+		LargeBytes:    40 << 20,
+		Arriving:      128,
+		Strangers:     128,
+		StrangerBytes: 16 << 10,
+		DialTimeout:   5 * time.Second,
+		GreetTimeout:  5 * time.Second,
+		OnceTimeout:   30 * time.Second,
+		BackoffMin:    50 * time.Millisecond,
+		BackoffMax:    time.Second,
+		CallTimeout:   10 * time.Second,
+		DrainTimeout:  2 * time.Second,
+	}
+}
+
+// Validate reports the first value out of its range.
+func (c Config) Validate() error {
+	counts := []struct {
+		name          string
+		value, lo, hi int
+	}{
+		{"Slots", c.Slots, 1, 1 << slot.IndexBits},
+		{"DataConnections", c.DataConnections, 0, lanesMax},
+		{"FrameBytes", c.FrameBytes, 1 << 10, 1 << 20},
+		{"RequestBytes", c.RequestBytes, 1 << 10, 64 << 20},
+		{"AnswerBytes", c.AnswerBytes, 1 << 10, 64 << 20},
+		{"QueueBytes", c.QueueBytes, c.RequestBytes, 1 << 30},
+		{"ControlBytes", c.ControlBytes, 1 << 10, 64 << 20},
+		{"ControlCalls", c.ControlCalls, 1, 1 << slot.IndexBits},
+		{"Readers", c.Readers, 1, 1 << 16},
+		{"ReadQueue", c.ReadQueue, 0, 1 << 20},
+		{"LargeBytes", c.LargeBytes, c.largestFrame(), 1 << 40},
+		{"Arriving", c.Arriving, 1, 1 << 16},
+		{"Strangers", c.Strangers, 1, 1 << 16},
+		{"StrangerBytes", c.StrangerBytes, 1 << 10, largeFrame - wire.LengthSize},
+	}
+	for _, n := range counts {
+		if n.value < n.lo || n.value > n.hi {
+			return fmt.Errorf("transport: %s is %d, must be %d to %d", n.name, n.value, n.lo, n.hi)
+		}
+	}
+	durations := []struct {
+		name  string
+		value time.Duration
+	}{
+		{"DialTimeout", c.DialTimeout}, {"GreetTimeout", c.GreetTimeout}, {"OnceTimeout", c.OnceTimeout},
+		{"BackoffMin", c.BackoffMin}, {"CallTimeout", c.CallTimeout}, {"DrainTimeout", c.DrainTimeout},
+	}
+	for _, d := range durations {
+		if d.value <= 0 || d.value > maxBudget {
+			return fmt.Errorf("transport: %s is %v, must be above 0 and at most %v", d.name, d.value, maxBudget)
+		}
+	}
+	if c.BackoffMax < c.BackoffMin {
+		return fmt.Errorf("transport: BackoffMax is %v, below BackoffMin %v", c.BackoffMax, c.BackoffMin)
+	}
+	return nil
+}
+
+// limits are what this node's hello says on a connection for some purpose.
+func (c Config) limits(purpose wire.Purpose) wire.Limits {
+	if carriesData(purpose) {
+		return wire.Limits{Slots: uint32(c.Slots), RequestBytes: uint32(c.RequestBytes), AnswerBytes: uint32(c.AnswerBytes)}
+	}
+	most := uint32(c.ControlBytes + 2*wire.ControlKindMax)
+	return wire.Limits{Slots: uint32(c.ControlCalls), RequestBytes: most, AnswerBytes: most}
+}
+
+// queueBytes bounds the unanswered requests of a line.
+func (c Config) queueBytes(purpose wire.Purpose) int {
+	switch {
+	case purpose == wire.Requests:
+		return c.QueueBytes
+	case isLane(purpose):
+		return c.QueueBytes / 2 / c.DataConnections
+	}
+	return 2 * (c.ControlBytes + 2*wire.ControlKindMax)
+}
+
+// frameSlack is what a frame may exceed its largest item by: header, and acks
+// packed behind it.
+const frameSlack = 512 << 10
+
+// largestFrame bounds any frame that this node reads.
+func (c Config) largestFrame() int {
+	return max(c.RequestBytes, c.AnswerBytes, c.ControlBytes+2*wire.ControlKindMax) + frameSlack + wire.LengthSize
+}

@@ -1,0 +1,157 @@
+package replica
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/ring/token"
+	"github.com/dunlindb/dunlin/storage"
+)
+
+// Adopt makes the replica serve by a newer view: each committer switches between
+// two batches, then windows that fell below a retention floor are removed, and the
+// rows of dropped tables. It returns when every committer has switched and they are
+// gone. An older view changes nothing. After an error it may be called again, or with
+// a newer view.
+func (r *Replica) Adopt(ctx context.Context, v *schema.View) error {
+	select {
+	case r.adopting <- struct{}{}:
+		defer func() { <-r.adopting }()
+	case <-ctx.Done():
+		return fmt.Errorf("replica: adopt catalog version %s: %w", v.Version, ctx.Err())
+	}
+	if v.Newer(r.adopted.Load()) {
+		if err := r.raiseFormat(v); err != nil {
+			return fmt.Errorf("replica: adopt catalog version %s: %w", v.Version, err)
+		}
+		if err := r.takeOver(ctx, v); err != nil {
+			return fmt.Errorf("replica: adopt catalog version %s: %w", v.Version, err)
+		}
+		if err := r.switchTo(ctx, v); err != nil {
+			return fmt.Errorf("replica: adopt catalog version %s: %w", v.Version, err)
+		}
+	}
+	// Also for a view that was adopted before: its windows may not be gone yet.
+	if err := r.removeWindows(ctx, r.adopted.Load()); err != nil {
+		return fmt.Errorf("replica: remove windows past the retention cutoff: %w", err)
+	}
+	if err := r.removeTables(ctx, r.adopted.Load()); err != nil {
+		return fmt.Errorf("replica: remove dropped tables: %w", err)
+	}
+	return nil
+}
+
+// raiseFormat lets the store write the newest directory format that a view's feature level allows.
+func (r *Replica) raiseFormat(v *schema.View) error {
+	switch level := v.Features; {
+	case level >= schema.FeatureLoggedRows:
+		if err := r.engine.KeepSynopses(eventTables(v)); err != nil {
+			return err
+		}
+		return r.engine.LogRows()
+	case level >= schema.FeatureSynopses:
+		return r.engine.KeepSynopses(eventTables(v))
+	case level >= schema.FeatureExtendedRuns:
+		return r.engine.ExtendRuns()
+	case level >= schema.FeatureSustainedIngest:
+		return r.engine.StartSealing()
+	}
+	return nil
+}
+
+// eventTables returns the ids of the tables that are dunlin.events, or may take its place. A table's
+// identity cannot tell: a copy that was restored under another name gets the identity only then.
+func eventTables(v *schema.View) (ids []uint32) {
+	for _, t := range v.Tables() {
+		typ, data := t.Column(schema.EventsType), t.Column(schema.EventsData)
+		if t.AppendOnly && t.Window > 0 && typ != nil && typ.Name == "type" && data != nil && data.Name == "data" {
+			ids = append(ids, t.ID)
+		}
+	}
+	return ids
+}
+
+// switchTo lets every committer serve by v.
+func (r *Replica) switchTo(ctx context.Context, v *schema.View) error {
+	floors := false
+	for _, t := range v.Tables() {
+		floors = floors || t.Floor > 0
+	}
+	for i := range r.committers {
+		c := &r.committers[i]
+		err := r.engine.Rewrite(ctx, i, func(b *storage.Batch) error {
+			c.tallies.adopt(b, c.view, v)
+			c.tallies.noteEmpty(c.marks)
+			c.indexes.Adopt(r.engine, b, v)
+			c.marks.tellsGarbage = v.Features >= schema.FeatureSustainedIngest
+			c.view, c.floors = v, floors
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	r.adopted.Store(v)
+	r.indexes.Wake()
+	r.metrics.version.Set(float64(v.Version.Number))
+	return nil
+}
+
+// removeWindows excises what lies below the floors. Every committer refuses such
+// rows by now, so one committer may do it for all: none can write below.
+func (r *Replica) removeWindows(ctx context.Context, v *schema.View) error {
+	for _, t := range v.Tables() {
+		if t.Floor < r.removed[t.ID] {
+			r.removed[t.ID] = t.Floor // the reopened windows may get rows, and be retired again
+			var cutoff any = "none"
+			if t.Floor > 0 {
+				cutoff = t.Shape.WindowStart(t.Floor)
+			}
+			r.env.Logger.Info("retention: the cutoff has moved back", "table", t.FullName(), "to", cutoff)
+		}
+		if t.Floor == r.removed[t.ID] {
+			continue
+		}
+		err := r.engine.Between(ctx, 0, func() error {
+			return r.engine.Excise(t.ID, t.Floor)
+		})
+		if err != nil {
+			return fmt.Errorf("table %s: %w", t.FullName(), err)
+		}
+		r.removed[t.ID] = t.Floor
+		r.env.Logger.Info("retention: dropped expired windows", "table", t.FullName(),
+			"before", t.Shape.WindowStart(t.Floor))
+	}
+	return nil
+}
+
+// removeTables removes the rows of dropped tables, and what is known of leaves that are
+// gone. Every committer refuses such rows by now. What it knows of a table's leaves goes in
+// one batch with the rows, so a node that ends in between, or was away, finds them still.
+func (r *Replica) removeTables(ctx context.Context, v *schema.View) error {
+	dropped := map[uint32]bool{}
+	for c := range r.committers {
+		var changed []token.RangeID
+		err := r.engine.Rewrite(ctx, c, func(b *storage.Batch) error {
+			m := r.committers[c].marks
+			for _, table := range m.forget(b, v) {
+				dropped[table] = true
+			}
+			changed = m.takeChanged()
+			return nil
+		})
+		r.leaves.settled(changed)
+		if err != nil {
+			return err
+		}
+	}
+	for table := range dropped {
+		if err := r.engine.Reclaim(table); err != nil {
+			return err
+		}
+		r.metrics.droppedTables.Inc()
+		r.env.Logger.Info("removed the rows of a dropped table", "table", table, "catalog_version", v.Version.Number)
+	}
+	return nil
+}

@@ -1,0 +1,108 @@
+package replica
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/replica/quarantine"
+	"github.com/dunlindb/dunlin/ring/token"
+	"github.com/dunlindb/dunlin/storage"
+)
+
+// Quarantine takes note of an error that was met in a range. Errors other than of damaged
+// data, and what is known, change nothing. The keys of a secondary index belong to no range, so
+// for damage among them id is ignored.
+func (r *Replica) Quarantine(id token.RangeID, cause error) { r.quarantine.Note(id, cause) }
+
+// InQuarantine reports whether something of a range is missing here, or cannot be read.
+func (r *Replica) InQuarantine(id token.RangeID) bool { return r.quarantine.Has(id) }
+
+// Gaps lists what is missing here, or cannot be read, the nearest to being whole first.
+func (r *Replica) Gaps() []storage.Gap { return slices.Clone(r.quarantine.All()) }
+
+// Before returns the part of a span that can be walked before something is missing; met
+// is false if nothing is. To those who fill a gap, what was dropped is not missing.
+func (r *Replica) Before(s storage.Span, filling bool) (part storage.Span, met bool) {
+	return r.quarantine.Before(s, filling)
+}
+
+// Locate finds how far the damage of a gap goes: of one that was met, or again of a damaged one.
+// If all can be read there now, the gap ends.
+func (r *Replica) Locate(ctx context.Context, g storage.Gap) error {
+	return r.quarantine.Locate(ctx, g)
+}
+
+// Drop removes the unreadable blocks of a gap, and no other rows. If they can be read by now, nothing
+// is removed. The gap's parts take its place, until they are checked and filled.
+func (r *Replica) Drop(ctx context.Context, g storage.Gap) (dropped bool, err error) {
+	return r.quarantine.Drop(ctx, g)
+}
+
+// Advance takes gaps that were checked or filled to their next stage, in one write. An Incomplete
+// one that was checked is Dropped then, and the others end.
+func (r *Replica) Advance(done []storage.Gap) error { return r.quarantine.Advance(done) }
+
+// Filled ends a gap: all of it is there.
+func (r *Replica) Filled(g storage.Gap) error { return r.quarantine.Filled(g) }
+
+// Parts cuts a gap by the leaves that have rows in it. The parts are in the order of their keys.
+func (r *Replica) Parts(ctx context.Context, g storage.Gap) (parts []storage.Gap, err error) {
+	for c := range r.committers {
+		err := r.engine.Between(ctx, c, func() error {
+			for _, s := range r.committers[c].marks.list {
+				parts = s.appendParts(parts, g)
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, fmt.Errorf("replica: look for what is damaged: %w", err)
+		}
+	}
+	slices.SortFunc(parts, func(a, b storage.Gap) int { return bytes.Compare(a.Lower, b.Lower) })
+	return parts, nil
+}
+
+// appendParts appends what a gap has of the set's leaves.
+func (s *leafSet) appendParts(parts []storage.Gap, g storage.Gap) []storage.Gap {
+	var all storage.Span
+	all.Lower, _ = s.leaf(0).Bounds()
+	_, all.Upper = s.leaf(token.Ranges - 1).Bounds()
+	for _, span := range g.Spans() {
+		g.Span = span.Both(all)
+		if g.Empty() {
+			continue
+		}
+		// The span lies in one window or space, so its bounds differ only from their tokens on.
+		first, last := token.RangeID(0), token.RangeID(token.Ranges-1)
+		if l, ok := record.LeafOf(g.Lower); ok {
+			first = l.Range
+		}
+		if l, ok := record.LeafOf(g.Upper); ok && !bytes.Equal(g.Upper, all.Upper) {
+			last = l.Range
+		}
+		for id := first; id <= last; id++ {
+			if !s.known.has(id) {
+				continue
+			}
+			if p := quarantine.PartOf(g, s.leaf(id)); !p.Empty() {
+				parts = append(parts, p)
+			}
+		}
+	}
+	return parts
+}
+
+// hasLeafOf is false for a row of a leaf that has no rows here, such as one of a range that has moved
+// away. The row shows only because its removal was in a damaged block, and no comparison would cover
+// it. All committers stand still.
+func (r *Replica) hasLeafOf(key []byte) bool {
+	l, isRow := record.LeafOf(key)
+	if !isRow {
+		return true
+	}
+	s := r.committers[r.engine.CommitterOf(l.Range)].marks.sets[l.Space][setKey(l)]
+	return s != nil && s.known.has(l.Range)
+}

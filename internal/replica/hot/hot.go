@@ -1,0 +1,145 @@
+// Package hot detects hot partitions, those written most, by sampling rows in limited memory.
+//
+// While few rows come, each is counted. The more there are, the fewer are looked at, and each of
+// these stands for more: so a row costs a subtraction, however many there are. When too many
+// partitions are known the lightest are forgotten.
+package hot
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/model/record"
+)
+
+// Count is about what was written to a partition.
+type Count struct {
+	Table       uint32
+	Partition   []byte
+	Rows, Bytes float64 // a second
+}
+
+const (
+	period = 2 * time.Minute // results are of this one and the last
+	exact  = 4096            // rows of a period that are counted before the first are skipped
+)
+
+// Sampler samples the rows of one goroutine, which calls Row. Top is safe for concurrent use.
+type Sampler struct {
+	most   int
+	exact  int // rows that are looked at before each doubling of stands
+	random *rand.Rand
+	left   int // rows until the next one that is looked at
+
+	mu     sync.Mutex        // guards the rest
+	stands int               // for how many rows one does
+	looked int               // rows, since that was last doubled
+	begun  time.Time         // of this period
+	now    map[string]*Count // by table and partition
+	before map[string]*Count // nil: there was no period before
+	name   []byte            // scratch
+}
+
+// New makes a Sampler that knows the heaviest partitions, so many, of tables with windows.
+func New(most int) *Sampler { return NewOneOf(1, most) }
+
+// NewOneOf is New for one of several samplers that divide the partitions among them. Together they look
+// at about as many rows as a single one would, so their number does not add to the cost of a row.
+func NewOneOf(samplers, most int) *Sampler {
+	const exactMin = 256
+	return &Sampler{
+		most: most, exact: max(exact/samplers, exactMin), random: rand.New(rand.NewPCG(1, 2)),
+		left: 1, stands: 1, begun: time.Now(), now: map[string]*Count{},
+	}
+}
+
+// Row counts a row that is written.
+func (s *Sampler) Row(key []byte, size int) {
+	if space, _ := record.KeySpace(key); space != record.SpaceWindows {
+		return
+	}
+	if s.left--; s.left > 0 {
+		return
+	}
+	k, err := record.ParseKey(key)
+	if s.left = 1; err != nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.turn(time.Now())
+	s.name = append(binary.BigEndian.AppendUint32(s.name[:0], k.Table), k.Partition...)
+	c := s.now[string(s.name)]
+	if c == nil {
+		name := string(s.name)
+		c = &Count{Table: k.Table, Partition: []byte(name[4:])}
+		s.now[name] = c
+	}
+	c.Rows += float64(s.stands)
+	c.Bytes += float64(s.stands * size)
+	if len(s.now) >= 2*s.most {
+		s.forget()
+	}
+	if s.looked++; s.looked >= s.exact {
+		s.looked, s.stands = 0, 2*s.stands
+	}
+	if s.stands > 1 { // at random, so that no order of writes hides any
+		s.left = 1 + s.random.IntN(2*s.stands-1)
+	}
+}
+
+// turn begins a new period when it is time.
+func (s *Sampler) turn(now time.Time) {
+	since := now.Sub(s.begun)
+	if since < period {
+		return
+	}
+	s.before = s.now
+	if since >= 2*period {
+		s.before = map[string]*Count{}
+	}
+	s.now, s.begun, s.looked, s.stands = map[string]*Count{}, now, 0, 1
+}
+
+// forget leaves the heaviest half.
+func (s *Sampler) forget() {
+	all := make([]*Count, 0, len(s.now))
+	for _, c := range s.now {
+		all = append(all, c)
+	}
+	slices.SortFunc(all, func(a, b *Count) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	for _, c := range all[s.most:] {
+		delete(s.now, string(binary.BigEndian.AppendUint32(nil, c.Table))+string(c.Partition))
+	}
+}
+
+// Top lists what is known of a table, in no order.
+func (s *Sampler) Top(table uint32) (all []Count) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	s.turn(now)
+	span := now.Sub(s.begun)
+	if s.before != nil {
+		span += period
+	}
+	seconds := max(span.Seconds(), 1)
+	sum := map[string]Count{}
+	for _, counts := range []map[string]*Count{s.before, s.now} {
+		for name, c := range counts {
+			if c.Table != table {
+				continue
+			}
+			was := sum[name]
+			sum[name] = Count{Table: table, Partition: c.Partition, Rows: was.Rows + c.Rows/seconds, Bytes: was.Bytes + c.Bytes/seconds}
+		}
+	}
+	for _, c := range sum {
+		all = append(all, c)
+	}
+	return all
+}

@@ -1,0 +1,210 @@
+package replica
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/ring/token"
+	"github.com/dunlindb/dunlin/storage"
+)
+
+// fenceKey holds the fence in the meta store, 8 bytes.
+const fenceKey = "replica/fence"
+
+// RaiseFence has groups that were born at or below a timestamp refused from now on,
+// for good: what they carry is here already, or anti-entropy brings it. When it
+// returns, that is on disk, and whatever such groups have stored can be read. A
+// lower fence changes nothing, nor does any while a change of the layout is on its
+// way: no horizon may rise above what nodes that join are told to refuse.
+func (r *Replica) RaiseFence(ctx context.Context, to hlc.Timestamp) error {
+	return r.raiseFence(ctx, to, false)
+}
+
+// raiseFence is RaiseFence, or for a node that joins.
+func (r *Replica) raiseFence(ctx context.Context, to hlc.Timestamp, joining bool) error {
+	select {
+	case r.raising <- struct{}{}:
+		defer func() { <-r.raising }()
+	case <-ctx.Done():
+		return fmt.Errorf("replica: raise the fence: %w", ctx.Err())
+	}
+	v := r.adopted.Load()
+	if frozen := v != nil && v.Ring.Change() != nil && !joining; frozen || to <= r.Fence() {
+		return nil
+	}
+	u := deferrable
+	if joining {
+		u = essential
+	}
+	if err := r.setFence(ctx, u, to); err != nil {
+		return fmt.Errorf("replica: raise the fence: %w", err)
+	}
+	// Once all fences have passed a GC horizon, the other replicas drop their tombstones. From then on
+	// this store must never lose its own.
+	if err := r.engine.Meta().SetAfterRows(fenceKey, binary.BigEndian.AppendUint64(nil, uint64(to))); err != nil {
+		return fmt.Errorf("replica: raise the fence: %w", err)
+	}
+	r.fence.Store(int64(to))
+	r.metrics.fence.Set(float64(to.Seconds()))
+	return nil
+}
+
+// Fence is the timestamp at or below which groups are refused; 0 if none are.
+func (r *Replica) Fence() hlc.Timestamp { return hlc.Timestamp(r.fence.Load()) }
+
+// setFence has committers refuse what was born at or below a timestamp. What they took before
+// is committed when it returns: a session that begins then counts on it.
+func (r *Replica) setFence(ctx context.Context, u urgency, to hlc.Timestamp) error {
+	for i := range r.committers {
+		err := r.stageAs(ctx, u, i, func(*storage.Batch, *marks) { r.committers[i].fence = to })
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Replica) loadFence() error {
+	to, err := StoredFence(r.engine.Meta())
+	if err != nil || to == 0 {
+		return err
+	}
+	r.fence.Store(int64(to))
+	r.metrics.fence.Set(float64(to.Seconds()))
+	// Nothing has been applied yet, so no batch needs a sync. A full disk would refuse one.
+	for i := range r.committers {
+		if err := r.engine.Between(r.ctx, i, func() error { r.committers[i].fence = to; return nil }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// late refuses a part that was born at or below the fence. Other parts of its group
+// may have come before the fence, on their committers.
+func (p *part) late() {
+	a := p.a
+	if a.refuse(wire.Verdict{Code: wire.Fenced, Detail: "the write is older than the write fence"}) {
+		a.r.metrics.lateRows.Add(float64(a.group.Count))
+		a.r.env.Logger.Warn("refused a write that arrived after the write fence; anti-entropy will deliver its rows",
+			"from", a.from, "rows", a.group.Count, "born", a.group.Born.Time())
+	}
+}
+
+// These limit what is read between two batches of a committer. Each purge of sealed rows rewrites a
+// pack of every run, so it takes enough small rows to fill several packs.
+const (
+	purgeAtOnce       = 64
+	purgeSealedAtOnce = 2048
+	purgeBytes        = 1 << 20
+)
+
+// PurgeRows drops what may go of rows of one range, in key order, as they are now:
+// each is read again where nothing else can write it. The error may be
+// storage.ErrCorrupt.
+func (r *Replica) PurgeRows(ctx context.Context, id token.RangeID, keys [][]byte, form record.PurgeForm) (all record.Purged, err error) {
+	if form.Deleted > 0 { // the rows are in a gap, and not known to be deleted
+		r.shardIDs.forget(id)
+	}
+	for len(keys) > 0 {
+		some := keys[:together(keys)]
+		read := len(some)
+		var done record.Purged
+		c := r.engine.CommitterOf(id)
+		err := r.engine.Rewrite(ctx, c, func(b *storage.Batch) (err error) {
+			if v := r.committers[c].view; v == nil || retired(v, some[0]) {
+				return nil // the window is about to go, or has gone
+			}
+			read, err = r.purgeKeys(b, some, nil, form, &done)
+			return err
+		})
+		if err != nil {
+			return all, fmt.Errorf("replica: purge rows of range %d: %w", id, err)
+		}
+		keys = keys[read:]
+		r.purged(done)
+		all.Keys, all.Bytes = all.Keys+done.Keys, all.Bytes+done.Bytes
+	}
+	return all, nil
+}
+
+// PurgeHead drops what may go of a partition's head, if it is still what it was when
+// the rows that it hides were dropped.
+func (r *Replica) PurgeHead(ctx context.Context, id token.RangeID, key, was []byte, form record.PurgeForm) (done record.Purged, err error) {
+	if len(was) == 0 {
+		return done, nil
+	}
+	err = r.engine.Rewrite(ctx, r.engine.CommitterOf(id), func(b *storage.Batch) error {
+		_, err := r.purgeKeys(b, [][]byte{key}, was, form, &done)
+		return err
+	})
+	if err != nil {
+		return record.Purged{}, fmt.Errorf("replica: purge a head of range %d: %w", id, err)
+	}
+	r.purged(done)
+	return done, nil
+}
+
+// together counts the first keys that one purger reads: they are of one leaf.
+func together(keys [][]byte) int {
+	leaf, _ := record.LeafOf(keys[0])
+	n, limit := 1, purgeAtOnce
+	if leaf.Space == record.SpaceWindows {
+		limit = purgeSealedAtOnce
+	}
+	for ; n < min(len(keys), limit); n++ {
+		if l, _ := record.LeafOf(keys[n]); l != leaf {
+			break
+		}
+	}
+	return n
+}
+
+func (r *Replica) purged(done record.Purged) {
+	r.metrics.purgedKeys.Add(float64(done.Keys))
+	r.metrics.purgedBytes.Add(float64(done.Bytes))
+}
+
+// purgeKeys replaces keys of one leaf by what is left of them; with was, only those that
+// are still that. It returns how many of the keys it has read, which is at least one.
+func (r *Replica) purgeKeys(b *storage.Batch, keys [][]byte, was []byte, form record.PurgeForm, done *record.Purged) (read int, err error) {
+	leaf, ok := record.LeafOf(keys[0])
+	if !ok {
+		return 0, storage.ErrCorrupt
+	}
+	w := storage.NewWalker(r.engine)
+	if err := w.Begin(storage.WalkRequest{Leaf: leaf, PurgeForm: form}); err != nil {
+		return 0, err
+	}
+	for size := 0; read < len(keys) && size < purgeBytes && err == nil; read++ {
+		if w.Find(keys[read]) && (was == nil || bytes.Equal(w.Fragment(), was)) {
+			size += len(w.Fragment())
+			err = purgeKey(b, w, done)
+		}
+	}
+	return read, errors.Join(err, w.End())
+}
+
+// purgeKey replaces the key at hand by what is left of it.
+func purgeKey(b *storage.Batch, w *storage.Walker, done *record.Purged) error {
+	left, less, err := w.Purged()
+	switch {
+	case err != nil || !less:
+		return err
+	case len(left) == 0:
+		b.DeleteAt(w)
+		done.Bytes += len(w.Key())
+	default:
+		b.Set(w.Key(), left)
+	}
+	done.Keys++
+	// What is left may be longer: timestamps are written relative to a part that may go.
+	done.Bytes += max(0, len(w.Fragment())-len(left))
+	return nil
+}

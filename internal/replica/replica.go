@@ -1,0 +1,287 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/replica/abstain"
+	"github.com/dunlindb/dunlin/internal/replica/directory"
+	"github.com/dunlindb/dunlin/internal/replica/hot"
+	"github.com/dunlindb/dunlin/internal/replica/index"
+	"github.com/dunlindb/dunlin/internal/replica/late"
+	"github.com/dunlindb/dunlin/internal/replica/names"
+	"github.com/dunlindb/dunlin/internal/replica/order"
+	"github.com/dunlindb/dunlin/internal/replica/pending"
+	"github.com/dunlindb/dunlin/internal/replica/quarantine"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/ring/token"
+	"github.com/dunlindb/dunlin/storage"
+)
+
+// Env is what a Replica uses of the node around it. Every field is needed unless
+// said otherwise.
+type Env struct {
+	Engine *storage.Engine
+	// Self is this node.
+	Self ring.NodeID
+	// View is the catalog's view at the start, which New adopts; nil, or a nil
+	// view, before this node belongs to a cluster.
+	View func() *schema.View
+	// CatchUp returns once this node has adopted at least a version of the
+	// catalog, which from is known to have; with version 0, once it has asked from
+	// for a newer one.
+	CatchUp func(ctx context.Context, from ring.NodeID, version uint64) error
+	// Clock is this node's, above the ceiling that was found on disk and not raised yet. Nil:
+	// nobody can follow what is written here.
+	Clock *hlc.Clock
+	// Horizon is a range's GC horizon, in Unix seconds. Nil: events that arrive late get no notes.
+	Horizon func(token.RangeID) int64
+	// Stalled says that the disk hangs. Writes and tails are then refused at once. Nil: nothing tells.
+	Stalled func() error
+	// StalledWrites takes the place of Stalled for writes, which a slow disk still stores. It may be nil.
+	StalledWrites func() error
+	// CPUQuota takes the place of GOMAXPROCS for the share of queries; 0: there is none.
+	CPUQuota float64
+	// Panics contains a panic in the read for an acknowledgement. It may be nil.
+	Panics     *panics.Guard
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// stalled is the verdict of a replica whose disk hangs, or OK. Overloaded tells coordinators of every
+// release that nothing was done, so that even an increment can go to another replica.
+func (e *Env) stalled() wire.Verdict { return stallVerdict(e.Stalled) }
+
+// stalledWrites is stalled for a write.
+func (e *Env) stalledWrites() wire.Verdict {
+	if e.StalledWrites == nil {
+		return e.stalled()
+	}
+	return stallVerdict(e.StalledWrites)
+}
+
+func stallVerdict(stalled func() error) wire.Verdict {
+	if stalled == nil {
+		return wire.Verdict{}
+	}
+	if err := stalled(); err != nil {
+		return wire.VerdictFor(wire.Overloaded, err)
+	}
+	return wire.Verdict{}
+}
+
+// validate names the first missing field.
+func (e *Env) validate() error {
+	switch {
+	case e.Engine == nil:
+		return errors.New("replica: Env.Engine is not set")
+	case e.CatchUp == nil:
+		return errors.New("replica: Env.CatchUp is not set")
+	case e.Logger == nil || e.Registerer == nil:
+		return errors.New("replica: Env.Logger and Env.Registerer are needed")
+	}
+	return nil
+}
+
+// Replica applies groups to this node's store and reads from it. Apply, Read
+// and List have the signatures of transport.Handler.
+type Replica struct {
+	cfg     Config
+	env     Env
+	engine  *storage.Engine
+	metrics *metrics
+	applies sync.Pool // of *apply
+	slices  sync.Pool // of *sliceBuffer
+
+	fence   atomic.Int64  // hlc.Timestamp; groups born at or below it are refused
+	raising chan struct{} // one slot: one RaiseFence at a time
+
+	past    atomic.Pointer[late.Past] // that every committer has
+	closing chan struct{}             // one slot: one closeTo at a time
+	delays  hlc.Longest               // of appends, from their stamp to here
+	notes   *late.Notes               // nil: none are kept
+
+	queries *queryShare
+
+	started   time.Time
+	lastLate  atomic.Int64 // hlc.Timestamp: see isBehind
+	following atomic.Int32 // who asks for changes now
+
+	// adopted is the view that every committer serves by; nil before the first.
+	adopted  atomic.Pointer[schema.View]
+	adopting chan struct{} // one slot: one Adopt at a time
+	// committers holds what each committer serves by. An element belongs to the
+	// committer's goroutine.
+	committers []committer
+	leaves     *rangeMarks
+	directory  *directory.Directory
+	indexes    *index.Store
+	removed    map[uint32]uint32 // by table: windows below are gone; belongs to Adopt
+	renewed    *schema.View      // whose tenures are stored; nil: unknown. It belongs to Adopt
+
+	ctx     context.Context // ends with Close
+	cancel  context.CancelFunc
+	behind  waitingRoom
+	waiting sync.WaitGroup // the goroutine that fetches the catalog for it, and those of apply.acknowledge
+
+	mu     panics.Mutex // guards closed, and waiting's Add against its Wait
+	closed bool
+
+	quarantine  *quarantine.Set
+	abstentions abstain.Set
+	pending     pending.Set
+	shardIDs    shardIDs
+}
+
+// committer is the state of one of storage's committers.
+type committer struct {
+	view    *schema.View
+	floors  bool // some table of the view has a retention floor
+	fence   hlc.Timestamp
+	past    late.Past
+	marks   *marks
+	tallies *tallies
+	bounds  *order.Bounds
+	names   *names.Writer
+	indexes index.Writer
+	hot     *hot.Sampler
+}
+
+// New makes a replica and adopts Env.View's view, if there is one.
+func New(cfg Config, env Env) (*Replica, error) {
+	if err := errors.Join(cfg.Validate(), env.validate()); err != nil {
+		return nil, err
+	}
+	r := &Replica{
+		cfg: cfg, env: env, engine: env.Engine,
+		started:    time.Now(),
+		adopting:   make(chan struct{}, 1),
+		raising:    make(chan struct{}, 1),
+		closing:    make(chan struct{}, 1),
+		queries:    newQueryShare(cfg.QueryCPUPercent, cmp.Or(env.CPUQuota, float64(runtime.GOMAXPROCS(0)))),
+		committers: make([]committer, env.Engine.Committers()),
+		leaves:     &rangeMarks{},
+		removed:    map[uint32]uint32{},
+	}
+	r.ctx, r.cancel = context.WithCancel(context.Background())
+	var err error
+	if r.metrics, err = newMetrics(env.Registerer, r.pending.Oldest, r.queries.collector()); err != nil {
+		return nil, fmt.Errorf("replica: register metrics: %w", err)
+	}
+	if err := r.openIndexes(); err != nil {
+		return nil, fmt.Errorf("replica: register metrics: %w", err)
+	}
+	for i := range r.committers {
+		r.committers[i].marks = newMarks(r.leaves)
+		r.committers[i].tallies = newTallies(env.Engine, i)
+		r.committers[i].hot = hot.NewOneOf(len(r.committers), hotMost)
+		r.committers[i].names = names.NewWriter(cfg.NameSlots / len(r.committers))
+		if cfg.NameSlotsGrow {
+			r.committers[i].names.BorrowFrom(env.Engine)
+		}
+	}
+	if err := loadBounds(&env, r.committers); err != nil {
+		return nil, err
+	}
+	r.connectParts()
+	if err := r.loadLeaves(r.ctx); err != nil {
+		return nil, fmt.Errorf("replica: load what is known of leaves: %w", err)
+	}
+	hasPaxosState := slices.ContainsFunc(r.committers, func(c committer) bool { return c.hasPaxosState() })
+	r.pending.Open(pending.Env{Engine: r.engine, Gaps: r.quarantine, Leaves: r.paxosLeaves}, hasPaxosState)
+	newStore := !slices.ContainsFunc(r.committers, func(c committer) bool { return len(c.marks.list) > 0 })
+	err = errors.Join(r.loadFence(), r.quarantine.Load(), r.abstentions.Load(r.engine, r.metrics.abstaining), r.directory.Load(r.ctx, newStore))
+	if err != nil {
+		return nil, fmt.Errorf("replica: load the fence, the quarantine and the directory: %w", err)
+	}
+	if err := r.loadShardIDs(); err != nil {
+		return nil, fmt.Errorf("replica: load the ids of counter shards: %w", err)
+	}
+	if env.Clock != nil {
+		if err := r.closeTo(r.ctx, 0, env.Clock.Ceiling()); err != nil {
+			return nil, err
+		}
+	}
+	if err := r.adoptFirst(); err != nil {
+		return nil, err
+	}
+	if err := r.loadLostLog(); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// connectParts makes the notes, and the quarantine and the directory, which use each other. It reads nothing.
+func (r *Replica) connectParts() {
+	r.past.Store(&late.Past{})
+	if r.env.Horizon != nil {
+		r.notes = &late.Notes{Engine: r.engine, Self: r.env.Self, Clock: r.env.Clock, Horizon: r.env.Horizon}
+	}
+	r.quarantine = quarantine.New(quarantine.Env{
+		Engine: r.engine, Logger: r.env.Logger, Ranges: r.metrics.quarantined,
+		Parts: r.Parts, Leaves: r.Leaves, HasLeafOf: r.hasLeafOf,
+		Narrow:  func(d *storage.Damage) { r.directory.Narrow(d) },
+		Abstain: r.abstentions.Add, InvalidateIndexes: r.invalidateIndexes,
+		Disown: func(ctx context.Context, id token.RangeID, leaves []record.Leaf) error {
+			_, err := r.disownLeaves(ctx, deferrable, id, leaves, nil)
+			return err
+		},
+	})
+	writers := make([]*names.Writer, len(r.committers))
+	for i := range writers {
+		writers[i] = r.committers[i].names
+	}
+	r.directory = directory.New(directory.Env{
+		Engine: r.engine, Gaps: r.quarantine, Writers: writers, Logger: r.env.Logger, Dropped: r.metrics.staleEntries,
+		TakesPacks: func(l record.Leaf) bool { return r.takes(r.adopted.Load(), l) },
+		Stage: func(ctx context.Context, committer int, run func(*storage.Batch)) error {
+			return r.stage(ctx, committer, func(b *storage.Batch, _ *marks) { run(b) })
+		},
+	})
+}
+
+// adoptFirst adopts Env.View's view, if there is one.
+func (r *Replica) adoptFirst() error {
+	if r.env.View == nil || r.env.View() == nil {
+		return nil
+	}
+	if err := r.checkTableIDs(r.env.View()); err != nil {
+		return err
+	}
+	// This has no deadline: emptying a thousand ranges takes long on a slow disk, and a failure ends the start.
+	return r.Adopt(r.ctx, r.env.View())
+}
+
+// View returns the view that the whole replica serves by; nil before the first.
+func (r *Replica) View() *schema.View { return r.adopted.Load() }
+
+// Engine is the store that the replica is on.
+func (r *Replica) Engine() *storage.Engine { return r.engine }
+
+// Close ends the groups that wait for the catalog, and waits for their
+// goroutines. Groups that would have to wait later are refused.
+func (r *Replica) Close() {
+	r.mu.Lock()
+	r.closed = true
+	r.mu.Unlock()
+	r.cancel()
+	r.waiting.Wait()
+	if err := r.saveShardIDs(); err != nil {
+		r.env.Logger.Info("counters will get new shards after the next start", "error", err)
+	}
+}
