@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Users, logins and the console.
+# Who may read and change what: users, tenants and the console.
 
 plant 'users: one that is dropped stays in the policy' \
   --test ./internal/test/sim TestUsersUnderPartitions \
@@ -17,22 +17,68 @@ plant 'ticket: it outlasts its password' \
   --test ./internal/frontend/console TestATicketEnds \
   --edit internal/frontend/login/ticket.go 's/mac.Write(password\[:\])/mac.Write(password[:0])/'
 
-plant 'ticket: a connection remembers it' \
-  --test ./internal/frontend/console TestATicketEnds \
-  --edit internal/frontend/login/http.go 's/ && !c.byTicket//'
-
 plant 'append: a bulk line replaces a stored event' \
   --test ./internal/frontend/httpapi TestAppendPermissionChangesNoEvent \
   --edit internal/frontend/httpapi/ingest/batch.go 's/ && b.request.Restricted(stream)/ \&\& false/'
 
-plant 'append: a tail delivers a version that has had no effect' \
-  --test ./storage TestChangesShowTheEarliestVersion \
-  --edit storage/changes.go 's/ || row.HasVersions()$//'
+plant 'labels: the cache ignores rights' \
+  --test ./internal/frontend/httpapi TestOnlyExpensiveListsAreCached \
+  --edit internal/frontend/httpapi/describe/cache.go 's/readable != nil {/readable != nil \&\& false {/'
 
-plant 'append: a second round leaves its first round in force' \
-  --test ./internal/model/record TestRestrictedVersionsMergeInAnyOrder \
-  --edit internal/model/record/restricted.go 's/withdrawn = append(withdrawn, v.killed())/withdrawn = append(withdrawn, v)/'
+plant 'labels: a selector on names reaches another tenant' \
+  --test ./internal/logql TestScripts \
+  --edit internal/logql/selector.go 's/isForeign := p.tenantPrefix != ""/isForeign := false/'
 
-plant 'append: an open batch backdates a line' \
-  --test ./internal/frontend/httpapi TestOpenBatchDoesNotBackdateALine \
-  --edit internal/frontend/httpapi/ingest/batch.go 's/if b.maker.Restricted && time.Since/if false \&\& time.Since/'
+plant 'labels: a replica does not learn the tenant' \
+  --test ./internal/logql TestScripts \
+  --edit internal/logql/rules.go 's/url.QueryEscape(p.tenant)/url.QueryEscape("")/'
+
+plant 'live tail: a lost right goes unnoticed' \
+  --test ./internal/frontend/httpapi TestLiveTailSaysWhyItEnds \
+  --edit internal/frontend/httpapi/loki_tail.go 's/&w.caller, followed.Readable)/\&w.caller, new(engine.Streams))/'
+
+plant 'life and push: a tail of a prefix shows other tenants' \
+  --test ./internal/test/sim/life TestPushedLines \
+  --edit internal/frontend/httpapi/tail/reader.go 's/case d.q.Tenant != "" &&/case false \&\&/'
+
+plant 'monitoring: the metrics need no login' \
+  --test ./internal/frontend/admin TestAScrapeWithoutALoginGets401 \
+  --edit internal/frontend/admin/access.go 's/who == monitors && s.env.PublicMetrics/who == monitors/'
+
+plant 'monitoring: the parameter overrides the tenant header' \
+  --test ./internal/frontend/httpapi TestScrapeNamesItsTenant \
+  --edit internal/frontend/httpapi/scrape/scrape.go 's/inHeader != "" && tenant != inHeader/false/'
+
+plant 'idempotency: two users share their keys' \
+  --test ./internal/frontend/httpapi TestAnIdempotencyKeyMergesOnlyRepeatedRequests \
+  --edit internal/frontend/httpapi/idempotency.go 's/len(w.caller.Name), w.caller.Name, key/0, "", key/'
+
+plant 'query engine: replicas ignore rights' \
+  --test ./internal/query TestQueriesEqualTheModel \
+  --edit internal/peer/round/collector.go 's/c.call.Streams.Has(stream) && //'
+
+plant 'loki: a query ignores rights' \
+  --life 1 'outside the range|points without events|and the model| of .* has "' \
+  --edit internal/frontend/httpapi/search.go 's/^\ts.options.Readable, err = /\t_, err = /' \
+  --edit internal/frontend/httpapi/search_rights.go 's/caller, s.options.Readable)/caller, new(engine.Streams))/' \
+  --edit internal/frontend/httpapi/search.go 's/s.w.caller, s.options.Readable)/s.w.caller, new(engine.Streams))/'
+
+plant 'query columns: a tenant wants all streams' \
+  --test ./internal/peer/round TestPlan \
+  --edit internal/logql/needs.go 's/p.tenantPrefix == "" && //'
+
+plant 'results: the sample for a warning ignores rights' \
+  --test ./internal/frontend/httpapi TestLokiRequests \
+  --edit internal/frontend/httpapi/search_warnings.go 's/request.Progress = nil/request.Progress, request.Readable = nil, nil/'
+
+plant 'tenants: a new route ignores the header' \
+  --test ./internal/frontend/httpapi TestTenantHeaderRefuses \
+  --edit internal/frontend/httpapi/tenant.go 's/return tenancy.ErrUnconfined/return nil/'
+
+plant 'tenants: a named stream is not checked' \
+  --test ./internal/frontend/httpapi TestNoRouteShowsAnotherTenant \
+  --edit internal/frontend/httpapi/tenant.go 's/CheckStream(\[\]byte(w.grant.On.Stream))/CheckStream(nil)/'
+
+plant 'client: a CA file that verifies nothing replaces the old CAs' \
+  --test ./client TestClientsFollowTheirCAFile \
+  --edit client/nodehttp/trust.go 's/if err == nil {/if true {/'

@@ -1,5 +1,17 @@
 # shellcheck shell=bash
-# The clients of all languages, under the scenarios of internal/test/e2e.
+# Clients and loaders neither lose an event nor store one twice.
+
+plant "client: another event's acknowledgement counts" \
+  --test ./client TestRetriesAfterABatch \
+  --edit client/batch_request.go 's/ \&\& l.ID == m.name.id.String():/:/'
+
+plant 'client: a refused retry says that the write was not applied' \
+  --test ./client TestARefusedRetryKeepsTheDoubt \
+  --edit client/request.go 's/ok \&\& r.inDoubt {/ok \&\& false {/'
+
+plant 'rewrites: go takes a superseded write for a success' \
+  --test ./client TestRewriteVectors \
+  --edit client/rewrite.go 's/r.superseded == 0 ||/r.superseded >= 0 ||/'
 
 plant 'python: each attempt gives an event a new id' \
   --clients appends \
@@ -9,18 +21,6 @@ plant 'python: a cursor is committed before the handler has run' \
   --clients group \
   --edit sdk/python/src/dunlindb/_consume/part.py 's/^        if piece.events and not await self._deliver(/        self.progress.after = piece.after or self.progress.after\n&/'
 
-plant 'python: a refused retry says that the append was not applied' \
-  --clients quorum \
-  --edit sdk/python/src/dunlindb/_writer.py 's/own.may_be_applied = self.in_doubt/own.may_be_applied = error.may_be_applied/'
-
-plant 'python: a tail resumes from its beginning' \
-  --clients tail \
-  --edit sdk/python/src/dunlindb/_tail.py 's/params\["after"\] = item.after/pass/'
-
-plant 'python: a conditional put is repeated after a lost response' \
-  --clients keys \
-  --edit sdk/python/src/dunlindb/_conditional.py 's/repeatable or not error.may_be_applied/True/'
-
 plant 'node: each attempt gives an event a new id' \
   --clients appends \
   --edit sdk/node/src/write/sender.ts 's/^        pending.inFlight = true;$/& event.id = event.id.slice(0, -6) + Math.random().toString(16).slice(2, 8);/'
@@ -29,18 +29,38 @@ plant 'node: a cursor is committed before the handler has run' \
   --clients group \
   --edit sdk/node/src/consume/reader.ts 's/^      if (piece.events.length > 0 && /      lease.advance(piece.after ?? lease.commit.after, undefined);\n&/'
 
-plant 'node: a conditional append is repeated with a new id' \
-  --clients aggregate \
-  --edit sdk/node/src/write/conditional.ts 's/^    body: \(.*\),$/    body: () => ((final.id = final.id.slice(0, -6) + Math.random().toString(16).slice(2, 8)), \1),/'
+plant "rewrites: python's session follows a timestamp far ahead" \
+  --vectors \
+  --edit sdk/python/src/dunlindb/_session.py 's/if not request.rewritten_by_node:/if True:/'
 
-plant 'node: a read ends after its first page' \
-  --clients pages \
-  --edit sdk/node/src/read/pages.ts 's/cursor = page.next;/cursor = undefined;/'
+plant 'vectors: node leaves the syntax of a query in a name' \
+  --vectors \
+  --edit sdk/node/src/net/cluster.ts 's/encodeURIComponent(value)/encodeURI(value)/'
 
-plant 'node: large integers are rounded' \
-  --clients data \
-  --edit sdk/node/src/core/json.ts 's/BigInt(value.slice(marker.length))/Number(value.slice(marker.length))/'
+plant 'load: a cancellation drops the lines that were taken' \
+  --test ./client TestCanceledLoadSendsWhatItHasTaken \
+  --edit client/load_end.go 's/conc.Sleep(later, loadStopTimeout)/conc.Sleep(later, 0)/'
 
-plant 'go: a refused retry says that the append was not applied' \
-  --clients quorum \
-  --edit client/request.go 's/ok \&\& r.inDoubt {/ok \&\& false {/'
+plant 'log files: equal lines of one file become one event' \
+  --test ./cmd/dunlin/internal/eventfile TestAKeyedAppendOfAnyBeginningRepeatsItsIDs \
+  --edit cmd/dunlin/internal/eventfile/logtimes.go 's/uint32(s.line), first.hash/0, first.hash/'
+
+plant 'push: lines that are lost are acknowledged' \
+  --test ./internal/frontend/httpapi/push TestLostLinesAreNotAcknowledged \
+  --edit internal/frontend/httpapi/push/response.go 's/case result.NotKept > 0:/case result.NotKept < 0:/'
+
+plant 'ingest: a damaged body counts as read' \
+  --test ./internal/frontend/httpapi TestNoSuccessForWhatIsLost \
+  --edit internal/frontend/httpapi/ingest/bulk.go 's/^\tb.refuseRest(stopped)/&\n\tif errors.As(stopped, new(*problem.DamagedError)) {\n\t\tstopped = nil\n\t}/'
+
+plant 'life and push: a retry is stored twice' \
+  --life 2 'has the id|twice' \
+  --edit internal/frontend/httpapi/push/id.go 's/sha256.Sum256(data)/sha256.Sum256(time.Now().AppendFormat(nil, time.RFC3339Nano))/'
+
+plant 'soak: the end of a stream may be missing' \
+  --test ./internal/bench/soak TestPositionsAreASet \
+  --edit internal/bench/soak/positions.go 's/span{p.End, wanted.To}/span{}/'
+
+plant 'soak: an unfinished check passes' \
+  --test ./internal/bench/soak TestAnUnfinishedCheckIsNoPassAndNoLoss \
+  --edit internal/bench/soak/report.go 's/, failure == nil)/, true)/'
