@@ -6,7 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/dunlindb/dunlin/internal/process/filespace"
+	"github.com/dunlindb/dunlin/internal/process/machine"
 )
 
 // This file derives the sizes of the stores from memory, cores and disk space.
@@ -119,7 +119,7 @@ func storedBytes(fs FS, dir string) (total uint64) {
 		names, _ := fs.List(filepath.Join(dir, store))
 		for _, name := range names {
 			if info, err := fs.Stat(filepath.Join(dir, store, name)); err == nil {
-				total += uint64(filespace.Allocated(info))
+				total += uint64(machine.Allocated(info))
 			}
 		}
 	}

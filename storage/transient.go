@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
-	"github.com/dunlindb/dunlin/internal/process/filespace"
+	"github.com/dunlindb/dunlin/internal/process/machine"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
@@ -76,7 +76,7 @@ func (e *Engine) transientFileBytes(s store) (total uint64, err error) {
 		if err != nil {
 			return 0, err
 		}
-		total += uint64(filespace.Allocated(info))
+		total += uint64(machine.Allocated(info))
 	}
 	return total, nil
 }

@@ -7,8 +7,8 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/tablemetrics"
 	"github.com/dunlindb/dunlin/internal/diagnose/traffic"
+	"github.com/dunlindb/dunlin/internal/process/machine"
 	"github.com/dunlindb/dunlin/internal/process/metric"
-	"github.com/dunlindb/dunlin/internal/process/schedwait"
 	"github.com/dunlindb/dunlin/storage"
 )
 
@@ -41,7 +41,7 @@ func (n *Node) watch() {
 	})
 	set.GaugeFunc("ranges_without_quorum", "Ranges for which this node cannot reach a quorum of replicas, in at least one keyspace.", func() float64 { return float64(n.peers.RangesWithoutQuorum()) })
 	set.Gauge("clock_max_skew_seconds", "The setting clock.max_skew.").Set(n.cfg.Clock.MaxSkew.Seconds())
-	set.GaugeFunc("scheduler_latency_p99_seconds", "The 99th percentile of the time that goroutines waited for a processor, in about the last minute. Above a few milliseconds, the node is short of CPU.", new(schedwait.Meter).P99)
+	set.GaugeFunc("scheduler_latency_p99_seconds", "The 99th percentile of the time that goroutines waited for a processor, in about the last minute. Above a few milliseconds, the node is short of CPU.", new(machine.SchedulerWaits).P99)
 	n.env.Registry.MustRegister(clusterCollector{n})
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/ring/quorate"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 
@@ -63,7 +62,7 @@ type heldQuorums struct {
 
 func heldBy(r *ring.Ring, placements []int, members map[ring.NodeID]bool) (h heldQuorums) {
 	for _, p := range placements {
-		for _, q := range quorate.Held(r, p, func(id ring.NodeID) bool { return members[id] }) {
+		for _, q := range ring.QuorumsHeld(r, p, func(id ring.NodeID) bool { return members[id] }) {
 			h.ranges = h.ranges.Or(q.Ranges)
 			h.global = h.global || q.Datacenter == ""
 		}

@@ -8,7 +8,6 @@ import (
 	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/ring/quorate"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 
@@ -71,7 +70,7 @@ func (d *Document) QuorumLosses(ids ...ring.NodeID) (losses []apitypes.QuorumLos
 	var all token.Set
 	for i, k := range d.Schema.Keyspaces {
 		placement := r.PlacementOf(i)
-		for _, q := range quorate.Held(r, placement, lost) {
+		for _, q := range ring.QuorumsHeld(r, placement, lost) {
 			loss := apitypes.QuorumLoss{Keyspace: nameInLoss(&k), Datacenter: q.Datacenter}
 			for id := range q.Ranges.All() {
 				if slices.ContainsFunc(r.Current(placement, id), survives) {

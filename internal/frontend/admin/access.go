@@ -17,7 +17,6 @@ import (
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/internal/cluster/certs"
-	"github.com/dunlindb/dunlin/internal/frontend/console/loginstatus"
 	"github.com/dunlindb/dunlin/internal/frontend/login"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
 	"github.com/dunlindb/dunlin/internal/process/bounds"
@@ -209,7 +208,7 @@ func fromThisMachine(r *http.Request) bool {
 
 // deny answers with why a caller is not let in.
 func deny(w http.ResponseWriter, r *http.Request, err error) {
-	fail(w, loginstatus.Prepare(w.Header(), r, err), err.Error(), "")
+	fail(w, login.RefusalStatus(w.Header(), r, err), err.Error(), "")
 }
 
 // audited is the answer to a request that may change something.

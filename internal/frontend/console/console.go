@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/internal/frontend/console/loginstatus"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 	"github.com/dunlindb/dunlin/internal/frontend/httpbody"
 	"github.com/dunlindb/dunlin/internal/frontend/login"
@@ -160,7 +159,7 @@ func fail(w http.ResponseWriter, status int, detail string) {
 
 // failLogin responds with why a login was refused.
 func failLogin(w http.ResponseWriter, r *http.Request, err error) {
-	fail(w, loginstatus.Prepare(w.Header(), r, err), err.Error())
+	fail(w, login.RefusalStatus(w.Header(), r, err), err.Error())
 }
 
 func respond(w http.ResponseWriter, status int, mediaType string, body any) {

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io/fs"
 
-	"github.com/dunlindb/dunlin/internal/process/filespace"
+	"github.com/dunlindb/dunlin/internal/process/machine"
 	"github.com/dunlindb/dunlin/storage"
 )
 
@@ -25,7 +25,7 @@ func storeBytes(disk storage.FS, dataDir string) (total uint64, err error) {
 			if err != nil {
 				return 0, err
 			}
-			total += uint64(filespace.Allocated(info))
+			total += uint64(machine.Allocated(info))
 		}
 	}
 	return total, nil

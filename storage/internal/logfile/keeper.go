@@ -11,7 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/dunlindb/dunlin/internal/process/filespace"
+	"github.com/dunlindb/dunlin/internal/process/machine"
 )
 
 // Keeper is a file system that keeps the logs of one store for as long as rows are read from them.
@@ -143,7 +143,7 @@ func (k *Keeper) allocated(number uint64) int64 {
 	if err != nil {
 		return 0
 	}
-	return filespace.Allocated(info)
+	return machine.Allocated(info)
 }
 
 // isHeld needs mu.

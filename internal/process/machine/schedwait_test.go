@@ -1,4 +1,4 @@
-package schedwait
+package machine
 
 import (
 	"math"
@@ -9,7 +9,7 @@ import (
 )
 
 func TestP99IsOfRecentWaits(t *testing.T) {
-	var m Meter
+	var m SchedulerWaits
 	start := time.Now()
 	for _, step := range []struct {
 		at     time.Duration
@@ -36,7 +36,7 @@ func TestTheRuntimeHasTheHistogram(t *testing.T) {
 	for range 1000 { // the runtime measures one wait in eight
 		runtime.Gosched()
 	}
-	if got := new(Meter).P99(); got <= 0 {
+	if got := new(SchedulerWaits).P99(); got <= 0 {
 		t.Errorf("the p99 is %g", got)
 	}
 }

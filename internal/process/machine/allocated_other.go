@@ -1,6 +1,6 @@
 //go:build !unix
 
-package filespace
+package machine
 
 import "io/fs"
 

@@ -1,6 +1,6 @@
 //go:build unix
 
-package filespace
+package machine
 
 import (
 	"io/fs"
@@ -10,7 +10,8 @@ import (
 // statBlock is the unit of st_blocks, whatever the file system's block size.
 const statBlock = 512
 
-// Allocated returns the disk space of a file. A file system in memory has only lengths.
+// Allocated returns the disk space of a file, as du does. That of a write-ahead log can be several times
+// its length, because Pebble preallocates logs. A file system in memory has only lengths.
 func Allocated(info fs.FileInfo) int64 {
 	if stat, ok := info.Sys().(*syscall.Stat_t); ok {
 		return stat.Blocks * statBlock

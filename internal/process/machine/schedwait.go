@@ -1,9 +1,4 @@
-// Package schedwait measures how long goroutines that are ready to run wait for a processor.
-//
-// The runtime has a histogram of those waits. The package reduces it to one percentile, since the
-// histogram has 160 buckets, and the few that Prometheus's own collector keeps are a factor of
-// ten apart.
-package schedwait
+package machine
 
 import (
 	"math"
@@ -12,19 +7,23 @@ import (
 	"time"
 )
 
-// window is how far a Meter looks back at least. It looks back twice as far at most, or else to its
+// window is how far a SchedulerWaits looks back at least. It looks back twice as far at most, or else to its
 // previous call.
 const window = 30 * time.Second
 
-// Meter is safe for concurrent use. Its zero value looks back to the start of the process.
-type Meter struct {
+// SchedulerWaits measures how long goroutines that are ready to run wait for a processor. It reduces the
+// runtime's histogram to one percentile: the histogram has 160 buckets, and the few that Prometheus's own
+// collector keeps are a factor of ten apart.
+//
+// It is safe for concurrent use. Its zero value looks back to the start of the process.
+type SchedulerWaits struct {
 	mu           sync.Mutex // guards the fields below
 	older, newer []uint64   // the histogram's counts at two earlier calls; nil: all zero
 	newerAt      time.Time
 }
 
 // P99 returns the 99th percentile of the recent waits, in seconds; 0 if there were none.
-func (m *Meter) P99() float64 {
+func (m *SchedulerWaits) P99() float64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	sample := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
@@ -33,7 +32,7 @@ func (m *Meter) P99() float64 {
 }
 
 // p99 takes the histogram of all waits until now. mu is held.
-func (m *Meter) p99(now time.Time, h *metrics.Float64Histogram) float64 {
+func (m *SchedulerWaits) p99(now time.Time, h *metrics.Float64Histogram) float64 {
 	// The window moves by time and not with each call, so that two scrapers see the same.
 	if now.Sub(m.newerAt) >= window {
 		m.older, m.newer, m.newerAt = m.newer, h.Counts, now

@@ -1,31 +1,29 @@
-// Package quorate finds the ranges in which some members are a quorum by themselves. Such members
-// can have acknowledged a write of which no other member knows.
-package quorate
+package ring
 
 import (
-	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 
-// Quorum is one way to count replicas, and the ranges in which the members reach it.
-type Quorum struct {
+// HeldQuorum is one way to count replicas, and the ranges in which some members reach it by themselves.
+// Such members can have acknowledged a write of which no other member knows.
+type HeldQuorum struct {
 	Datacenter string // of a local quorum; empty: a majority of all replicas
 	Ranges     token.Set
 }
 
-// Held lists the quorums that some members reach in any range of a placement: that of all replicas
+// QuorumsHeld lists the quorums that some members reach in any range of a placement: that of all replicas
 // first, then the local ones if the placement has several datacenters.
 //
 // It counts the current replicas. During a topology change a write needs the next ones as well, but
 // an earlier write did not.
-func Held(r *ring.Ring, placement int, among func(ring.NodeID) bool) (held []Quorum) {
+func QuorumsHeld(r *Ring, placement int, among func(NodeID) bool) (held []HeldQuorum) {
 	factors := r.Factors(placement)
-	scopes := ring.Factors{{Replicas: factors.Sum()}}
+	scopes := Factors{{Replicas: factors.Sum()}}
 	if len(factors) > 1 {
 		scopes = append(scopes, factors...)
 	}
 	for _, scope := range scopes {
-		q := Quorum{Datacenter: scope.Datacenter}
+		q := HeldQuorum{Datacenter: scope.Datacenter}
 		for id := range token.RangeID(token.Ranges) {
 			if count(r, r.Current(placement, id), scope.Datacenter, among) > scope.Replicas/2 {
 				q.Ranges.Add(id)
@@ -38,7 +36,7 @@ func Held(r *ring.Ring, placement int, among func(ring.NodeID) bool) (held []Quo
 	return held
 }
 
-func count(r *ring.Ring, replicas []uint16, datacenter string, among func(ring.NodeID) bool) (n int) {
+func count(r *Ring, replicas []uint16, datacenter string, among func(NodeID) bool) (n int) {
 	for _, i := range replicas {
 		if m := r.Member(i); (datacenter == "" || m.Datacenter == datacenter) && among(m.ID) {
 			n++
