@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Holds the working tree against each release that is listed in scripts/compat/releases.
 #
-#   check.sh [api] [surface] [upgrade]     all three by default; RELEASE=0.4 checks only that release
+#   check.sh [programs] [surface] [upgrade]     all three by default; RELEASE=0.4 checks only that release
 #
-#   api      no incompatible change in the Go packages that the manual shows, or in the internal types that they expose
+#   programs the Go programs in the release's manual and in its client's examples build against this tree
 #   surface  every command, flag, setting, variable, metric, label, route and parameter is still there
 #   upgrade  a cluster of the release is upgraded node by node, and keeps all that it holds
 #
@@ -25,16 +25,44 @@ unpack() {
   git archive "$1" | tar -x -C "$2"
 }
 
-# The comparison is a module of its own, where apidiff cannot raise the versions that Dunlin is built with.
-prepare_api() {
-  go test -C scripts/compat ./api
-  go build -C scripts/compat -o "$out/api" ./api
+prepare_programs() { :; }
+
+# write_programs PAGE PREFIX writes each block of Go in a page as a package. A block without a package
+# clause is completed with the imports and the names that the manual leaves to its reader.
+write_programs() {
+  awk -v dir="$2" '
+    $0 == "```" && file { if (statements) print "_ = err }" >file; file = "" }
+    $0 == "```go" {
+      system("mkdir -p \"" dir NR "\"")
+      file = dir NR "/block_test.go"
+      getline
+      statements = $1 != "package" && $1 != "func"
+      if ($1 != "package") while ((getline line <"scripts/compat/preamble.go.txt") > 0) print line >file
+      close("scripts/compat/preamble.go.txt")
+      if (statements) print "func _() {" >file
+    }
+    file { print >file }' "$1"
 }
 
-# docs/upgrade.md promises these. The exported names of all other packages may change.
-stable_packages=(client client/dunlintest event access)
-
-check_api() { "$out/api" "$1" "$root" "${stable_packages[@]}"; }
+# The programs are a module of their own, as a user's are.
+check_programs() {
+  local release=$1 programs=$1/.programs page
+  if grep -qE "^0\.[2-6] ${release##*/}\$" scripts/compat/releases; then
+    echo "the promise begins with the manual of 0.7"
+    return
+  fi
+  mkdir -p "$programs/examples"
+  cp "$release/client/example_test.go" "$programs/examples/"
+  # testing.md is for contributors. examples/go needs no check: it uses a CQL driver, and no package of Dunlin.
+  grep -rlx --include='*.md' --exclude=testing.md '```go' "$release"/{README.md,docs,examples} | while read -r page; do
+    write_programs "$page" "$programs/$(basename "$page" .md)-"
+  done
+  cd "$programs"
+  go mod init programs 2>/dev/null
+  go work init . "$root"
+  go vet ./...
+  echo "$(find . -name '*.go' | wc -l) programs build"
+}
 
 # The tests with the build tag "surface" list what their package offers. They have to be inside
 # it to see hidden flags and tables of routes, so a release that lacks them borrows this tree's.
@@ -77,7 +105,8 @@ check_surface() {
       return 1
     fi
   done
-  gone=$(comm -23 "$release.surface" "$out/surface")
+  # --define was hidden after 0.2, and the changelog has its upgrade step.
+  gone=$(comm -23 "$release.surface" "$out/surface" | sed '/^flag dunlin user [a-z-]* --define VALUE$/d')
   if [[ -n $gone ]]; then
     printf 'the release offers these, and this tree does not:\n%s\n' "$gone"
     return 1
@@ -118,10 +147,10 @@ prepare_upgrade() {
 }
 
 checks=("$@")
-(($# > 0)) || checks=(api surface upgrade)
+(($# > 0)) || checks=(programs surface upgrade)
 for check in "${checks[@]}"; do
   if ! declare -F "check_$check" >/dev/null; then
-    echo "compat: $check is none of api, surface, upgrade" >&2
+    echo "compat: $check is none of programs, surface, upgrade" >&2
     exit 2
   fi
 done
