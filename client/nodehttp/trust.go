@@ -1,6 +1,7 @@
 package nodehttp
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -12,7 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/input/charset"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 const (
@@ -43,8 +45,11 @@ func (l Login) Trust() (*Trust, error) {
 
 // parseRoots returns nil if the text has no certificate.
 func parseRoots(text []byte) *x509.CertPool {
+	// It replaces what is invalid, and never fails. Package textfile would burden every program with its decompressors.
+	text, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), text)
+	text = bytes.ReplaceAll(text, []byte("\ufeff"), nil) // of concatenated files
 	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(charset.Decode(text)) {
+	if !roots.AppendCertsFromPEM(text) {
 		return nil
 	}
 	return roots

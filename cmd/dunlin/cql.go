@@ -28,7 +28,8 @@ func newCQLCommand() *cobra.Command {
 		Long: shell.FullHelp() + `
 
 A script (-e, -f, or standard input) stops at its first error, with exit code 1.
-It may be in UTF-8 or UTF-16, and compressed by gzip or zstd.
+It may be compressed by gzip or zstd. It is UTF-8, unless a byte order mark or
+--encoding says otherwise.
 Credentials come from DUNLIN_USER and DUNLIN_PASSWORD. TLS is used if DUNLIN_CA is
 set, and whenever the password leaves this machine.`,
 		Example: `  dunlin cql
@@ -100,6 +101,9 @@ func readScript(cmd *cobra.Command, file string, encoding encodingFlag) ([]byte,
 	}
 	defer closeInput()
 	script, err := textfile.NewReader(in, encoding.value).All()
+	if binary, ok := errors.AsType[*textfile.NotTextError](err); ok && binary.Kind == textfile.KindBinary {
+		err = fmt.Errorf("%w: name its encoding, such as --encoding utf-16le", err)
+	}
 	return script, wrap("nothing was run", err)
 }
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -37,18 +36,12 @@ func openInput(cmd *cobra.Command, args []string) (io.Reader, func(), error) {
 	return f, func() { _ = f.Close() }, nil // it was only read
 }
 
-// loginFromEnvironment reads DUNLIN_CA like any other file. The client alone does
-// not unpack it, since that would burden all programs with the decompressors.
+// loginFromEnvironment also explains a mistyped path in DUNLIN_CA.
 func loginFromEnvironment() (client.Login, error) {
 	if _, err := pathFromEnvironment(client.CAVariable); err != nil {
 		return client.Login{}, err
 	}
-	login, err := client.LoginFromEnvironment()
-	if err != nil || login.CA == nil {
-		return login, err
-	}
-	login.CA, err = textfile.ReadAll(bytes.NewReader(login.CA))
-	return login, wrap(client.CAVariable, err)
+	return client.LoginFromEnvironment()
 }
 
 // pathFromEnvironment reads a variable that names an existing file or directory.
@@ -64,7 +57,7 @@ type encodingFlag struct {
 }
 
 func (e *encodingFlag) add(cmd *cobra.Command) {
-	cmd.Flags().Var(e, "encoding", "`NAME` of the input's encoding, such as windows-1252 (default: detect UTF-8 or UTF-16)")
+	cmd.Flags().Var(e, "encoding", "`NAME` of the input's encoding, such as windows-1252 or utf-16le (default: UTF-8). A byte order mark overrides it")
 }
 
 func (e *encodingFlag) String() string { return e.name }

@@ -18,11 +18,12 @@ import (
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
 )
 
-const inputHelp = `The input may be UTF-8 or UTF-16, and compressed with gzip or zstd. A line is refused
-if it is not a valid event, or if it has the id of an earlier line but different
-content. The other lines are stored, and the exit code is 1. A byte that is not UTF-8 is
-stored as text such as \xFC, and a value such as NaN as a string. Both are counted. NUL bytes
-before a line, and events whose "expires" has passed, are skipped and counted.
+const inputHelp = `The input is UTF-8, unless a byte order mark or --encoding says otherwise.
+It may be compressed with gzip or zstd. A line is refused if it is not a valid event, or
+if it has the id of an earlier line but different content. The other lines are stored,
+and the exit code is 1. A byte that is not UTF-8 is stored as text such as \xFC, and a
+value such as NaN as a string. Both are counted. NUL bytes before a line, and events whose
+"expires" has passed, are skipped and counted.
 
 Times without a year stay in their order, and end by the file's last change; --year
 overrules that. The order of day and month is learned from the other dates. A pipe is

@@ -111,13 +111,13 @@ func (f *userFlags) change(kind access.Kind, name string, in io.Reader) (client.
 		c.Grants = append(c.Grants, access.Administer())
 	}
 	if f.chosen {
-		line, err := io.ReadAll(io.LimitReader(textfile.NewReader(in, nil), 1<<10))
+		line, err := io.ReadAll(io.LimitReader(in, 2<<10))
 		if err != nil {
 			return c, fmt.Errorf("--password-stdin: %w", err)
 		}
-		c.Password = strings.TrimRight(string(line), "\r\n")
-		if c.Password == "" || !utf8.Valid(line) {
-			return c, errors.New("--password-stdin: standard input has no password in UTF-8")
+		c.Password = strings.TrimRight(string(textfile.Decode(line)), "\r\n")
+		if c.Password == "" || !utf8.ValidString(c.Password) || strings.Contains(c.Password, "\x00") {
+			return c, errors.New("--password-stdin: standard input has no password in UTF-8, or in UTF-16 with a byte order mark")
 		}
 	}
 	return c, nil

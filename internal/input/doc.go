@@ -4,11 +4,10 @@
 // A file or the body of a request takes this path:
 //
 //	bytes -> textfile -> UTF-8 lines -> loosejson -> records -> timeparse -> events
-//	            |        (or CSV, or plain text)                (their times)
-//	         charset
+//	                     (or CSV, or plain text)                (their times)
 //
-// Package textfile decompresses and decodes, with the help of package charset. Package loosejson
-// cuts JSON into records and repairs their values. cmd/dunlin/internal/eventfile drives this path
+// Package textfile decompresses and decodes. Package loosejson cuts JSON into records and
+// repairs their values. cmd/dunlin/internal/eventfile drives this path
 // for files, and internal/frontend/httpapi/ingest for requests.
 //
 // Flags, settings and query parameters go to package timeparse if they are times, and to package

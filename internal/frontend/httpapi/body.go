@@ -161,13 +161,16 @@ func (t typedBody) Read(p []byte) (int, error) {
 // bodyError is what the end of a body that did not end well means.
 func bodyError(err error) error {
 	var (
-		bad  *problem.InputError
-		full *bounds.FullError
+		bad     *problem.InputError
+		full    *bounds.FullError
+		notText *textfile.NotTextError
 	)
 	switch {
 	case errors.As(err, &bad), errors.As(err, &full), errors.As(err, new(*problem.MediaTypeError)):
 		return err
-	case errors.As(err, new(*textfile.NotTextError)):
+	case errors.As(err, &notText) && notText.Kind == textfile.KindBinary:
+		return &problem.DamagedError{Err: problem.BadInput("body", "cannot be read: "+err.Error()+": name its encoding in Content-Type, such as charset=utf-16le")}
+	case errors.As(err, &notText):
 		advice := strings.Join(strings.Fields(strings.ReplaceAll(err.Error(), "FILE\n", "FILE;")), " ")
 		return &problem.DamagedError{Err: problem.BadInput("body", "cannot be read: "+advice)}
 	case errors.Is(err, os.ErrDeadlineExceeded):

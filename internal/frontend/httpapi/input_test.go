@@ -91,7 +91,6 @@ func TestBodiesAsFilesAreSaved(t *testing.T) {
 	}{
 		{"", "", func(text string) string { return "\ufeff" + text }},
 		{"", "", func(text string) string { return utf16LE("\ufeff" + text) }},
-		{"", "", utf16LE},
 		{"; charset=UTF-16LE", "", utf16LE},
 		{`; charset="iso-8859-1"`, "", strings.NewReplacer("üß", "\xfc\xdf").Replace},
 		{"; charset=ISO-8859-1", "", strings.Clone}, // as some libraries declare whatever they send
@@ -115,6 +114,11 @@ func TestBodiesAsFilesAreSaved(t *testing.T) {
 		f.wantData(stream+"-logs", `{"body":"Grüße","resource":{"service.name":"`+stream+`-logs"}}`)
 	}
 	f.want(f.do("POST /v1/streams/s/events", line, jsonType+"; charset=klingon"), 415)
+	for _, route := range []string{"POST /v1/streams/s/events", "POST /v1/ingest?stream=s"} {
+		if got := f.do(route, utf16LE(line), jsonType); got.StatusCode != 400 || !strings.Contains(got.body, "charset=utf-16le") {
+			t.Errorf("%s, UTF-16 without a mark: %d %s", route, got.StatusCode, got.body)
+		}
+	}
 	archive := string(packed("gzip", []byte("a value is any bytes")))
 	f.want(f.do("PUT /v1/kv/b/k", archive), 200)
 	if got := f.do("GET /v1/kv/b/k", "").body; got != archive {

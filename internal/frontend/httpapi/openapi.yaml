@@ -24,7 +24,7 @@ info:
     is set; the error gives both readings. Responses use the shortest RFC 3339 form, with a precision of 100 ns.
     A query returns a pushed line with every nanosecond.
 
-    **Encodings.** Event bodies may have a byte order mark, use UTF-16 or the `charset` of their `Content-Type`, and end lines with CR.
+    **Encodings.** Event bodies are UTF-8, unless a byte order mark or the `charset` of their `Content-Type` says otherwise. Lines may end with CR.
     gzip and zstd are detected even without a `Content-Encoding` header.
 
     **Errors** are `application/problem+json` (RFC 9457). Unknown parameters and fields are refused. Over HTTP/2, a node at its

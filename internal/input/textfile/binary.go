@@ -22,6 +22,9 @@ type NotTextError struct {
 }
 
 func (e *NotTextError) Error() string {
+	if e.Kind == KindBinary {
+		return "this is binary data or UTF-32, or has UTF-16 without a byte order mark"
+	}
 	text := "this is " + e.Kind + ", not text"
 	for _, s := range signatures {
 		if s.kind == e.Kind && s.advice != "" {
@@ -51,7 +54,6 @@ var signatures = []struct {
 	{0, "PAR1\x15", "a Parquet file", ""},
 	{0, "Obj\x01", "an Avro file", ""},
 	{0, "\xd0\xcf\x11\xe0", "an Office document", ""},
-	{0, "\x30\x82", "a certificate or key in DER or PKCS #12", "convert it to PEM with openssl"},
 }
 
 func kindByMagic(head []byte) string {
@@ -61,6 +63,15 @@ func kindByMagic(head []byte) string {
 		}
 	}
 	return ""
+}
+
+// zerosAlternate reports whether every other one of the first bytes is zero, as in two characters of ASCII in UTF-16.
+func zerosAlternate(head []byte) bool {
+	if len(head) < 4 {
+		return false
+	}
+	even, odd := head[0] == 0, head[1] == 0
+	return even != odd && even == (head[2] == 0) && odd == (head[3] == 0)
 }
 
 // looksBinary judges input by its beginning. Logs have stray control characters, and

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Declared is Encoding for the charset of a Content-Type. It returns nil where the content
-// should decide.
+// Declared looks up the charset of a Content-Type. It returns nil where only a byte order mark counts.
+// The ids of shipped events come from the decoded text, so a name must keep its meaning.
 //
 // Some HTTP libraries declare ISO-8859-1 whatever they send. So with a charset of one byte a
 // character, what is valid UTF-8 is still read as UTF-8: real text in such a charset hardly ever is.
@@ -19,11 +19,14 @@ func Declared(name string) (encoding.Encoding, error) {
 	case "", "utf-8", "utf8", "utf-16", "utf-32": // the last two do not say in which order their bytes are
 		return nil, nil
 	}
-	enc, err := Encoding(name)
+	enc := registered(name)
+	if enc == nil {
+		return nil, unknownEncoding(name)
+	}
 	if table, ok := enc.(*charmap.Charmap); ok {
 		return utf8First{Charmap: table}, nil
 	}
-	return enc, err
+	return enc, nil
 }
 
 // utf8First decodes by a table only the bytes that are not UTF-8. A byte that the table lacks passes through.

@@ -77,8 +77,8 @@ func (h *holes) endRun(next byte) {
 	h.run = 0
 }
 
-// skipLeadingHole lets the encoding be told from the text after a hole. It skips whole code units of UTF-32
-// and UTF-16, whose first character may begin with a zero.
+// skipLeadingHole finds the byte order mark after a hole. It skips whole code units of UTF-16,
+// whose first character may begin with a zero.
 func skipLeadingHole(in *bufio.Reader) (skipped int64) {
 	const unit = 4
 	for {

@@ -33,11 +33,12 @@ func TestHolesAreSkippedAndCounted(t *testing.T) {
 	}
 }
 
-func TestUTF16WithoutAMarkIsRecognizedAfterAHole(t *testing.T) {
-	for _, text := range []string{"a\x00b\x00c\x00d\x00\n\x00", "\x00a\x00b\x00c\x00d\x00\n"} {
+func TestNamedUTF16IsReadAfterAHole(t *testing.T) {
+	for name, text := range map[string]string{"utf-16le": "a\x00b\x00c\x00d\x00\n\x00", "utf-16be": "\x00a\x00b\x00c\x00d\x00\n"} {
+		enc, _ := Encoding(name)
 		text = strings.Repeat(text, 10)
 		for _, hole := range []int{0, 4096, 4098} {
-			got, err := io.ReadAll(NewReader(strings.NewReader(strings.Repeat("\x00", hole)+text), nil))
+			got, err := io.ReadAll(NewReader(strings.NewReader(strings.Repeat("\x00", hole)+text), enc))
 			if string(got) != strings.Repeat("abcd\n", 10) || err != nil {
 				t.Errorf("%.10q after %d zeros: %q, %v", text, hole, got, err)
 			}

@@ -1,30 +1,25 @@
-// Package textfile reads text as people save it: with a byte order mark, in UTF-16,
-// compressed by gzip or zstd, with lines that end in CRLF or CR. What comes out is
-// UTF-8 with LF, in the same lines, without the NUL bytes before a line.
+// Package textfile reads text as people save it: in any encoding, compressed by gzip
+// or zstd, with lines that end in CRLF or CR. What comes out of a Reader is UTF-8
+// with LF, in the same lines, without the NUL bytes before a line.
 //
-// The content decides, never a file's name. A reader waits for no more input than
-// the next line needs, so it can follow a live pipe. Bytes that are invalid in
-// UTF-8 pass through: what they cost is the caller's decision.
+// A byte order mark decides the encoding, or else the name that the user gives. Nothing
+// is guessed: without either, the bytes pass through, and what invalid ones cost is the
+// caller's decision. A Reader returns each line as it arrives, so it can follow a live pipe.
 package textfile
 
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
-	"strings"
 	"sync/atomic"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/htmlindex"
-	"golang.org/x/text/encoding/ianaindex"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
-
-	"github.com/dunlindb/dunlin/internal/input/charset"
 )
 
 const (
@@ -62,7 +57,8 @@ func NewReader(source io.Reader, enc encoding.Encoding) *Reader {
 
 // NewBodyReader is NewReader for the body of a request. It only changes the encoding,
 // NUL bytes, and lines that end in a lone CR. It does not unpack, since a server has limits of
-// its own for that, and refuses only an exported journal. CRLF stays, since ids are made from lines.
+// its own for that, and refuses only an exported journal and UTF-16 that nothing announces.
+// CRLF stays, since ids are made from lines.
 func NewBodyReader(source io.Reader, enc encoding.Encoding) *Reader {
 	return &Reader{source: source, named: enc, body: true}
 }
@@ -88,6 +84,16 @@ func (r *Reader) Read(p []byte) (int, error) {
 // U+FFFD in the text stands for bytes that are invalid in the source's encoding.
 func (r *Reader) Transcoded() bool { return r.transcoded }
 
+// HasLost reports whether the decoder has replaced bytes in a part of the text. That is certain only
+// if the named encoding lacks U+FFFD. In UTF-16, that character may be the text's own.
+func (r *Reader) HasLost(text []byte) bool {
+	if !r.transcoded || r.named == nil || !bytes.ContainsRune(text, utf8.RuneError) {
+		return false
+	}
+	_, err := r.named.NewEncoder().String(string(utf8.RuneError))
+	return err != nil
+}
+
 // Zeros returns how many NUL bytes were skipped. It may be called during a Read.
 func (r *Reader) Zeros() int64 { return r.zeros.Load() }
 
@@ -96,7 +102,11 @@ func (r *Reader) open() (io.Reader, error) {
 	if r.body {
 		const bodyBufferBytes = 4 << 10 // most bodies are small, and there are many
 		in := r.decode(buffered(r.source, bodyBufferBytes))
-		if first := head(in); bytes.HasPrefix(first, []byte("__")) && kindByMagic(first) == kindJournalExport {
+		first := head(in)
+		if r.needsEncoding(first) {
+			return nil, &NotTextError{Kind: KindBinary}
+		}
+		if bytes.HasPrefix(first, []byte("__")) && kindByMagic(first) == kindJournalExport {
 			return nil, &NotTextError{Kind: kindJournalExport}
 		}
 		return &holes{in: &lineEnds{in: in, keepCRLF: true}, skipped: &r.zeros, endLines: r.HolesEndLines}, nil
@@ -117,7 +127,7 @@ func (r *Reader) open() (io.Reader, error) {
 		return nil, &NotTextError{Kind: kindJournalExport}
 	}
 	isAllZeros := r.Zeros() > 0 && len(head(in)) == 0
-	if r.named == nil && (isAllZeros || looksBinary(head(in))) {
+	if r.needsEncoding(head(in)) || (r.named == nil && (isAllZeros || looksBinary(head(in)))) {
 		return nil, &NotTextError{Kind: KindBinary}
 	}
 	return &holes{in: &lineEnds{in: in}, skipped: &r.zeros, endLines: r.HolesEndLines}, nil
@@ -126,16 +136,24 @@ func (r *Reader) open() (io.Reader, error) {
 // decode returns the input in UTF-8, without its byte order mark.
 func (r *Reader) decode(in *bufio.Reader) *bufio.Reader {
 	r.zeros.Add(skipLeadingHole(in))
-	enc, bom := charset.Detect(head(in))
-	if bom == 0 && r.named != nil {
-		enc = r.named
+	first := head(in)
+	// UTF-8 bypasses the decoder, which would copy every request, and replace invalid bytes.
+	if bytes.HasPrefix(first, []byte(BOM)) {
+		_, _ = in.Discard(len(BOM)) // it is in the buffer
+		return in
 	}
-	_, _ = in.Discard(bom) // they are in the buffer
-	r.transcoded = enc != nil && enc != unicode.UTF8
+	named := cmp.Or(r.named, unicode.UTF8)
+	r.transcoded = named != unicode.UTF8 || bytes.HasPrefix(first, []byte("\xff\xfe")) || bytes.HasPrefix(first, []byte("\xfe\xff"))
 	if !r.transcoded {
 		return in
 	}
-	return buffered(transform.NewReader(in, enc.NewDecoder()), in.Size())
+	return buffered(transform.NewReader(in, unicode.BOMOverride(named.NewDecoder())), in.Size())
+}
+
+// needsEncoding reports whether decoded text begins like UTF-16 that was not decoded.
+// Whoever names UTF-8 wants the bytes as they are.
+func (r *Reader) needsEncoding(first []byte) bool {
+	return r.named != unicode.UTF8 && zerosAlternate(first)
 }
 
 func buffered(r io.Reader, size int) *bufio.Reader {
@@ -169,21 +187,6 @@ func head(in *bufio.Reader) []byte {
 	return first
 }
 
-// Encoding looks an encoding up by a name such as windows-1252, latin1 or shift_jis.
-func Encoding(name string) (encoding.Encoding, error) {
-	enc, err := htmlindex.Get(name)
-	if err != nil || enc == encoding.Replacement {
-		enc, _ = ianaindex.IANA.Encoding(strings.TrimSpace(name)) // nil if it is unknown or unsupported
-	}
-	if enc == nil {
-		return nil, fmt.Errorf("%q is no known encoding: give one such as utf-8, windows-1252, iso-8859-15, utf-16le or shift_jis", name)
-	}
-	return enc, nil
-}
-
-// ReadAll returns the whole text of source.
-func ReadAll(source io.Reader) ([]byte, error) { return NewReader(source, nil).All() }
-
 // All returns the rest of the text.
 func (r *Reader) All() ([]byte, error) {
 	text, err := io.ReadAll(io.LimitReader(r, wholeMax+1))
@@ -193,19 +196,8 @@ func (r *Reader) All() ([]byte, error) {
 	if len(text) > wholeMax {
 		return nil, fmt.Errorf("the text is longer than %d MiB: split it", wholeMax>>20)
 	}
-	return charset.TrimInnerMarks(text), nil
-}
-
-// ReadFile returns the whole text of a file. Its errors name the file.
-func ReadFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
+	if r.HasLost(text) {
+		return nil, errors.New("the text has bytes that are invalid in its encoding: give the right --encoding")
 	}
-	defer f.Close()
-	text, err := ReadAll(f)
-	if _, named := errors.AsType[*fs.PathError](err); err != nil && !named {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return text, err
+	return trimInnerMarks(text), nil
 }

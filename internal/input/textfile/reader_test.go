@@ -18,6 +18,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/klauspost/compress/zstd"
+	"golang.org/x/text/encoding"
 	"pgregory.net/rapid"
 )
 
@@ -45,14 +46,6 @@ var encodings = []func(string) []byte{
 	func(s string) []byte { return []byte("\ufeff" + s) },
 	func(s string) []byte { return inUTF16(binary.LittleEndian, "\ufeff"+s) },
 	func(s string) []byte { return inUTF16(binary.BigEndian, "\ufeff"+s) },
-	func(s string) []byte { return inUTF16(binary.LittleEndian, s) },
-	func(s string) []byte { return inUTF16(binary.BigEndian, s) },
-	func(s string) (b []byte) {
-		for _, r := range "\ufeff" + s {
-			b = binary.LittleEndian.AppendUint32(b, uint32(r))
-		}
-		return b
-	},
 }
 
 var packings = []func([]byte) []byte{
@@ -81,20 +74,74 @@ func TestEveryWrappingGivesTheSameText(t *testing.T) {
 	})
 }
 
-// The second code unit of U+1F600 has a zero byte, on the other side than ASCII's.
-func TestShortUTF16WithAnEmoji(t *testing.T) {
-	const want = "line: 😀😀"
-	for _, order := range []binary.AppendByteOrder{binary.LittleEndian, binary.BigEndian} {
-		got, err := io.ReadAll(NewReader(bytes.NewReader(inUTF16(order, want)), nil))
-		if err != nil || string(got) != want {
-			t.Errorf("%s: got %q, %v", order, got, err)
+func TestNoEncodingIsGuessed(t *testing.T) {
+	const line = "a line of a log\r\n"
+	var utf32 []byte
+	for _, r := range BOM + line {
+		utf32 = binary.LittleEndian.AppendUint32(utf32, uint32(r))
+	}
+	refuses := func(r *Reader) bool {
+		got, err := io.ReadAll(r)
+		notText, ok := errors.AsType[*NotTextError](err)
+		return ok && notText.Kind == KindBinary && len(got) == 0
+	}
+	cp1252, _ := Encoding("cp1252")
+	for _, saved := range [][]byte{inUTF16(binary.LittleEndian, line), inUTF16(binary.BigEndian, "ok"), utf32} {
+		for _, named := range []encoding.Encoding{nil, cp1252} {
+			if !refuses(NewReader(bytes.NewReader(saved), named)) || !refuses(NewBodyReader(bytes.NewReader(saved), named)) {
+				t.Errorf("%q was read, as %v", saved, named)
+			}
+		}
+	}
+	// PowerShell's >> appends UTF-16 to a file in UTF-8.
+	mixed := append([]byte(strings.Repeat(line, 8)), inUTF16(binary.LittleEndian, strings.Repeat(line, 30))...)
+	if !refuses(NewReader(bytes.NewReader(mixed), nil)) {
+		t.Error("UTF-16 after UTF-8 was read")
+	}
+}
+
+func TestDecodeChangesOnlyWhatAMarkAnnounces(t *testing.T) {
+	for _, encode := range encodings {
+		if got := Decode(encode("é\r\n" + BOM + "b")); string(got) != "é\r\nb" {
+			t.Errorf("%q", got)
+		}
+	}
+	for _, text := range []string{"", "\xff", "\xfcber", "0\x82 ElfFile", "a\x00b\x00", "PK\x03\x04"} {
+		if got := Decode([]byte(text)); string(got) != text {
+			t.Errorf("%q became %q", text, got)
+		}
+	}
+}
+
+func TestNamesOfEncodings(t *testing.T) {
+	for name, saved := range map[string]string{
+		"latin-1": "\xfc", "Latin_1": "\xfc", "ISO_8859-1": "\xfc", "iso_8859_15": "\xfc", "cp-1252": "\xfc", "utf_8": "ü", "utf-16-le": "\xfc\x00", "utf_16_be": "\x00\xfc",
+	} {
+		enc, err := Encoding(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := NewReader(strings.NewReader(saved), enc).All(); err != nil || string(got) != "ü" {
+			t.Errorf("%s: %q, %v", name, got, err)
+		}
+	}
+	for _, name := range []string{"ascii", "US-ASCII", "ANSI_X3.4-1968"} {
+		enc, err := Encoding(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := NewReader(strings.NewReader("plain"), enc).All(); err != nil || string(got) != "plain" {
+			t.Errorf("%s: %q, %v", name, got, err)
+		}
+		if got, err := NewReader(strings.NewReader("M\xfcller"), enc).All(); err == nil {
+			t.Errorf("%s accepted 0xFC: %q", name, got)
 		}
 	}
 }
 
 func TestContentIsKept(t *testing.T) {
 	for _, text := range []string{"", "x", "(", "a\rb\nc\n", "{\"m\":\"\\\"5%\r9%\"}", "a\n1%\r2%\r3%\n", "Gr\xfc\xdfe\n", "8=FIX\x019=5\x0135=0\x0110=1\x01\n", "a\x00b\n"} {
-		if got, err := ReadAll(strings.NewReader(text)); err != nil || string(got) != text {
+		if got, err := NewReader(strings.NewReader(text), nil).All(); err != nil || string(got) != text {
 			t.Errorf("%q: %q, %v", text, got, err)
 		}
 	}
@@ -118,7 +165,7 @@ func TestNamedEncoding(t *testing.T) {
 // TestLivePipe: each line can be read before the next one is written. If the reader
 // waited for more, synctest would report a deadlock.
 func TestLivePipe(t *testing.T) {
-	for _, encode := range encodings[:4] {
+	for _, encode := range encodings {
 		for _, pack := range packings[:3] {
 			for _, end := range []string{"\n", "\r\n", "\r"} {
 				synctest.Test(t, func(t *testing.T) {

@@ -33,11 +33,11 @@ func readTokenFile(fs storage.FS, path string) (string, error) {
 		return "", fmt.Errorf("node: join_token_file: %w", err)
 	}
 	defer file.Close()
-	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(file, nil), 2*invite.TokenMax))
+	text, err := io.ReadAll(io.LimitReader(file, 4*invite.TokenMax))
 	if err != nil {
 		return "", fmt.Errorf("node: join_token_file %s: %w", path, err)
 	}
-	token := strings.TrimSpace(string(text))
+	token := strings.TrimSpace(string(textfile.Decode(text)))
 	if _, err := invite.ReadToken(token); err != nil {
 		return "", fmt.Errorf("node: join_token_file %s: %w", path, err)
 	}

@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/input/charset"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
+	"github.com/dunlindb/dunlin/internal/input/textfile"
 )
 
 // plainEvent makes an event of a line of text.
@@ -33,11 +33,11 @@ func (s *Source) plainText(record loosejson.Record) (text, stored []byte, err er
 	if record.Long {
 		return nil, nil, tooLong(record)
 	}
-	text = bytes.TrimPrefix(record.Text, []byte(charset.BOM)) // of a file that was appended
+	text = bytes.TrimPrefix(record.Text, []byte(textfile.BOM)) // of a file that was appended
 	text = bytes.TrimSuffix(text, []byte("\r"))
 	// PowerShell's >> appends UTF-16 to a file in any encoding.
 	if zeros := bytes.Count(text, []byte{0}); s.o.Encoding == nil && 3*zeros > len(text) {
-		return nil, nil, errors.New("is UTF-16 or binary data, unlike the beginning of the input; --encoding utf-8 stores it as it is")
+		return nil, nil, errors.New("is UTF-16 or binary data, unlike the beginning of the input: load such lines apart, with --encoding utf-16le. --encoding utf-8 stores them as they are")
 	}
 	if valid, changed := loosejson.ReplaceInvalid(text); changed {
 		s.countRepair()
@@ -71,15 +71,10 @@ func (s *Source) textEvent(data []byte, at time.Time) []byte {
 // checkDecoded refuses a record of which the decoder has replaced bytes. In an encoding that has U+FFFD,
 // such as UTF-16, that character may be the text's own, and is only reported.
 func (s *Source) checkDecoded(text []byte) (replaced bool, err error) {
-	if !s.text.Transcoded() || !bytes.ContainsRune(text, utf8.RuneError) {
-		return false, nil
+	if s.text.HasLost(text) {
+		return false, errors.New("has bytes that are invalid in its encoding: give the right --encoding, or utf-8, which keeps every byte")
 	}
-	if s.o.Encoding != nil {
-		if _, err := s.o.Encoding.NewEncoder().String(string(utf8.RuneError)); err != nil {
-			return false, errors.New("has bytes that are invalid in its encoding: give the right --encoding, or utf-8, which keeps every byte")
-		}
-	}
-	return true, nil
+	return s.text.Transcoded() && bytes.ContainsRune(text, utf8.RuneError), nil
 }
 
 // errExpired is an event whose TTL has ended. It is left out, as a read would leave it out.

@@ -6,7 +6,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/input/charset"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
 	"github.com/dunlindb/dunlin/internal/input/textfile"
 )
@@ -45,7 +44,7 @@ func (s *Source) endText() {
 
 // isWhole reports whether the end of a text shows by itself that nothing of it is missing.
 func isWhole(rest []byte, format string) bool {
-	const space, aroundEvents = " \t\r\n" + charset.BOM, "[],"
+	const space, aroundEvents = " \t\r\n" + textfile.BOM, "[],"
 	rest = bytes.Trim(rest, space)
 	if format != Lines {
 		if rest = bytes.Trim(rest, space+aroundEvents); len(rest) == 0 {

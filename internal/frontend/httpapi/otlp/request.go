@@ -9,7 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
-	"github.com/dunlindb/dunlin/internal/input/charset"
+	"github.com/dunlindb/dunlin/internal/input/textfile"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
 )
 
@@ -50,8 +50,8 @@ func Decode(body []byte, o Options) (*Request, error) {
 	// protobuf for JSON.
 	r := &Request{body: body, options: o}
 	notJSON := errNotJSON
-	if text := charset.Decode(body[:min(len(body), sniffBytes)]); beginsLikeJSON(text, o.JSON) {
-		r.body = charset.Decode(body)
+	if text := textfile.Decode(body[:min(len(body), sniffBytes)]); beginsLikeJSON(text, o.JSON) {
+		r.body = textfile.Decode(body)
 		notJSON = checkJSON(r.body)
 	}
 	r.json = notJSON == nil
