@@ -15,13 +15,11 @@ import (
 // gone. An older view changes nothing. After an error it may be called again, or with
 // a newer view.
 func (r *Replica) Adopt(ctx context.Context, v *schema.View) error {
-	select {
-	case r.adopting <- struct{}{}:
-		defer func() { <-r.adopting }()
-	case <-ctx.Done():
-		return fmt.Errorf("replica: adopt catalog version %s: %w", v.Version, ctx.Err())
+	if err := r.views.adopting.lock(ctx); err != nil {
+		return fmt.Errorf("replica: adopt catalog version %s: %w", v.Version, err)
 	}
-	if v.Newer(r.adopted.Load()) {
+	defer r.views.adopting.unlock()
+	if v.Newer(r.views.adopted.Load()) {
 		if err := r.raiseFormat(v); err != nil {
 			return fmt.Errorf("replica: adopt catalog version %s: %w", v.Version, err)
 		}
@@ -33,10 +31,10 @@ func (r *Replica) Adopt(ctx context.Context, v *schema.View) error {
 		}
 	}
 	// Also for a view that was adopted before: its windows may not be gone yet.
-	if err := r.removeWindows(ctx, r.adopted.Load()); err != nil {
+	if err := r.removeWindows(ctx, r.views.adopted.Load()); err != nil {
 		return fmt.Errorf("replica: remove windows past the retention cutoff: %w", err)
 	}
-	if err := r.removeTables(ctx, r.adopted.Load()); err != nil {
+	if err := r.removeTables(ctx, r.views.adopted.Load()); err != nil {
 		return fmt.Errorf("replica: remove dropped tables: %w", err)
 	}
 	return nil
@@ -74,25 +72,25 @@ func eventTables(v *schema.View) (ids []uint32) {
 
 // switchTo lets every committer serve by v.
 func (r *Replica) switchTo(ctx context.Context, v *schema.View) error {
-	floors := false
+	hasCutoffs := false
 	for _, t := range v.Tables() {
-		floors = floors || t.Floor > 0
+		hasCutoffs = hasCutoffs || t.Floor > 0
 	}
 	for i := range r.committers {
 		c := &r.committers[i]
 		err := r.engine.Rewrite(ctx, i, func(b *storage.Batch) error {
-			c.tallies.adopt(b, c.view, v)
+			c.tallies.adopt(b, r.views.committers[i].view, v)
 			c.tallies.noteEmpty(c.marks)
 			c.indexes.Adopt(r.engine, b, v)
 			c.marks.tellsGarbage = v.Features >= schema.FeatureSustainedIngest
-			c.view, c.floors = v, floors
+			r.views.committers[i] = committerView{v, hasCutoffs}
 			return nil
 		})
 		if err != nil {
 			return err
 		}
 	}
-	r.adopted.Store(v)
+	r.views.adopted.Store(v)
 	r.indexes.Wake()
 	r.metrics.version.Set(float64(v.Version.Number))
 	return nil

@@ -80,7 +80,7 @@ func (a *apply) submit() {
 		a.end(v)
 		return
 	}
-	if v := r.adopted.Load(); v == nil || g.Version > v.Version.Number {
+	if v := r.views.adopted.Load(); v == nil || g.Version > v.Version.Number {
 		r.startLater(a)
 	} else {
 		a.start(v)
@@ -173,6 +173,7 @@ func (p *part) Frees() bool { return p.a.group.OnlyDeletes() }
 // the view that it serves by allows: all of them or none.
 func (p *part) Stage(b *storage.Batch) {
 	a, c := p.a, &p.a.r.committers[p.committer]
+	view, hasCutoffs := a.r.views.committers[p.committer].view, a.r.views.committers[p.committer].hasCutoffs
 	if !a.deadline.IsZero() && time.Now().After(a.deadline) {
 		a.refuse(wire.Verdict{Code: wire.Expired, Detail: "the deadline passed in the queue"})
 		return
@@ -181,8 +182,8 @@ func (p *part) Stage(b *storage.Batch) {
 		p.late()
 		return
 	}
-	if c.view != a.view {
-		if v := p.check(c.view); v.Code != wire.OK {
+	if view != a.view {
+		if v := p.check(view); v.Code != wire.OK {
 			a.refuse(v)
 			return
 		}
@@ -215,12 +216,12 @@ func (p *part) Stage(b *storage.Batch) {
 			p.repeated++
 			continue
 		}
-		c.tallies.count(c.view, key, row.entry, accepted) // retired rows too: a peer may not know the cutoff yet
-		if c.floors && retired(c.view, key) {
+		c.tallies.count(view, key, row.entry, accepted) // retired rows too: a peer may not know the cutoff yet
+		if hasCutoffs && retired(view, key) {
 			p.retired++
 			continue
 		}
-		c.marks.write(b, c.view, key, value, a.group.Copy)
+		c.marks.write(b, view, key, value, a.group.Copy)
 		if name := c.names.Need(key); name != nil {
 			b.Set(name, nil)
 			a.r.metrics.entries.Inc()
@@ -230,7 +231,7 @@ func (p *part) Stage(b *storage.Batch) {
 			b.Sync()
 		}
 		if a.group.Place == 0 || p.tooLate {
-			a.r.notes.Stage(b, c.view, &c.past, key, value)
+			a.r.notes.Stage(b, view, &c.past, key, value)
 		}
 		p.entries += c.indexes.Add(b, key, value)
 		c.hot.Row(key, len(key)+len(value))
@@ -238,7 +239,7 @@ func (p *part) Stage(b *storage.Batch) {
 		p.rows++
 		p.bytes += len(key) + len(value)
 	}
-	c.storeBound(b)
+	c.storeBound(b, view)
 	p.changed = c.marks.takeChanged()
 }
 

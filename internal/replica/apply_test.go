@@ -446,9 +446,9 @@ func TestClosedEngine(t *testing.T) {
 // TestBeforeTheCatalog: a node that has not joined refuses, and serves once it has.
 func TestBeforeTheCatalog(t *testing.T) {
 	f := start(t, 1, nil)
-	f.adopted.Store(nil)
+	f.views.adopted.Store(nil)
 	for i := range f.committers {
-		f.committers[i].view, f.committers[i].floors = nil, false
+		f.views.committers[i].view, f.views.committers[i].hasCutoffs = nil, false
 	}
 	f.catchUp = func(context.Context, ring.NodeID, uint64) error { return errors.New("not a member") }
 	if v := f.apply(t, group(entry("p", 1))); v.Code != wire.Failed {

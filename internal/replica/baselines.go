@@ -148,7 +148,7 @@ func (r *Replica) SaveBaselines(ctx context.Context) error {
 			if len(c.tallies.baselines) == 0 {
 				return nil
 			}
-			fingerprint := placementFingerprint(c.view)
+			fingerprint := placementFingerprint(r.views.committers[i].view)
 			for id, all := range c.tallies.baselines {
 				if r.leaves[id].dirty.Load() > 0 {
 					b.Set(baselineKey(id), encodeBaselines(fingerprint, all))

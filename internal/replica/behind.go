@@ -146,7 +146,7 @@ func (r *Replica) mayWait() bool {
 func (r *Replica) catchUp(ctx context.Context, from ring.NodeID, version uint64) (*schema.View, wire.Verdict) {
 	r.metrics.catchUps.Inc()
 	err := r.env.CatchUp(ctx, from, version)
-	if v := r.adopted.Load(); v != nil && v.Version.Number >= version {
+	if v := r.views.adopted.Load(); v != nil && v.Version.Number >= version {
 		return v, wire.Verdict{}
 	}
 	switch {
@@ -161,7 +161,7 @@ func (r *Replica) catchUp(ctx context.Context, from ring.NodeID, version uint64)
 // admit finds the table for a read or scan, once this node knows its last change as the
 // sender does.
 func (r *Replica) admit(ctx context.Context, from ring.NodeID, version uint64, table uint32, id token.RangeID) (*schema.TableView, wire.Verdict) {
-	v := r.adopted.Load()
+	v := r.views.adopted.Load()
 	if v == nil || version > v.Version.Number {
 		var verdict wire.Verdict
 		if v, verdict = r.catchUp(ctx, from, version); verdict.Code != wire.OK {

@@ -73,12 +73,10 @@ func (r *Replica) closeTo(ctx context.Context, after, to hlc.Timestamp) error {
 	if r.past.Load().Covers(after, to) {
 		return nil
 	}
-	select {
-	case r.closing <- struct{}{}:
-		defer func() { <-r.closing }()
-	case <-ctx.Done():
-		return fmt.Errorf("replica: advance the watermark: %w", ctx.Err())
+	if err := r.closing.lock(ctx); err != nil {
+		return fmt.Errorf("replica: advance the watermark: %w", err)
 	}
+	defer r.closing.unlock()
 	if r.past.Load().Covers(after, to) { // another reader's doing
 		return nil
 	}
@@ -104,12 +102,10 @@ func (r *Replica) Reopen(ctx context.Context) error {
 	if r.env.Clock == nil || r.Closed() <= r.env.Clock.Last() {
 		return nil
 	}
-	select {
-	case r.closing <- struct{}{}:
-		defer func() { <-r.closing }()
-	case <-ctx.Done():
-		return fmt.Errorf("replica: lower the watermark: %w", ctx.Err())
+	if err := r.closing.lock(ctx); err != nil {
+		return fmt.Errorf("replica: lower the watermark: %w", err)
 	}
+	defer r.closing.unlock()
 	next := late.UpTo(r.env.Clock.Last())
 	r.past.Store(&next) // first, so that readers close again what is open soon
 	for i := range r.committers {

@@ -29,7 +29,7 @@ type footprint struct {
 }
 
 func (r *Replica) footprintOf(table uint32, partition []byte) (footprint, error) {
-	v := r.adopted.Load()
+	v := r.views.adopted.Load()
 	if v == nil || v.Table(table) == nil {
 		return footprint{}, fmt.Errorf("replica: there is no table %d", table)
 	}

@@ -55,7 +55,7 @@ func (r *Replica) largest(ctx context.Context, table uint32) (all []wire.Weight,
 	for _, w := range r.hottest(table) {
 		names = append(names, string(w.Partition))
 	}
-	v := r.adopted.Load()
+	v := r.views.adopted.Load()
 	if v == nil {
 		return nil, nil
 	}

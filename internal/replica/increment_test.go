@@ -162,7 +162,7 @@ func TestShardsEndInARestoredCluster(t *testing.T) {
 	other.merge(t, f.add(t, 10, 1))
 	original := f.first.At(2)
 	original.Cluster[0]++
-	f.adopted.Store(original.View())
+	f.views.adopted.Store(original.View())
 	f.stop(t)
 	f = newFixture(t, fs, 1, nil)
 	defer f.stop(t)

@@ -25,7 +25,7 @@ func (r *Replica) openIndexes() (err error) {
 // TendIndexes does one piece of building secondary indexes, or of removing their stale entries. It
 // returns the pause before the next piece; 0 if there is none until IndexesWake receives.
 func (r *Replica) TendIndexes(ctx context.Context) (pause time.Duration, err error) {
-	err = r.withView(ctx, func(v *schema.View) (err error) {
+	err = r.views.hold(ctx, func(v *schema.View) (err error) {
 		pause, err = r.indexes.Step(ctx, v)
 		return err
 	})
@@ -51,21 +51,7 @@ func (r *Replica) IndexEntries(ctx context.Context, t *schema.TableView, conditi
 
 // invalidateIndexes has the indexes built again whose entries are about to be cut out with a gap.
 func (r *Replica) invalidateIndexes(ctx context.Context, gap storage.Span) error {
-	return r.withView(ctx, func(v *schema.View) error { return r.indexes.Invalidate(ctx, v, gap) })
-}
-
-// withView calls f with the adopted view, if there is one, while no other is adopted.
-func (r *Replica) withView(ctx context.Context, f func(*schema.View) error) error {
-	select {
-	case r.adopting <- struct{}{}:
-		defer func() { <-r.adopting }()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	if v := r.adopted.Load(); v != nil {
-		return f(v)
-	}
-	return nil
+	return r.views.hold(ctx, func(v *schema.View) error { return r.indexes.Invalidate(ctx, v, gap) })
 }
 
 // scanSource is a sieve.Source whose Close says why it ended early.

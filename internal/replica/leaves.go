@@ -110,7 +110,7 @@ func (r *Replica) Leaves(_ context.Context, id token.RangeID) (states []record.L
 			return nil, errors.Join(err, cursor.Close())
 		}
 		s := record.LeafState{Leaf: leaf, Recent: marks.wasWritten(leaf)}
-		if s.LeafContent, s.Clean = parseCleanRecord(value); s.Clean && outdated(r.adopted.Load(), &s) {
+		if s.LeafContent, s.Clean = parseCleanRecord(value); s.Clean && outdated(r.views.adopted.Load(), &s) {
 			s.Oldest = 0 // it looks different at any horizon, and so is purged and hashed again
 		}
 		states = append(states, s)

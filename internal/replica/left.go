@@ -94,7 +94,7 @@ func (r *Replica) gather(ctx context.Context, keys [][]byte) error {
 	}
 	c := r.engine.CommitterOf(leaf.Range)
 	return r.engine.Rewrite(ctx, c, func(b *storage.Batch) error {
-		if v := r.committers[c].view; v != nil && retired(v, keys[0]) {
+		if v := r.views.committers[c].view; v != nil && retired(v, keys[0]) {
 			return errRetiring
 		}
 		for _, key := range keys {

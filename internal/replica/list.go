@@ -77,7 +77,7 @@ func (r *Replica) admitAll(ctx context.Context, from ring.NodeID, version uint64
 		if t, verdict = r.admit(ctx, from, version, table, id); verdict.Code != wire.OK {
 			return nil, verdict
 		}
-		if version >= r.adopted.Load().Ring.MaxChangedAt() {
+		if version >= r.views.adopted.Load().Ring.MaxChangedAt() {
 			break // the sender knows the last change of the others too
 		}
 	}

@@ -37,8 +37,8 @@ func loadBounds(env *Env, committers []committer) error {
 
 // storeBound keeps the stored bound above the rows of a batch. It begins once no rollback is possible: an older
 // release would store rows without raising the bound.
-func (c *committer) storeBound(b *storage.Batch) {
-	if c.view.Features >= schema.FeatureWriteOrder {
+func (c *committer) storeBound(b *storage.Batch, v *schema.View) {
+	if v.Features >= schema.FeatureWriteOrder {
 		c.bounds.Store(b)
 	}
 }

@@ -87,7 +87,7 @@ func (x *Reception) Add(ctx context.Context, pack []byte) (rows int, err error) 
 		return 0, err
 	}
 	leaf, ok := record.LeafOf(first)
-	if !ok || !x.takes(x.r.adopted.Load(), leaf) {
+	if !ok || !x.takes(x.r.views.adopted.Load(), leaf) {
 		return 0, nil
 	}
 	from := record.Never
@@ -138,13 +138,11 @@ func (x *Reception) Pending() []byte {
 // admitted runs f if the catalog still allows all of the open piece. No view is adopted meanwhile, so
 // nothing removes a range, a window or a table, and no index is created.
 func (x *Reception) admitted(ctx context.Context, f func() error) error {
-	select {
-	case x.r.adopting <- struct{}{}:
-		defer func() { <-x.r.adopting }()
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := x.r.views.adopting.lock(ctx); err != nil {
+		return err
 	}
-	v := x.r.adopted.Load()
+	defer x.r.views.adopting.unlock()
+	v := x.r.views.adopted.Load()
 	if slices.ContainsFunc(x.leaves, func(l arrivingLeaf) bool { return !x.takes(v, l.Leaf) }) {
 		return errOutdated
 	}
@@ -212,7 +210,7 @@ func (x *Reception) mark(ctx context.Context, pending bool) (err error) {
 				c.marks.repeat(b)
 			}
 			c.bounds.NoteUnseen(x.newest)
-			c.storeBound(b)
+			c.storeBound(b, x.r.views.committers[i].view)
 			var ended token.Set
 			for _, l := range x.leaves {
 				if !c.tallies.owns(l.Range) {

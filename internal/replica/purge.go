@@ -28,13 +28,11 @@ func (r *Replica) RaiseFence(ctx context.Context, to hlc.Timestamp) error {
 
 // raiseFence is RaiseFence, or for a node that joins.
 func (r *Replica) raiseFence(ctx context.Context, to hlc.Timestamp, joining bool) error {
-	select {
-	case r.raising <- struct{}{}:
-		defer func() { <-r.raising }()
-	case <-ctx.Done():
-		return fmt.Errorf("replica: raise the fence: %w", ctx.Err())
+	if err := r.raising.lock(ctx); err != nil {
+		return fmt.Errorf("replica: raise the fence: %w", err)
 	}
-	v := r.adopted.Load()
+	defer r.raising.unlock()
+	v := r.views.adopted.Load()
 	if frozen := v != nil && v.Ring.Change() != nil && !joining; frozen || to <= r.Fence() {
 		return nil
 	}
@@ -118,7 +116,7 @@ func (r *Replica) PurgeRows(ctx context.Context, id token.RangeID, keys [][]byte
 		var done record.Purged
 		c := r.engine.CommitterOf(id)
 		err := r.engine.Rewrite(ctx, c, func(b *storage.Batch) (err error) {
-			if v := r.committers[c].view; v == nil || retired(v, some[0]) {
+			if v := r.views.committers[c].view; v == nil || retired(v, some[0]) {
 				return nil // the window is about to go, or has gone
 			}
 			read, err = r.purgeKeys(b, some, nil, form, &done)

@@ -361,7 +361,7 @@ func TestPurgeLeavesRetiredWindows(t *testing.T) {
 	v := f.first.Raise(kit.Days.ID, daysLeaf("p", 2).Window).View()
 	c := f.engine.CommitterOf(rangeOf("p"))
 	err := f.engine.Between(t.Context(), c, func() error {
-		f.committers[c].view, f.committers[c].floors = v, true // as Adopt does first
+		f.views.committers[c].view, f.views.committers[c].hasCutoffs = v, true // as Adopt does first
 		return nil
 	})
 	if err != nil {

@@ -142,7 +142,7 @@ func (r *Replica) reportMarks(t *schema.TableView, call *round.Call) round.Reply
 
 // uncovered returns the ranges of a call in which this replica may lack what a reporting replica has.
 func (r *Replica) uncovered(call *round.Call) (behind token.Set) {
-	v := r.adopted.Load()
+	v := r.views.adopted.Load()
 	t := v.Table(call.Table)
 	if t == nil {
 		return call.Ranges

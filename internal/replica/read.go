@@ -72,7 +72,7 @@ func (r *Replica) read(ctx context.Context, from ring.NodeID, q *wire.ReadReques
 	r.give(from, b, q.Digest, a)
 	// The range may have moved away, or the table was dropped, and the data with it, during
 	// the read.
-	_, verdict = tableOf(r.adopted.Load(), t.ID, tok.Range(), q.Version)
+	_, verdict = tableOf(r.views.adopted.Load(), t.ID, tok.Range(), q.Version)
 	return verdict
 }
 

@@ -108,11 +108,11 @@ type Replica struct {
 	applies sync.Pool // of *apply
 	slices  sync.Pool // of *sliceBuffer
 
-	fence   atomic.Int64  // hlc.Timestamp; groups born at or below it are refused
-	raising chan struct{} // one slot: one RaiseFence at a time
+	fence   atomic.Int64 // hlc.Timestamp; groups born at or below it are refused
+	raising contextMutex // one RaiseFence at a time
 
 	past    atomic.Pointer[late.Past] // that every committer has
-	closing chan struct{}             // one slot: one closeTo at a time
+	closing contextMutex              // one closeTo at a time
 	delays  hlc.Longest               // of appends, from their stamp to here
 	notes   *late.Notes               // nil: none are kept
 
@@ -122,11 +122,8 @@ type Replica struct {
 	lastLate  atomic.Int64 // hlc.Timestamp: see isBehind
 	following atomic.Int32 // who asks for changes now
 
-	// adopted is the view that every committer serves by; nil before the first.
-	adopted  atomic.Pointer[schema.View]
-	adopting chan struct{} // one slot: one Adopt at a time
-	// committers holds what each committer serves by. An element belongs to the
-	// committer's goroutine.
+	views views
+	// An element of committers belongs to the committer's goroutine.
 	committers []committer
 	leaves     *rangeMarks
 	directory  *directory.Directory
@@ -150,8 +147,6 @@ type Replica struct {
 
 // committer is the state of one of storage's committers.
 type committer struct {
-	view    *schema.View
-	floors  bool // some table of the view has a retention floor
 	fence   hlc.Timestamp
 	past    late.Past
 	marks   *marks
@@ -170,9 +165,9 @@ func New(cfg Config, env Env) (*Replica, error) {
 	r := &Replica{
 		cfg: cfg, env: env, engine: env.Engine,
 		started:    time.Now(),
-		adopting:   make(chan struct{}, 1),
-		raising:    make(chan struct{}, 1),
-		closing:    make(chan struct{}, 1),
+		views:      views{adopting: newContextMutex(), committers: make([]committerView, env.Engine.Committers())},
+		raising:    newContextMutex(),
+		closing:    newContextMutex(),
 		queries:    newQueryShare(cfg.QueryCPUPercent, cmp.Or(env.CPUQuota, float64(runtime.GOMAXPROCS(0)))),
 		committers: make([]committer, env.Engine.Committers()),
 		leaves:     &rangeMarks{},
@@ -248,7 +243,7 @@ func (r *Replica) connectParts() {
 	}
 	r.directory = directory.New(directory.Env{
 		Engine: r.engine, Gaps: r.quarantine, Writers: writers, Logger: r.env.Logger, Dropped: r.metrics.staleEntries,
-		TakesPacks: func(l record.Leaf) bool { return r.takes(r.adopted.Load(), l) },
+		TakesPacks: func(l record.Leaf) bool { return r.takes(r.views.adopted.Load(), l) },
 		Stage: func(ctx context.Context, committer int, run func(*storage.Batch)) error {
 			return r.stage(ctx, committer, func(b *storage.Batch, _ *marks) { run(b) })
 		},
@@ -268,7 +263,7 @@ func (r *Replica) adoptFirst() error {
 }
 
 // View returns the view that the whole replica serves by; nil before the first.
-func (r *Replica) View() *schema.View { return r.adopted.Load() }
+func (r *Replica) View() *schema.View { return r.views.adopted.Load() }
 
 // Engine is the store that the replica is on.
 func (r *Replica) Engine() *storage.Engine { return r.engine }

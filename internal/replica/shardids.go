@@ -91,7 +91,7 @@ func (r *Replica) saveShardIDs() error {
 		ids = binary.BigEndian.AppendUint64(ids, id)
 		used = used || id != 0
 	}
-	view := r.adopted.Load()
+	view := r.views.adopted.Load()
 	if !used || view == nil {
 		return nil
 	}

@@ -92,7 +92,7 @@ func (r *Replica) eachPartition(ctx context.Context, table uint32, space record.
 // Undeleted reports whether a partition of a windowed table has rows that were written up to a
 // time, and no tombstone of that time or later.
 func (r *Replica) Undeleted(ctx context.Context, table uint32, partition []byte, until hlc.Timestamp) (undeleted bool, err error) {
-	v := r.adopted.Load()
+	v := r.views.adopted.Load()
 	if v == nil || v.Table(table) == nil {
 		return false, fmt.Errorf("replica: there is no table %d", table)
 	}

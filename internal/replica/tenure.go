@@ -292,7 +292,7 @@ func (r *Replica) disownLeaves(ctx context.Context, u urgency, id token.RangeID,
 // at a time, the first at or after one. It returns where to go on, and whether it has
 // removed anything; at token.Ranges it has been through.
 func (r *Replica) CleanUp(ctx context.Context, from token.RangeID) (next token.RangeID, removed bool, err error) {
-	v := r.adopted.Load()
+	v := r.views.adopted.Load()
 	if v == nil {
 		return token.Ranges, false, nil
 	}
@@ -313,13 +313,11 @@ func (r *Replica) CleanUp(ctx context.Context, from token.RangeID) (next token.R
 // emptyUnheld empties a range that this node does not hold by a view, unless there is a newer
 // one: that may have it hold the range, and has other numbers for placements.
 func (r *Replica) emptyUnheld(ctx context.Context, v *schema.View, placement int, id token.RangeID) (bool, error) {
-	select {
-	case r.adopting <- struct{}{}:
-		defer func() { <-r.adopting }()
-	case <-ctx.Done():
-		return false, ctx.Err()
+	if err := r.views.adopting.lock(ctx); err != nil {
+		return false, err
 	}
-	if r.adopted.Load() != v {
+	defer r.views.adopting.unlock()
+	if r.views.adopted.Load() != v {
 		return false, nil
 	}
 	return r.empty(ctx, deferrable, v, id, func(t *schema.TableView) bool { return t.Placement == placement })
@@ -353,13 +351,11 @@ func (r *Replica) knownLeaves(ctx context.Context, sets func(*marks) iter.Seq[*l
 // FrozenFence is this node's fence once no RaiseFence can raise it any more, because
 // it serves by a view with a change on its way.
 func (r *Replica) FrozenFence(ctx context.Context) (hlc.Timestamp, error) {
-	select {
-	case r.raising <- struct{}{}:
-		defer func() { <-r.raising }()
-	case <-ctx.Done():
-		return 0, ctx.Err()
+	if err := r.raising.lock(ctx); err != nil {
+		return 0, err
 	}
-	if v := r.adopted.Load(); v == nil || v.Ring.Change() == nil {
+	defer r.raising.unlock()
+	if v := r.views.adopted.Load(); v == nil || v.Ring.Change() == nil {
 		return 0, fmt.Errorf("replica: no topology change is in progress")
 	}
 	return r.Fence(), nil
