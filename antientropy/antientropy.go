@@ -20,6 +20,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/conc"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
@@ -71,7 +72,13 @@ type Purger interface {
 type Hints = purge.Hints
 
 // Clock is this node's clock: *hlc.Clock.
-type Clock = purge.Clock
+type Clock interface {
+	purge.Clock
+	// Accepting is the present on the scale of accept times, which follow a floor.
+	Accepting() hlc.Timestamp
+	// Stamp waits while the clock is at its ceiling.
+	Stamp(ctx context.Context) (hlc.Timestamp, error)
+}
 
 // Env is what AntiEntropy uses of the node around it. Every field is needed unless
 // said otherwise.

@@ -44,7 +44,7 @@ func (in *intake) add(groups []wire.Group, front order.Position) []wire.Group {
 	if before+incoming > most && in.a.cfg.MutationBytes > most && in.tryBulk() {
 		most = in.a.cfg.MutationBytes
 	}
-	if in.rows.Older(accepting(in.a.env.Clock).Add(-in.a.cfg.Purge.Lag / 2)) {
+	if in.rows.Older(in.a.env.Clock.Accepting().Time().Add(-in.a.cfg.Purge.Lag / 2)) {
 		most = 0 // before the fence refuses them
 	}
 	ready, divided := in.rows.Add(groups, front, most)

@@ -23,9 +23,10 @@ type Gaps interface {
 	Locate(ctx context.Context, g storage.Gap) error
 	// Parts cuts a damaged gap by the leaves that have rows in it.
 	Parts(ctx context.Context, g storage.Gap) ([]storage.Gap, error)
-	// Drop removes its unreadable blocks, unless they can be read by now; Filled ends a gap.
+	// Drop removes its unreadable blocks, unless they can be read by now.
 	Drop(ctx context.Context, g storage.Gap) (dropped bool, err error)
-	Filled(g storage.Gap) error
+	// Advance takes many gaps to their next stage in one write.
+	Advance(done []storage.Gap) error
 }
 
 // peers are other replicas, which help to fill gaps.
@@ -37,11 +38,6 @@ type peers interface {
 	// check drops of the next rows after a key what was deleted, going by a peer, and has none
 	// of the others as far as they answer. shown is false if the peer cannot read them.
 	check(ctx context.Context, v *schema.View, peer ring.NodeID, others []ring.NodeID, g storage.Gap, after []byte) (next []byte, shown bool, err error)
-}
-
-// advancer is Gaps that can take many gaps to their next stage in one write: *replica.Replica.
-type advancer interface {
-	Advance(done []storage.Gap) error
 }
 
 // rebuild fills again what cannot be read.
@@ -250,7 +246,7 @@ func (p *pass) record() error {
 	if len(done) == 0 {
 		return nil
 	}
-	if err := advanceAll(p.a.env.Gaps, done); err != nil {
+	if err := p.a.env.Gaps.Advance(done); err != nil {
 		return err
 	}
 	var ended, left token.Set
@@ -269,16 +265,6 @@ func (p *pass) record() error {
 		p.a.Urge(Scope{Ranges: restored})
 	}
 	return nil
-}
-
-func advanceAll(gaps Gaps, done []storage.Gap) (err error) {
-	if all, ok := gaps.(advancer); ok {
-		return all.Advance(done)
-	}
-	for _, g := range done {
-		err = errors.Join(err, gaps.Filled(g))
-	}
-	return err
 }
 
 // holds reports whether this node is a replica of a leaf.

@@ -40,8 +40,13 @@ type fake struct {
 	recover func(storage.Gap)
 }
 
-func (f *fake) Gaps() []storage.Gap      { return slices.Clone(f.gaps) }
-func (f *fake) Filled(storage.Gap) error { f.gaps = nil; return nil }
+func (f *fake) Gaps() []storage.Gap { return slices.Clone(f.gaps) }
+func (f *fake) Advance(done []storage.Gap) error {
+	if len(done) > 0 {
+		f.gaps = nil
+	}
+	return nil
+}
 func (f *fake) Parts(_ context.Context, g storage.Gap) ([]storage.Gap, error) {
 	return []storage.Gap{g}, nil
 }

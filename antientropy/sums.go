@@ -80,7 +80,7 @@ func (a *AntiEntropy) usesSums(v *schema.View) bool {
 // queryOf asks about ranges of one placement. The cut leaves writes most of Config.Settle to reach
 // both replicas, and is yet late enough to cover the sample of the round before.
 func (a *AntiEntropy) queryOf(v *schema.View, ranges []shared) *tally.Query {
-	cut := accepting(a.env.Clock).Add(-a.cfg.Settle * 3 / 4)
+	cut := a.env.Clock.Accepting().Time().Add(-a.cfg.Settle * 3 / 4)
 	q := &tally.Query{Generation: v.Version.Generation, Placement: ranges[0].placement, Cut: max(cut.Unix(), 0)}
 	for _, r := range ranges {
 		q.Ranges = append(q.Ranges, rangeAt(v, r.id))

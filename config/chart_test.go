@@ -22,7 +22,7 @@ var chartForms = map[kind]string{
 func TestChartSettings(t *testing.T) {
 	var want strings.Builder
 	want.WriteString("# Generated from config/settings.go: go test ./config -run TestChartSettings -update\n")
-	for _, s := range acceptedSettings() {
+	for _, s := range settings() {
 		want.WriteString(s.key + ": " + chartForms[s.kind] + "\n")
 	}
 	if *update {

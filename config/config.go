@@ -147,9 +147,6 @@ func AddFlags(flags *pflag.FlagSet) {
 			flags.String(s.flag(), s.unset, usage)
 		}
 	}
-	for _, s := range retiredSettings() {
-		flags.String(s.flag(), "", "Has no effect: "+s.help+".")
-	}
 }
 
 // listFlag collects the values of a flag that may be repeated. It reads as one string, with commas.

@@ -83,7 +83,7 @@ func syntaxHint(content []byte) string {
 
 func unknownKeys(v *viper.Viper) []string {
 	known, groups := map[string]bool{}, map[string]bool{}
-	for _, s := range acceptedSettings() {
+	for _, s := range settings() {
 		known[s.key] = true
 		if group, _, nested := strings.Cut(s.key, "."); nested {
 			groups[group] = true

@@ -92,20 +92,3 @@ func TestExamplesOfReleasesLoad(t *testing.T) {
 		}
 	}
 }
-
-func TestRetiredSettingsWarn(t *testing.T) {
-	for _, tc := range []struct {
-		file      string
-		env, args []string
-	}{
-		{file: "http:\n  origins: []\n"},
-		{file: "http:\n  origins: [https://app.example]\n"},
-		{env: []string{"DUNLIN_HTTP_ORIGINS=https://app.example"}},
-		{args: []string{"--http-origins", "https://app.example"}},
-	} {
-		c, err := load(t, tc.file, tc.env, tc.args...)
-		if err != nil || len(c.Warnings) != 1 || !strings.Contains(c.Warnings[0], "http.origins") {
-			t.Errorf("%+v: %q, %v", tc, c.Warnings, err)
-		}
-	}
-}

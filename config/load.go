@@ -60,12 +60,10 @@ func Explain(flags *pflag.FlagSet, environ []string) (Config, []Value, error) {
 	c := Default()
 	var values []Value
 	var errs []error
-	for _, s := range acceptedSettings() {
+	for _, s := range settings() {
 		value, err := in.apply(s, &c)
 		errs = append(errs, err)
-		if s.field != nil {
-			values = append(values, value)
-		}
+		values = append(values, value)
 	}
 	// Validation would repeat these errors, or report others that follow from them.
 	if err := errors.Join(errs...); err != nil {
@@ -115,10 +113,6 @@ func (in inputs) apply(s setting, c *Config) (Value, error) {
 	}
 	if len(origins) == 0 { // this default is not a constant
 		text, origins = s.unset, []Origin{{Source: "default"}}
-	}
-	if s.field == nil {
-		c.Warnings = append(c.Warnings, fmt.Sprintf("%s (%s) has no effect: %s", s.key, origins[0], s.help))
-		return Value{}, nil
 	}
 	if err := s.assign(c, text); err != nil {
 		return Value{}, fmt.Errorf("config: %s (%s) is %q: %w", s.key, origins[0], text, err)
@@ -188,7 +182,7 @@ var ofKubernetes = regexp.MustCompile(`^[A-Z0-9_]+_(SERVICE_(HOST|PORT(_[A-Z0-9_
 // misspelt one would otherwise be ignored in silence.
 func unknownEnvironment(environ []string) error {
 	known := map[string]bool{apitypes.UserVariable: true, apitypes.PasswordVariable: true, apitypes.CAVariable: true, apitypes.NodeVariable: true}
-	for _, s := range acceptedSettings() {
+	for _, s := range settings() {
 		known[s.environment()] = true
 	}
 	for _, line := range environ {

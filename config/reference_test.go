@@ -52,10 +52,6 @@ func reference() string {
 		}
 		fmt.Fprintf(&b, "| `%s` | %s<br>`%s` | %s | %s |\n", s.key, flag, s.environment(), value, strings.ReplaceAll(s.help, "\n", " "))
 	}
-	b.WriteString("\n## Settings without effect\n\nThese are accepted with a warning, so that an older configuration still starts.\n\n")
-	for _, s := range retiredSettings() {
-		fmt.Fprintf(&b, "- `%s`: %s.\n", s.key, s.help)
-	}
 	return b.String()
 }
 

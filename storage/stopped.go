@@ -51,9 +51,8 @@ type Stopped struct {
 	// table files that are there, and may show keys that had been removed from them.
 	LostFiles bool
 
-	// The slices are behind pointers, because a released type must stay comparable.
-	salvaged    *[]string
-	damagedLogs *[]string
+	salvaged    []string
+	damagedLogs []string
 	// lostTable says that a table file of rows is missing or damaged, and that no manifest tells its bounds.
 	lostTable bool
 }
@@ -65,15 +64,15 @@ func (s *Stopped) DamagedLogs() []string {
 	if s.LostFiles || s.LostMeta {
 		return nil
 	}
-	return slices.Compact(slices.Sorted(slices.Values(*s.damagedLogs)))
+	return slices.Compact(slices.Sorted(slices.Values(s.damagedLogs)))
 }
 
 func (s *Stopped) noteDamagedLog(store, file string) {
-	*s.damagedLogs = append(*s.damagedLogs, path.Join(store, file))
+	s.damagedLogs = append(s.damagedLogs, path.Join(store, file))
 }
 
 // Salvaged names the damaged files of which Rescue shows only the readable blocks or rows.
-func (s *Stopped) Salvaged() []string { return *s.salvaged }
+func (s *Stopped) Salvaged() []string { return s.salvaged }
 
 // Meta returns the meta store.
 func (s *Stopped) Meta() *Meta { return s.engine.Meta() }
@@ -106,7 +105,7 @@ func (w *Workspace) open(dir string, salvage bool) (*Stopped, error) {
 	w.closers = append(w.closers, unlock)
 
 	e := w.newEngine(dir)
-	s := &Stopped{RowReader: RowReader{e}, salvaged: new([]string), damagedLogs: new([]string)}
+	s := &Stopped{RowReader: RowReader{e}}
 	if err := w.openMeta(s, salvage); err != nil {
 		return nil, err
 	}
@@ -158,7 +157,7 @@ func (s *Stopped) checkLoggedRows(salvage bool) error {
 	}
 	damaged, err := store.SkipDamagedRows()
 	for _, name := range damaged {
-		*s.salvaged = append(*s.salvaged, filepath.Join(rowsDir, name))
+		s.salvaged = append(s.salvaged, filepath.Join(rowsDir, name))
 	}
 	return corrupted("storage: read unsealed rows", err)
 }
@@ -248,7 +247,7 @@ func (w *Workspace) openStore(s *Stopped, name string, merger *pebble.Merger, sa
 		return nil, false, e.dir.openError(name, err)
 	}
 	for _, file := range damaged {
-		*s.salvaged = append(*s.salvaged, filepath.Join(name, file))
+		s.salvaged = append(s.salvaged, filepath.Join(name, file))
 	}
 	options.ReadOnly = true
 	if db, err = pebble.Open(dir, options); err != nil {

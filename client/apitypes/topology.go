@@ -225,7 +225,7 @@ type Aborted struct {
 	Aborted bool   `json:"aborted"` // false: there was nothing to drop
 	Kind    string `json:"kind,omitempty"`
 	Change  uint64 `json:"change,omitempty"` // 0: it was only prepared, or queued
-	// Replication is nil for other kinds. It is a pointer, so that Aborted stays comparable.
+	// Replication is nil for other kinds.
 	Replication *AbortedReplication `json:"replication,omitempty"`
 }
 

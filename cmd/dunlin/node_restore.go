@@ -88,7 +88,7 @@ func restoreDirectory(out, log io.Writer, dir string, opts node.RestoreOptions) 
 	} else {
 		fmt.Fprintf(out, "%s belongs to the new cluster %q (%s), of %d members.\n", dir, opts.Name, restored.Cluster, restored.Members)
 	}
-	if commands := restored.RetentionCommands(); commands != "" {
+	if commands := strings.Join(restored.RetentionCommands, "\n"); commands != "" {
 		fmt.Fprintln(out, "Retention is suspended, because this copy may have older periods and rules than the original cluster had last.")
 		printRetentionCommands(out, "When all nodes are up", strings.Split(commands, "\n"))
 	}

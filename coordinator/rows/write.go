@@ -15,7 +15,9 @@ import (
 type Coordinator interface {
 	NewWrite(ctx context.Context, opts coordinator.WriteOptions) (*coordinator.Write, error)
 	Commit(ctx context.Context, w *coordinator.Write) (*coordinator.Result, error)
+	Update(ctx context.Context, req *coordinator.UpdateRequest) (*coordinator.UpdateResult, error)
 	Read(ctx context.Context, req *coordinator.ReadRequest) (*coordinator.ReadResult, error)
+	Scan(ctx context.Context, req *coordinator.ScanRequest) (*coordinator.ScanResult, error)
 	List(ctx context.Context, req *coordinator.ListRequest) (*coordinator.ListResult, error)
 	// Clock is the session token for an answer.
 	Clock() hlc.Timestamp

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/internal/format/columns"
 	"github.com/dunlindb/dunlin/internal/format/jsontext"
 )
 
@@ -28,10 +27,10 @@ func (p *Projection) openDetails() {
 		return
 	}
 	if p.needs.length {
-		p.lengths, _ = columns.DetailsOf(p.batch).Lengths()
+		p.lengths, _ = p.batch.Lengths()
 	}
 	if p.metadata && !p.program.keepsRest {
-		keys, known := columns.DetailsOf(p.batch).MetadataKeys()
+		keys, known := p.batch.MetadataKeys()
 		p.idleMetadata = known && !slices.ContainsFunc(keys, p.mayFillSlot)
 	}
 }

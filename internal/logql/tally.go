@@ -3,7 +3,6 @@ package logql
 import (
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/format/columns"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 )
 
@@ -125,7 +124,7 @@ func (t *Tally) Add() (cost int, err error) {
 func (t *Tally) timesOfRows(slack int64) (times []int64, _ int64, err error) {
 	batch := t.projection.batch
 	if t.cells.buckets.wholeSeconds {
-		if seconds, ok := columns.DetailsOf(batch).Seconds(slack > 0); ok {
+		if seconds, ok := batch.Seconds(slack > 0); ok {
 			return seconds, 0, nil
 		}
 	}

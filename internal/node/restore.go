@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"strings"
 
 	"github.com/google/uuid"
 
@@ -34,13 +33,9 @@ type Restored struct {
 	Members int
 	// Already says that the directory's cluster had been restored under this name. It stays in that cluster.
 	Already bool
-
-	retentionCommands string // not a slice, so that Restored stays comparable
+	// RetentionCommands set the suspended retention periods and rules again.
+	RetentionCommands []string
 }
-
-// RetentionCommands returns the commands that set the suspended retention periods and rules again,
-// one on each line. It is empty if none is suspended.
-func (r Restored) RetentionCommands() string { return r.retentionCommands }
 
 // Restore makes the copy of a node in cfg.DataDir a member of a new cluster, which has the
 // members, tables and users of the original one but cannot connect to it. No rows change, and no
@@ -99,6 +94,6 @@ func restoreMeta(meta *storage.Meta, name string, r copyguard.Restoration) (Rest
 	}
 	return Restored{
 		Cluster: doc.Cluster, Members: len(doc.Layout.Members), Already: already,
-		retentionCommands: strings.Join(doctor.RetentionCommands(&doc.Schema), "\n"),
+		RetentionCommands: doctor.RetentionCommands(&doc.Schema),
 	}, nil
 }

@@ -22,7 +22,7 @@ const (
 	recentMax = 100
 )
 
-// Spent is what a part has used of its budget. Part has a pointer, because released code may compare parts.
+// Spent is what a part has used of its budget.
 type Spent struct {
 	Slots []Spending `json:"slots"` // oldest first
 }

@@ -31,11 +31,6 @@ type Batch interface {
 	// Field returns a JSON field of the events, if the pack has a column for that label. Package
 	// synopsis says what such a column guarantees.
 	Field(label string) (_ Dictionary, ok bool)
-}
-
-// Details are further columns that a Batch may have. They are no methods of Batch, because the released
-// API reaches that interface.
-type Details interface {
 	// Seconds returns Times rounded up to whole seconds, if they are known without reading the pack.
 	// With ofLines, it rounds the exact times of pushed lines, whose ids hold two further digits.
 	Seconds(ofLines bool) (_ []int64, ok bool)
@@ -46,25 +41,6 @@ type Details interface {
 	// without Data. Package synopsis says what they guarantee.
 	MetadataKeys() (_ [][]byte, ok bool)
 }
-
-// DetailsOf returns the details of a batch. If the batch has none, each of their methods says so.
-func DetailsOf(b Batch) Details {
-	if details, ok := b.(Details); ok {
-		return details
-	}
-	return noDetails{}
-}
-
-type noDetails struct{}
-
-// Seconds implements Details.
-func (noDetails) Seconds(bool) ([]int64, bool) { return nil, false }
-
-// Lengths implements Details.
-func (noDetails) Lengths() ([]int64, bool) { return nil, false }
-
-// MetadataKeys implements Details.
-func (noDetails) MetadataKeys() ([][]byte, bool) { return nil, false }
 
 // Dictionary is a column of strings, in which row r has Values[Codes[r]].
 type Dictionary struct {

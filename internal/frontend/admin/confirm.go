@@ -35,7 +35,7 @@ const (
 // confirmTimeout limits a confirmation, whose last attempt may begin after five seconds.
 const confirmTimeout = 8 * time.Second
 
-// catalogReader is *catalog.Catalog. A function in its place would make Env incomparable.
+// catalogReader is *catalog.Catalog.
 type catalogReader interface {
 	Document() *document.Document
 	AwaitNewest(context.Context) error

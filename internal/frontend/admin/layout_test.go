@@ -49,6 +49,14 @@ func (f *fakeLayout) Progress(context.Context) (*apitypes.ChangeProgress, error)
 	return f.progress, nil
 }
 
+func (*fakeLayout) PlanRecovery(context.Context, apitypes.RecoverRequest) (apitypes.RecoveryPlan, error) {
+	return apitypes.RecoveryPlan{}, nil
+}
+
+func (*fakeLayout) ClearRecoveryLoss(context.Context) (apitypes.ClearedLoss, error) {
+	return apitypes.ClearedLoss{}, nil
+}
+
 func (f *fakeLayout) Recover(_ context.Context, r apitypes.RecoverRequest) error {
 	f.recovered = append(f.recovered, r)
 	return f.changeErr

@@ -12,16 +12,12 @@ import (
 	"github.com/dunlindb/dunlin/client/apitypes"
 )
 
-// Undoer lists, brings back and forgets offline tables: *node.Node. A name is "keyspace.table", or
+// Undoer lists, brings back, merges and forgets offline tables: *node.Node. A name is "keyspace.table", or
 // "keyspace" for all of its tables.
 type Undoer interface {
 	OfflineTables(ctx context.Context) (apitypes.OfflineTables, error)
 	Undrop(ctx context.Context, name string, options apitypes.UndropOptions) (apitypes.Undropped, error)
 	Forget(ctx context.Context, name string, options apitypes.ForgetOptions) (apitypes.OfflineTables, error)
-}
-
-// Merger is an Undoer that also merges truncated tables: *node.Node.
-type Merger interface {
 	MergeStep(ctx context.Context, name string, options apitypes.MergeOptions) (apitypes.Merged, error)
 }
 
@@ -72,17 +68,13 @@ func (s *Server) merge(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength != 0 && !readBody(w, r, &options) {
 		return
 	}
-	merger, ok := s.env.Undo.(Merger)
-	switch {
-	case !ok:
-		fail(w, http.StatusNotImplemented, "this node does not support merging tables", "")
-	case !strings.Contains(name, "."):
+	if !strings.Contains(name, ".") {
 		fail(w, http.StatusBadRequest, fmt.Sprintf("the name is %.300q: tables are merged one at a time, so give keyspace.table", name), "table")
-	default:
-		done, err := merger.MergeStep(r.Context(), name, options)
-		// The cursor has the key of a row, which does not belong in a log.
-		respond(w, done, audit(w, "table merge", name+" "+asJSON(apitypes.MergeOptions{ID: cmp.Or(done.ID, options.ID)}), err), refuseUndo)
+		return
 	}
+	done, err := s.env.Undo.MergeStep(r.Context(), name, options)
+	// The cursor has the key of a row, which does not belong in a log.
+	respond(w, done, audit(w, "table merge", name+" "+asJSON(apitypes.MergeOptions{ID: cmp.Or(done.ID, options.ID)}), err), refuseUndo)
 }
 
 func (s *Server) forget(w http.ResponseWriter, r *http.Request) {
@@ -114,7 +106,7 @@ type UnfinishedMergeError struct {
 func (e *UnfinishedMergeError) Error() string { return e.Err.Error() + "\n" + e.Steps }
 func (e *UnfinishedMergeError) Unwrap() error { return e.Err }
 
-// The errors of Merger that are no conflict. They are wrapped.
+// The errors of MergeStep that are no conflict. They are wrapped.
 var (
 	ErrMergeUnavailable = errors.New("a merge needs all members")
 	ErrMergeNoRoom      = errors.New("the merge does not fit on every disk")

@@ -1,30 +1,11 @@
 package admin
 
 import (
-	"context"
 	"net/http"
 	"strings"
 
 	"github.com/dunlindb/dunlin/client/apitypes"
 )
-
-// recoveryAccountant is a Node that counts and records what a recovery loses: *node.Node.
-type recoveryAccountant interface {
-	PlanRecovery(ctx context.Context, r apitypes.RecoverRequest) (apitypes.RecoveryPlan, error)
-	ClearRecoveryLoss(ctx context.Context) (apitypes.ClearedLoss, error)
-}
-
-// recovering gives a handler the node, or responds as a release without the route would.
-func (s *Server) recovering(handle func(http.ResponseWriter, *http.Request, recoveryAccountant)) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		node, ok := s.env.Node.(recoveryAccountant)
-		if !ok {
-			fail(w, http.StatusNotFound, "this node does not count the losses of a recovery", "")
-			return
-		}
-		handle(w, r, node)
-	}
-}
 
 func (s *Server) recoverCluster(w http.ResponseWriter, r *http.Request) {
 	request, ok := readRecovery(w, r)
@@ -38,17 +19,17 @@ func (s *Server) recoverCluster(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-func planRecovery(w http.ResponseWriter, r *http.Request, node recoveryAccountant) {
+func (s *Server) planRecovery(w http.ResponseWriter, r *http.Request) {
 	request, ok := readRecovery(w, r)
 	if !ok {
 		return
 	}
-	plan, err := node.PlanRecovery(r.Context(), request)
+	plan, err := s.env.Node.PlanRecovery(r.Context(), request)
 	respond(w, plan, err, refuse)
 }
 
-func clearRecoveryLoss(w http.ResponseWriter, r *http.Request, node recoveryAccountant) {
-	operate(w, r, "clear recovery loss", "", node.ClearRecoveryLoss)
+func (s *Server) clearRecoveryLoss(w http.ResponseWriter, r *http.Request) {
+	operate(w, r, "clear recovery loss", "", s.env.Node.ClearRecoveryLoss)
 }
 
 // readRecovery reads a request for a recovery, or responds with what it lacks.

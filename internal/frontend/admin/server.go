@@ -47,7 +47,7 @@ type Showing interface {
 	HeaviestStreams(ctx context.Context, written bool, most int) ([]apitypes.HeavyStream, error)
 }
 
-// Healing is the part of a node that makes replicas equal.
+// Healing is the part of a node that makes replicas equal, and accounts for what they have lost.
 type Healing interface {
 	Hints() Hints
 	// ReplayHints makes replay look at once whether targets are alive.
@@ -55,6 +55,12 @@ type Healing interface {
 	Repair() Repair
 	// RepairNow hurries anti-entropy, for one table or all.
 	RepairNow(table string) error
+	// AcceptLoss gives up the damaged rows that no replica can read.
+	AcceptLoss(ctx context.Context) error
+	// PlanRecovery counts what a recovery would lose.
+	PlanRecovery(ctx context.Context, r apitypes.RecoverRequest) (apitypes.RecoveryPlan, error)
+	// ClearRecoveryLoss removes the record of what a recovery has lost.
+	ClearRecoveryLoss(ctx context.Context) (apitypes.ClearedLoss, error)
 }
 
 // Env is what the admin port uses of the node around it.
@@ -186,8 +192,8 @@ func (s *Server) routes() []route {
 		{"POST /v1/invitations", administrators, confirmed, s.invite},
 		{"DELETE /v1/invitations", administrators, confirmed, withoutParameters(s.revokeInvitations)},
 		{"POST /v1/recover", keyHolders, recovery, timed(s.recoverCluster)},
-		{"POST /v1/recover/plan", keyHolders, recovery, timed(s.recovering(planRecovery))},
-		{"DELETE /v1/recover/loss", administrators, confirmed, s.recovering(clearRecoveryLoss)},
+		{"POST /v1/recover/plan", keyHolders, recovery, timed(s.planRecovery)},
+		{"DELETE /v1/recover/loss", administrators, confirmed, s.clearRecoveryLoss},
 		{"PUT /v1/tables/{table}", administrators, confirmed, timed(s.setTable)},
 		{"POST /v1/tables/{table}/plan", administrators, confirmed, timed(s.planTable)},
 		{"GET /v1/stream-retention", onlookers, confirmed, s.retaining(s.streamRetention)},

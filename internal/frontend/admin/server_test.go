@@ -36,6 +36,8 @@ type fakeNode struct {
 	fakeLayout
 }
 
+func (*fakeNode) AcceptLoss(context.Context) error { return nil }
+
 func (n *fakeNode) Unready() []string { return n.unready }
 func (n *fakeNode) Layout() *Layout   { return n.layout }
 

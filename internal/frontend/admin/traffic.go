@@ -11,10 +11,7 @@ import (
 type TrafficSource interface {
 	// Traffic fails only on a node that is not a member.
 	Traffic(ctx context.Context) (*traffic.Cluster, error)
-}
-
-// trafficHistorian is a TrafficSource that also collects the members' earlier readings.
-type trafficHistorian interface {
+	// TrafficHistory also collects the members' earlier readings.
 	TrafficHistory(ctx context.Context) (*traffic.Cluster, error)
 }
 
@@ -27,9 +24,7 @@ func (s *Server) traffic(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Query().Get("history") {
 	case "", "false":
 	case "true":
-		if historian, ok := s.env.Traffic.(trafficHistorian); ok {
-			collect = historian.TrafficHistory
-		}
+		collect = s.env.Traffic.TrafficHistory
 	default:
 		fail(w, http.StatusBadRequest, "history must be true or false", "history")
 		return

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"encoding/base64"
 	"fmt"
 	"net/http"
@@ -14,11 +13,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring/token"
 )
-
-// scanner is an Env.Coordinator that can scan a table, as *coordinator.Coordinator does.
-type scanner interface {
-	Scan(ctx context.Context, req *coordinator.ScanRequest) (*coordinator.ScanResult, error)
-}
 
 // The key columns of dunlin.kv.
 const (
@@ -44,14 +38,10 @@ func (a *API) getKeys(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	source, ok := a.env.Coordinator.(scanner)
-	if !ok {
-		return &problem.NotImplementedError{Detail: "this node cannot list keys"}
-	}
 	if err := w.holdPage(r.Context(), req.MaxRows, &a.nameSize); err != nil {
 		return err
 	}
-	result, err := source.Scan(r.Context(), req)
+	result, err := a.env.Coordinator.Scan(r.Context(), req)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/coordinator"
-	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/peer/quorum"
 )
@@ -114,7 +113,7 @@ func (a *API) update(w *answer, r *http.Request, req *coordinator.UpdateRequest)
 	if err := w.allowedToCompare(); err != nil { // again, since the body may have taken long
 		return decision{}, nil, err
 	}
-	result, err := rows.Update(r.Context(), a.env.Coordinator, req)
+	result, err := a.env.Coordinator.Update(r.Context(), req)
 	if err != nil {
 		return decision{}, nil, err
 	}

@@ -314,11 +314,6 @@ func (d *answerDecoder) item(it *wire.Item) (err error) {
 	return err
 }
 
-// physicalObserver is a Clock that also wants to know peers' physical time.
-type physicalObserver interface{ ObservePhysical(hlc.Timestamp) }
-
-var _ physicalObserver = (*hlc.Clock)(nil)
-
 // observe takes in what a frame's header says of its sender. version is the
 // catalog version last heard on that connection.
 func (t *Transport) observe(from ring.NodeID, h wire.Header, version *uint64) {
@@ -327,9 +322,7 @@ func (t *Transport) observe(from ring.NodeID, h wire.Header, version *uint64) {
 		t.metrics.skewedFrames.Inc()
 		t.env.Logger.Warn("a peer's clock is too far ahead; its timestamp is ignored", "peer", from, "error", err)
 	}
-	if clock, ok := t.env.Clock.(physicalObserver); ok {
-		clock.ObservePhysical(hlc.Timestamp(h.Physical))
-	}
+	t.env.Clock.ObservePhysical(hlc.Timestamp(h.Physical))
 	if p := t.peer(from); p != nil {
 		p.clockIsSkewed.Store(err != nil)
 		p.clock.Store(h.Physical*1000 - t.now())

@@ -40,6 +40,7 @@ type Handler interface {
 type Clock interface {
 	Last() hlc.Timestamp
 	Observe(remote hlc.Timestamp) error
+	ObservePhysical(remote hlc.Timestamp)
 	Physical() time.Time
 }
 

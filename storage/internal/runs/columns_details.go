@@ -28,7 +28,7 @@ func (r timeRange) intersect(o timeRange) timeRange {
 	return timeRange{max(r.least, o.least), min(r.greatest, o.greatest)}
 }
 
-// Seconds implements columns.Details.
+// Seconds implements columns.Batch.
 func (sel *selection) Seconds(ofLines bool) (_ []int64, ok bool) {
 	seconds, ok := sel.seconds()
 	return seconds, ok && (!ofLines || sel.cursor.reader.SecondsHoldForLines())
@@ -44,7 +44,7 @@ func (sel *selection) seconds() (_ []int64, ok bool) {
 	return d.seconds, d.seconds != nil
 }
 
-// Lengths implements columns.Details.
+// Lengths implements columns.Batch.
 func (sel *selection) Lengths() (_ []int64, ok bool) {
 	if !sel.cursor.described {
 		return nil, false
@@ -53,7 +53,7 @@ func (sel *selection) Lengths() (_ []int64, ok bool) {
 	return sel.cursor.reader.Lengths()
 }
 
-// MetadataKeys implements columns.Details.
+// MetadataKeys implements columns.Batch.
 func (sel *selection) MetadataKeys() (_ [][]byte, ok bool) {
 	if !sel.cursor.described {
 		return nil, false

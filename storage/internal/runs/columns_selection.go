@@ -48,10 +48,7 @@ type selection struct {
 	has       struct{ nanos, ids, data, types bool }
 }
 
-var (
-	_ columns.Batch   = (*selection)(nil)
-	_ columns.Details = (*selection)(nil)
-)
+var _ columns.Batch = (*selection)(nil)
 
 func (sel *selection) begin(s *ColumnScan) {
 	sel.scan, sel.needsPacks = s, !s.OnlyRows

@@ -337,7 +337,7 @@ func (q *eventSearch) takeAllColumns(b columns.Batch, kinds columns.Dictionary) 
 	}
 	least, greatest := b.Bounds()
 	status, hasStatus := b.Field("status")
-	seconds, hasSeconds := columns.DetailsOf(b).Seconds(false)
+	seconds, hasSeconds := b.Seconds(false)
 	for _, row := range b.Rows() {
 		if hasSeconds {
 			q.seconds++

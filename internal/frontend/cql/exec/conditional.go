@@ -6,7 +6,6 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/coordinator"
-	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/plan"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -135,7 +134,7 @@ func (w *conditionalWrite) update(request *coordinator.UpdateRequest, permit siz
 		}
 		request.Write.Timeout = conditionalRounds * c.timeout()
 		c.noWait = true
-		result, err := rows.Update(c.ctx, c.env.Coordinator, request)
+		result, err := c.env.Coordinator.Update(c.ctx, request)
 		c.noWait = false
 		if err == nil {
 			c.usage.Charge(result.Rows, result.Bytes)

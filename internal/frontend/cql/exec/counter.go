@@ -1,18 +1,12 @@
 package exec
 
 import (
-	"context"
 	"errors"
 
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/plan"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 )
-
-// counterCoordinator is a Coordinator that can write counters: *coordinator.Coordinator.
-type counterCoordinator interface {
-	CommitCounters(context.Context, *coordinator.Write) error
-}
 
 // firstWrite is nil for an empty batch.
 func firstWrite(all []bound) *plan.Write {
@@ -42,10 +36,6 @@ func (c *call) writeCounters(all []bound, first *plan.Write) error {
 	case wire.Serial, wire.LocalSerial:
 		return wire.Invalidf("Counter operations are inherently non-serializable")
 	}
-	counters, ok := c.env.Coordinator.(counterCoordinator)
-	if !ok {
-		return errors.New("cql: the coordinator cannot write counters")
-	}
 	w, err := c.newWriter(c.ctx, c.request.Consistency, c.timeout())
 	if err != nil {
 		return err
@@ -56,7 +46,7 @@ func (c *call) writeCounters(all []bound, first *plan.Write) error {
 	}
 	c.usage.Charge(w.write.Rows(), w.write.Bytes())
 	c.writing = wire.WriteCounter
-	err = counters.CommitCounters(c.ctx, w.write)
+	err = c.env.Coordinator.CommitCounters(c.ctx, w.write)
 	if large, ok := errors.AsType[*coordinator.TooLargeError](err); ok {
 		return wire.Invalidf("Batch too large: the increments of one partition take more than %d KiB; split it", large.Max>>10)
 	}

@@ -41,7 +41,7 @@ import (
 type Coordinator interface {
 	rows.Coordinator
 	CommitLogged(context.Context, *coordinator.Write) (*coordinator.Result, error)
-	Scan(context.Context, *coordinator.ScanRequest) (*coordinator.ScanResult, error)
+	CommitCounters(context.Context, *coordinator.Write) error
 }
 
 // Catalog has the schema: *catalog.Catalog.
