@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -154,11 +153,7 @@ func (f *adviseFlags) run(cmd *cobra.Command, table string) error {
 }
 
 func fetchStaleness(ctx context.Context, admin *client.Admin, table string, o client.StalenessOptions) (*staleness.Report, error) {
-	raw, err := admin.Staleness(ctx, table, o)
-	if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound && p.Field == "" {
-		return nil, fmt.Errorf("this node does not measure staleness: give the admin port of a node that is newer than release 0.2 (%w)", err)
-	}
-	report, err := nodehttp.Decode[staleness.Report](raw, err)
+	report, err := nodehttp.Decode[staleness.Report](admin.Staleness(ctx, table, o))
 	return &report, err
 }
 

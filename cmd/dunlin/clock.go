@@ -25,8 +25,7 @@ ends by itself. This command shows both, and names the machines whose clocks are
 	}
 	cmd.AddCommand(newClockConfirmCommand())
 	return asking(cmd, "table", func(c *client.Admin, _ []string) (client.Clocks, error) {
-		clocks, err := c.Clocks(cmd.Context())
-		return clocks, explainMissingClock(err)
+		return c.Clocks(cmd.Context())
 	}, func(out io.Writer, clocks client.Clocks) error {
 		if err := clockview.Print(out, clocks); err != nil {
 			return err
@@ -58,7 +57,7 @@ On a terminal it asks first. Otherwise it needs --yes.`,
 		ctx := cmd.Context()
 		plan, err := c.ConfirmClock(ctx, client.ClockConfirmation{DryRun: true})
 		if err != nil {
-			return plan, explainMissingClock(err)
+			return plan, err
 		}
 		err = approval.Approve(cmd, consent.Deletion{
 			Target:   flags.port.target(ctx, c),

@@ -22,7 +22,7 @@ import (
 )
 
 // nodeWithCutoff is fakeNode with queries and tails that find nothing. If it warns, it does so for
-// every start before 2020. Otherwise it is a node of release 0.6.
+// every start before 2020.
 func nodeWithCutoff(t *testing.T, warns bool, endTail func()) string {
 	t.Helper()
 	behind, err := url.Parse(fakeNode(t))
@@ -58,7 +58,7 @@ func nodeWithCutoff(t *testing.T, warns bool, endTail func()) string {
 	return node.URL
 }
 
-// TestTheWarningOfACutoffIsAllThatChanges compares each command's output with that for an older node.
+// TestTheWarningOfACutoffIsAllThatChanges compares each command's output with that for a node without a cutoff.
 func TestTheWarningOfACutoffIsAllThatChanges(t *testing.T) {
 	const warning = "Warning: Before the \\x1b[2J cutoff.\n"
 	const old = " --since 2019-01-01"
@@ -102,7 +102,7 @@ func TestTheWarningOfACutoffIsAllThatChanges(t *testing.T) {
 	}
 }
 
-// sizeLimited is a node whose status has a size limit. As in release 0.6, its list of rules has none.
+// sizeLimited is a node whose status has a size limit.
 type sizeLimited struct {
 	*retained
 	limit client.SizeLimit
@@ -116,7 +116,7 @@ func TestRetentionCommandsNameTheSizeLimit(t *testing.T) {
 	const day = 86400
 	node := &sizeLimited{retained: &retained{fakeCluster: newFakeCluster()}}
 	server, err := admin.New(admin.Env{
-		Node: node, Retention: &ruled{schema: schema.Builtin(3, "dc")},
+		Node: node, Retention: &ruled{schema: schema.Builtin(3, "dc"), limit: &node.limit},
 		Access: struct{ admin.Protecting }{}, Logins: kit.NewUsers(t).Logins, Key: "key", Gatherer: prometheus.NewRegistry(),
 	})
 	if err != nil {

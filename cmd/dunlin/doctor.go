@@ -113,7 +113,7 @@ func (f *doctorFlags) runDiagnosis(cmd *cobra.Command) error {
 	var d client.Diagnosis
 	err := f.repeat(cmd, func() (waitingFor string, err error) {
 		var ignored []string
-		err = f.ask(ctx, func(c *client.Admin, _ string) (err error) {
+		err = f.ask(func(c *client.Admin) (err error) {
 			if d, err = c.Diagnose(ctx, options); err != nil {
 				return err
 			}
@@ -152,12 +152,12 @@ func (f *doctorFlags) runSafeToStop(cmd *cobra.Command) error {
 	ctx := cmd.Context()
 	var v client.StopVerdict
 	err := f.repeat(cmd, func() (waitingFor string, err error) {
-		err = f.ask(ctx, func(c *client.Admin, self string) (err error) {
+		err = f.ask(func(c *client.Admin) (err error) {
 			request := f.stop
 			request.Nodes = slices.Clone(request.Nodes)
 			for i, name := range request.Nodes {
 				if isSelf(name) {
-					request.Nodes[i] = self
+					request.Nodes[i] = client.SelfNode
 				}
 			}
 			v, err = c.SafeToStop(ctx, request)
@@ -165,7 +165,7 @@ func (f *doctorFlags) runSafeToStop(cmd *cobra.Command) error {
 		})
 		if finding, ok := findingOf(err); ok {
 			reason := fmt.Sprintf("it cannot be checked. %s. %s", finding.Summary, finding.Detail)
-			v = client.StopVerdict{Nodes: []string{}, Reasons: []string{reason}, Permanent: errors.As(err, new(*oldReleaseError))}
+			v = client.StopVerdict{Nodes: []string{}, Reasons: []string{reason}}
 			err = nil
 		}
 		if err != nil || v.Safe || v.Permanent {

@@ -37,8 +37,8 @@ that very name.
 for exact text in the JSON of the data, as stored and with its escapes decoded.
 For patterns, fields and counts, use "dunlin query".
 
-A prefix or a filter is read by a query, which the replicas evaluate. Until all nodes are
-upgraded, the command reads each stream, and may miss a stream that was created just now.
+A prefix or a filter is read by a query, which the replicas evaluate. If the nodes cannot
+run it, the command reads each stream, and may miss a stream that was created just now.
 
 Polling with --after misses events that arrive late with an earlier time. To consume
 new events, use "dunlin event tail".`

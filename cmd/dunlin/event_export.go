@@ -14,7 +14,6 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/input/oldtext"
 )
 
 const (
@@ -113,9 +112,6 @@ type openedStream struct {
 
 func (e *liveExport) openAll(ctx context.Context, workers *errgroup.Group, streams iter.Seq2[client.Stream, error], opened chan<- *openedStream) error {
 	for listed, err := range streams {
-		if p, ok := errors.AsType[*client.Problem](err); ok && oldtext.LacksListingLevel(p.Detail) {
-			return fmt.Errorf("list the streams: %w (nodes of release 0.2 cannot list streams at a consistency level)", err)
-		}
 		if err != nil {
 			return fmt.Errorf("list the streams: %w", err)
 		}

@@ -45,7 +45,7 @@ func (f eventFilter) logql(streams string) string {
 	return query
 }
 
-// matcher runs the same code as replicas do, so that the two paths agree once all nodes are upgraded.
+// matcher runs the same code as replicas do, so that the two paths agree.
 func (f eventFilter) matcher() (func(client.Event) bool, error) {
 	query, err := logql.Parse(f.logql(`stream="s"`))
 	if err != nil {
@@ -55,7 +55,7 @@ func (f eventFilter) matcher() (func(client.Event) bool, error) {
 	return func(ev client.Event) bool { return runner.Matches([]byte("s"), []byte(ev.Type), ev.Data) }, nil
 }
 
-// events yields the result by a query where the cluster offers that, and otherwise by reads.
+// events yields the result by a query where that is better and succeeds, and otherwise by reads.
 func (s *eventSearch) events(ctx context.Context, c *client.Client) iter.Seq2[client.Event, error] {
 	plan, ok := s.planQuery()
 	if !ok {
@@ -83,7 +83,7 @@ func (s *eventSearch) events(ctx context.Context, c *client.Client) iter.Seq2[cl
 // on all ranges and a permit for queries, whereas reads need only the replicas of their streams.
 func readsMaySucceed(err error) bool {
 	p, isProblem := errors.AsType[*client.Problem](err)
-	return errors.Is(err, client.ErrNoQueries) || isProblem && (p.Status == http.StatusTooManyRequests || p.Status >= http.StatusInternalServerError)
+	return isProblem && (p.Status == http.StatusTooManyRequests || p.Status >= http.StatusInternalServerError)
 }
 
 // byReads reads every event of the time range, and filters here.
@@ -131,7 +131,7 @@ type queryRange struct {
 }
 
 // planQuery reports false if reads are the better path, or the only one. That includes invalid
-// options, so that their errors are the same on every cluster.
+// options, so that their errors are the same on both paths.
 func (s *eventSearch) planQuery() (plan queryPlan, ok bool) {
 	// Reads seek in one stream. They also pass over many whole streams once, and a query does for each page.
 	plainRead := s.filter == eventFilter{} && (!s.many || s.options.Limit == 0 && s.options.From == "")

@@ -39,7 +39,7 @@ func groupCommand[T any](cmd *cobra.Command, ask func(c *client.Client, args []s
 		return nodes.with(cmd, func(c *client.Client) error {
 			result, err := ask(c, args)
 			if err != nil {
-				return explainMissingGroups(err)
+				return err
 			}
 			return output.print(cmd, result, func(out io.Writer) error { return show(out, result) })
 		})
@@ -147,7 +147,7 @@ no worker. Only workers before release 0.7 need it: later ones name their stream
 		}
 		g, err = c.SetGroup(cmd.Context(), args[0], change)
 		groupprint.Warnings(cmd.ErrOrStderr(), g)
-		return g, explainMissingLetterStreams(err)
+		return g, err
 	}, groupprint.Changed)
 }
 
@@ -232,14 +232,13 @@ are at fault. After an outage it is not needed: a part goes on when its event su
 		if cmd.Flags().Changed("part") && part < 1 {
 			return client.GroupResumed{}, &usageError{errors.New("--part counts from 1: leave it out to resume all parts")}
 		}
-		g, err := c.Group(cmd.Context(), args[0]) // so that a 404 below is about the route
+		g, err := c.Group(cmd.Context(), args[0])
 		if err != nil {
 			return client.GroupResumed{}, err
 		}
 		if g.Pause != nil {
 			fmt.Fprintf(cmd.ErrOrStderr(), "Warning: the group stays paused. \"dunlin group unpause %s\" ends the pause.\n", g.Name)
 		}
-		resumed, err := c.ResumeGroup(cmd.Context(), args[0], part)
-		return resumed, explainMissingResume(err)
+		return c.ResumeGroup(cmd.Context(), args[0], part)
 	}, groupprint.Resumed)
 }

@@ -137,6 +137,6 @@ func (f *consumeFlags) consume(cmd *cobra.Command, c *client.Client) error {
 	f.sink.Parallel = options.Parallel > 1
 	f.sink.DeadLetters = options.DeadLetter != ""
 	return f.runSink(cmd, func(ctx context.Context, handle batchHandler) error {
-		return explainMissingGroups(c.Consume(ctx, f.sink.Group, options, handle))
+		return c.Consume(ctx, f.sink.Group, options, handle)
 	})
 }

@@ -30,7 +30,7 @@ is given.`,
 		Example: "  dunlin group drop billing",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return d.nodes.with(cmd, func(c *client.Client) error { return explainMissingGroups(d.run(cmd, c, args[0])) })
+			return d.nodes.with(cmd, func(c *client.Client) error { return d.run(cmd, c, args[0]) })
 		},
 	}
 	d.nodes.add(cmd)

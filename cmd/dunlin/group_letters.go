@@ -88,7 +88,7 @@ finds them. --since and --until go by the time of the failure.`,
 			if err := d.checkFilters(cmd.Flags().Changed); err != nil {
 				return &usageError{err}
 			}
-			return d.nodes.with(cmd, func(c *client.Client) error { return explainMissingGroups(d.run(cmd, c, args[0])) })
+			return d.nodes.with(cmd, func(c *client.Client) error { return d.run(cmd, c, args[0]) })
 		},
 	}
 	d.nodes.add(cmd)

@@ -26,11 +26,7 @@ Retention does not wait for a paused group.`,
 		if cmd.Flags().Changed("for") && duration < time.Second {
 			return g, &usageError{errors.New("--for must be at least 1s: leave it out for a pause without an end")}
 		}
-		if _, err := c.Group(cmd.Context(), args[0]); err != nil { // so that a 404 below is about the route
-			return g, err
-		}
-		g, err = c.PauseGroup(cmd.Context(), args[0], duration)
-		return g, explainMissingPauses(err)
+		return c.PauseGroup(cmd.Context(), args[0], duration)
 	}, groupprint.Paused)
 }
 
@@ -43,11 +39,8 @@ func newGroupUnpause() *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 	}
 	return groupCommand(cmd, func(c *client.Client, args []string) (g client.Group, err error) {
-		if _, err := c.Group(cmd.Context(), args[0]); err != nil { // so that a 404 below is about the route
-			return g, err
-		}
 		g, err = c.UnpauseGroup(cmd.Context(), args[0])
 		groupprint.Warnings(cmd.ErrOrStderr(), g)
-		return g, explainMissingPauses(err)
+		return g, err
 	}, groupprint.Unpaused)
 }

@@ -141,3 +141,12 @@ func reportReplay(cmd *cobra.Command, plan *client.Replay, result client.ReplayR
 	}
 	return &restatedError{text.Plain(err.Error()), err} // it can hold what a command has printed
 }
+
+// restatedError replaces the message of an error, and keeps the node's response for -o json.
+type restatedError struct {
+	message string
+	cause   error
+}
+
+func (e *restatedError) Error() string { return e.message }
+func (e *restatedError) Unwrap() error { return e.cause }

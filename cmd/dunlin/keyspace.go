@@ -16,7 +16,6 @@ import (
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/moves"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
 )
 
@@ -104,23 +103,13 @@ func strategyOf(ctx context.Context, c *client.Admin, s admin.Status, keyspace s
 
 // replicationRequest reads the factors for a keyspace with a strategy. Factors by datacenter mean
 // NetworkTopologyStrategy.
-func replicationRequest(s admin.Status, keyspace, strategy, argument string) (r client.ChangeRequest, err error) {
-	r = client.ChangeRequest{Kind: client.KindReplication, Keyspace: keyspace}
+func replicationRequest(s admin.Status, keyspace, strategy, argument string) (client.ChangeRequest, error) {
 	wanted, datacenters := ring.NetworkTopologyStrategy, datacentersOf(s.Members)
 	if strategy == ring.SimpleStrategy && !strings.Contains(argument, "=") {
 		wanted, datacenters = strategy, []string{""}
 	}
-	if r.Factors, err = parseFactors(argument, datacenters); err != nil {
-		return r, err
-	}
-	switch {
-	case s.FeatureLevel >= int(schema.FeatureQueuedReplication):
-		r.Strategy, r.Queue = wanted, true
-	case wanted != strategy: // a member of release 0.3 would refuse those fields
-		return r, fmt.Errorf("keyspace %s has SimpleStrategy, which takes one number. This command changes the strategy once all members run "+
-			`this release ("dunlin status" shows the feature level); until then, use ALTER KEYSPACE`, keyspace)
-	}
-	return r, nil
+	factors, err := parseFactors(argument, datacenters)
+	return client.ChangeRequest{Kind: client.KindReplication, Keyspace: keyspace, Strategy: wanted, Factors: factors, Queue: true}, err
 }
 
 // printQueued says what has become of a request that no topology change is serving. s is from before it.

@@ -8,33 +8,28 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
 )
 
 func TestReplicationRequest(t *testing.T) {
-	const now = int(schema.FeatureQueuedReplication)
 	for _, c := range []struct {
-		level              int
 		strategy, argument string
 		want               string
 	}{
-		{now, ring.SimpleStrategy, "2", "SimpleStrategy map[:2] true"},
-		{now, ring.SimpleStrategy, "east=3", "NetworkTopologyStrategy map[east:3] true"},
-		{now, ring.SimpleStrategy, "north=3", `there is no datacenter "north"; there are east, west`},
-		{now, ring.NetworkTopologyStrategy, "east=3,west=2", "NetworkTopologyStrategy map[east:3 west:2] true"},
-		{now, ring.NetworkTopologyStrategy, "3", "give a number for each"},
-		{now - 1, ring.NetworkTopologyStrategy, "east=3", `"" map[east:3] false`},
-		{now - 1, ring.SimpleStrategy, "east=3", "until then, use ALTER KEYSPACE"},
+		{ring.SimpleStrategy, "2", "SimpleStrategy map[:2] true"},
+		{ring.SimpleStrategy, "east=3", "NetworkTopologyStrategy map[east:3] true"},
+		{ring.SimpleStrategy, "north=3", `there is no datacenter "north"; there are east, west`},
+		{ring.NetworkTopologyStrategy, "east=3,west=2", "NetworkTopologyStrategy map[east:3 west:2] true"},
+		{ring.NetworkTopologyStrategy, "3", "give a number for each"},
 	} {
-		s := admin.Status{FeatureLevel: c.level, Members: []admin.Member{{Datacenter: "west"}, {Datacenter: "east"}}}
+		s := admin.Status{Members: []admin.Member{{Datacenter: "west"}, {Datacenter: "east"}}}
 		r, err := replicationRequest(s, "shop", c.strategy, c.argument)
-		got := fmt.Sprintf("%s %v %v", cmp.Or(r.Strategy, `""`), r.Factors, r.Queue)
+		got := fmt.Sprintf("%s %v %v", r.Strategy, r.Factors, r.Queue)
 		if err != nil {
 			got = err.Error()
 		}
 		if !strings.Contains(got, c.want) {
-			t.Errorf("level %d, %s, %s: got %s, want %s", c.level, c.strategy, c.argument, got, c.want)
+			t.Errorf("%s, %s: got %s, want %s", c.strategy, c.argument, got, c.want)
 		}
 	}
 }

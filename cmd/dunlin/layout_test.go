@@ -117,6 +117,10 @@ func (c *fakeCluster) Change(_ context.Context, r client.ChangeRequest) (client.
 	return plan, c.err
 }
 
+func (c *fakeCluster) PlanRecovery(context.Context, client.RecoverRequest) (client.RecoveryPlan, error) {
+	return client.RecoveryPlan{}, nil
+}
+
 func (c *fakeCluster) Recover(_ context.Context, r client.RecoverRequest) error {
 	if !r.DryRun {
 		c.recovered = append(c.recovered, r)
@@ -339,7 +343,10 @@ MEMBER    HTTP           ZONE  STATE   ALIVE            SINCE  RANGES OWNED  REP
 0f12ffff  10.0.0.2:7480  z1    normal  yes              -      341           1024           
 461eee54  10.0.0.3:7480  z1    normal  NO               -      341           1024           no connection
 
-This node runs release 0.2. Ask an upgraded node for each member's version, disk and hints.
+NODE      VERSION  UP  READY  DATA  DISK FREE  HINTS PENDING  HINTS HELD
+0f125b0b  ?        ?   ?      ?     ?          ?              ?
+0f12ffff  ?        ?   ?      ?     ?          ?              ?
+461eee54  ?        ?   ?      ?     ?          ?              ?
 
 TABLE  ON THIS DISK  WINDOWS  RETENTION
 `},
@@ -352,7 +359,6 @@ TABLE  ON THIS DISK  WINDOWS  RETENTION
 	}
 }
 
-// TestRecover has a node that cannot plan, as one of release 0.5. Package e2e tests the plan.
 func TestRecover(t *testing.T) {
 	f := newFakeCluster()
 	_, loud, err := f.command(t, "recover --force --cluster flock --survivor 0f125 --survivor 461 --reason fire")
@@ -360,10 +366,10 @@ func TestRecover(t *testing.T) {
   0f125b0b  10.0.0.1:7480  survives
   0f12ffff  10.0.0.2:7480  LOST permanently (BUT IT IS ALIVE as this node sees it: stop it first)
   461eee54  10.0.0.3:7480  survives (BUT IS NOT ALIVE as this node sees it)
-` + recoveryOnOlderRelease + `Cluster: "flock" (id c1) at URL
+Every token range has a surviving replica.
+Cluster: "flock" (id c1) at URL
 RECOVERED. Do not start the lost nodes again, but keep their directories: they may hold the only copy of some data.
 The survivors are rebuilding the missing replicas. Watch it:  dunlin layout status --watch
-Retention is NOT suspended, and deletes within minutes: check "dunlin status" and "dunlin stream retention list" now.
 `
 	if err != nil || regexp.MustCompile(`http://\S+`).ReplaceAllString(loud, "URL") != want {
 		t.Errorf("%v\n%s", err, loud)

@@ -16,6 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/signal"
 	"runtime/debug"
@@ -107,7 +108,10 @@ func run(ctx context.Context, args []string, out, loud io.Writer) int {
 func advice(cmd *cobra.Command, err error) string {
 	const nobody = "No node is listening at that address. Give a running node with --node or DUNLIN_NODE, or start a local cluster: dunlin dev"
 	refused, untrusted := errors.Is(err, syscall.ECONNREFUSED), errors.As(err, new(x509.UnknownAuthorityError))
+	p, _ := errors.AsType[*client.Problem](err)
 	switch {
+	case p != nil && p.Status == http.StatusNotFound && p.Field == "" && cmd.Flags().Lookup("admin") != nil && cmd.Flags().Lookup("http") == nil:
+		return "The node does not know this request. Check that the address is an admin port, and that the node's release is not older than this command's."
 	case refused && cmd.Flags().Lookup("node") != nil && cmd.Flags().Lookup("data-dir") != nil:
 		return nobody + "\n" + localAdvice(packagedDataDir)
 	case refused && cmd.Flags().Lookup("node") != nil:

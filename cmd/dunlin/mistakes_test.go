@@ -12,12 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/logql"
 )
 
 func TestMistakesAreExplainedOnce(t *testing.T) {
-	const noGroups = `no such path: "/v1/groups"`
 	for _, c := range []struct {
 		line          string
 		status        int
@@ -32,16 +30,12 @@ func TestMistakesAreExplainedOnce(t *testing.T) {
 		{"event read a --from 24 --http", 400, "sent", "", 1, "sent"},
 		{"event read a --since 1773468000 --http", 400, "sent", "", 1, "sent"},
 		{"group create f a/.* --http", 400, "", "", 1, "not a regular expression"},
-		{"group list --http", 404, noGroups, "", 1, "upgrade"},
 		{"group seek f -1h --http", 400, "", "", 2, "write 1h without"},
 		{"group set f --http", 400, "", "", 2, "nothing to change"},
 		{"group set f --user= --http", 400, "", "", 2, "give --no-users"},
 		{"group set f --user a --no-users --http", 400, "", "", 2, "either"},
 		{"group set f --lease 0 --http", 400, "", "", 2, "whole seconds"},
-		{"group set f --lease 1m --http", 405, `"PATCH" is not allowed here: use DELETE, GET, PUT`, "", 1, "upgrade"},
 		{"group show f --http", 404, "no such group", "", 1, "no such group"},
-		{"query " + someLogs + " --http", 501, client.ErrNoQueries.Error(), "", 1, "upgrade"},
-		{"user limit u --write-rate 5MB --admin", 400, `there is no field "write_rate"`, "", 1, "upgrade"},
 		{"stream retention set a 3d --admin", 400, "star", "streams", 2, "star"},
 		{"stream retention set a/.* 3 --admin", 400, "", "retention", 2, "not a regular expression"},
 	} {

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
 
 	"github.com/spf13/cobra"
@@ -13,17 +11,13 @@ import (
 
 // newQueriesCommand is no subcommand of "dunlin query", whose argument is any text.
 func newQueriesCommand() *cobra.Command {
-	ask := func(c *client.Admin, ctx context.Context) (json.RawMessage, error) {
-		raw, err := c.Queries(ctx)
-		return raw, explainMissingQueries(err)
-	}
 	cmd := showAnswer(&cobra.Command{
 		Use:   "queries",
 		Short: "List the running queries of all nodes, with user and cost",
 		Long: `List the LogQL queries that run or wait on all nodes, the oldest first. EXAMINED counts
 the events that a query has read so far. "dunlin query" runs a query.`,
 		Example: "  dunlin queries\n  dunlin queries -o json\n  dunlin queries cancel 5f0c2a91d7e4",
-	}, ask, queryprint.Running)
+	}, (*client.Admin).Queries, queryprint.Running)
 	cmd.AddCommand(newQueriesCancel())
 	return cmd
 }
@@ -46,7 +40,7 @@ the user's right to read.`,
 			return port.with(cmd, func(c *client.Admin) error {
 				raw, err := c.CancelQuery(cmd.Context(), args[0])
 				if err != nil {
-					return explainMissingQueries(err)
+					return err
 				}
 				return show(cmd.OutOrStdout(), output, raw, queryprint.Canceled)
 			})

@@ -28,8 +28,8 @@ func TestQueriesCommand(t *testing.T) {
 		{"queries", upgraded.URL, 0, "b2 - 0s 0 waiting"},
 		{"queries", upgraded.URL, 0, "node abcdefab are not listed: it is not reachable"},
 		{"queries cancel a1", upgraded.URL, 0, "Canceled the query a1 of team after 1m1s"},
-		{"queries", older.URL, 1, "older release"},
-		{"queries cancel a1", older.URL, 1, "older release"},
+		{"queries", older.URL, 1, "does not know this request"},
+		{"queries cancel a1", older.URL, 1, "does not know this request"},
 	} {
 		var out bytes.Buffer
 		code := run(t.Context(), append(strings.Fields(c.line), "--admin", c.url), &out, &out)

@@ -205,8 +205,6 @@ func (r *queryRun) explain(err error) error {
 	case hasStatus(err, http.StatusGatewayTimeout):
 		return fmt.Errorf("%w\nEach request may take %s (--timeout). Fewer streams, a shorter time range or --r one make a query faster",
 			err, units.FormatDuration(r.options.Timeout))
-	case errors.Is(err, client.ErrNoQueries):
-		return fmt.Errorf("%w\nUntil then, search with \"dunlin event read 'PREFIX*' --grep TEXT\"", &restatedError{client.ErrNoQueries.Error(), err})
 	}
 	return err
 }

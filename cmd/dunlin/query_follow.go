@@ -10,7 +10,6 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/queryfollow"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
-	"github.com/dunlindb/dunlin/internal/input/oldtext"
 )
 
 // followedOutput is the queryfollow.Output of dunlin query --follow.
@@ -27,9 +26,6 @@ func (r *queryRun) printFollowed(ctx context.Context, c *client.Client, out *buf
 	err := queryfollow.Run(ctx, c, r.logql, r.options, output)
 	if errors.Is(err, context.Canceled) {
 		err = nil
-	}
-	if p, ok := errors.AsType[*client.Problem](err); ok && oldtext.LacksFollowedQueries(p.Detail) {
-		err = fmt.Errorf("%w\n--follow needs nodes of release 0.5. Until then, use \"dunlin event tail\"", err)
 	}
 	return cmp.Or(err, output.flush())
 }

@@ -22,6 +22,7 @@ func fakeNode(t *testing.T) string {
 	t.Helper()
 	streams := map[string][]int{"a/x": {1, 4, 5}, "a/y": {2, 3}, "a/z": nil, "b*": {6}, "bb": {7}}
 	mux := http.NewServeMux()
+	mux.HandleFunc("/loki/", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) })
 	mux.HandleFunc("GET /v1/streams", func(w http.ResponseWriter, r *http.Request) {
 		names := slices.DeleteFunc(slices.Sorted(maps.Keys(streams)), func(s string) bool { return !strings.HasPrefix(s, r.FormValue("prefix")) })
 		_ = json.NewEncoder(w).Encode(map[string]any{"streams": names})

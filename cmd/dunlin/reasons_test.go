@@ -17,9 +17,8 @@ func TestAFailedMergeIsExplainedByTheNodeOrElseByTheCommand(t *testing.T) {
 		refusal  client.Problem
 		explains bool
 	}{
-		"a reason":    {refusal: client.Problem{Reason: client.ReasonMergeUnfinished, Detail: "any words"}},
-		"release 0.5": {refusal: client.Problem{Detail: "To delete the rows that were not merged, for good: dunlin table forget ks.t --id 7"}},
-		"neither":     {refusal: client.Problem{Detail: "any words"}, explains: true},
+		"a reason":  {refusal: client.Problem{Reason: client.ReasonMergeUnfinished, Detail: "any words"}},
+		"no reason": {refusal: client.Problem{Detail: "any words"}, explains: true},
 	} {
 		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			var step client.MergeOptions

@@ -95,7 +95,7 @@ type recovery struct {
 	Generation uint64   `json:"generation"` // of the recovered cluster
 	Survivors  []string `json:"survivors"`
 	Lost       []string `json:"lost"`
-	// RecoveryPlan is nil if the node runs a release that cannot plan, or there was nothing to do.
+	// RecoveryPlan is nil if the node has refused to plan, or there was nothing to do.
 	*client.RecoveryPlan
 }
 
@@ -170,8 +170,6 @@ func clearRecoveryLoss(cmd *cobra.Command, c *client.Admin, opts recoverOptions,
 	cleared, err := c.ClearRecoveryLoss(cmd.Context())
 	out := cmd.OutOrStdout()
 	switch {
-	case lacksRoute(err):
-		return errors.New("recover: this node runs an older release, which cannot clear the record: give an upgraded node with --node")
 	case err != nil:
 		return fmt.Errorf("recover: %w", err)
 	case asJSON:

@@ -2,27 +2,17 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net/http"
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 
-const recoveryOnOlderRelease = `WARNING: this node runs an older release. It cannot count the token ranges without a surviving
-replica, and it does NOT suspend retention periods and rules, which may be out of date. Upgrade it first.
-`
-
-// showRecoveryPlan prints what a recovery loses and suspends. The plan is nil if the node cannot tell.
+// showRecoveryPlan prints what a recovery loses and suspends.
 func showRecoveryPlan(ctx context.Context, out io.Writer, c *client.Admin, request client.RecoverRequest) (*client.RecoveryPlan, error) {
 	plan, err := c.PlanRecovery(ctx, request)
-	if lacksRoute(err) {
-		fmt.Fprint(out, recoveryOnOlderRelease)
-		return nil, nil
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -52,10 +42,6 @@ func showRecoveryPlan(ctx context.Context, out io.Writer, c *client.Admin, reque
 
 // printAfterRecovery says what is left for the operator to do.
 func printAfterRecovery(out io.Writer, plan *client.RecoveryPlan) {
-	if plan == nil {
-		fmt.Fprintln(out, `Retention is NOT suspended, and deletes within minutes: check "dunlin status" and "dunlin stream retention list" now.`)
-		return
-	}
 	if plan.LostRanges > 0 {
 		fmt.Fprintln(out, `"dunlin doctor" reports the lost token ranges, and how to refill them, until you run:  dunlin recover --clear-loss`)
 	}
@@ -70,10 +56,4 @@ func printRetentionCommands(out io.Writer, when string, commands []string) {
 	for _, command := range commands {
 		fmt.Fprintf(out, "  %s\n", text.Plain(command))
 	}
-}
-
-// lacksRoute reports whether an error is the 404 of a node that does not know the request.
-func lacksRoute(err error) bool {
-	p, ok := errors.AsType[*client.Problem](err)
-	return ok && p.Status == http.StatusNotFound && p.Field == ""
 }

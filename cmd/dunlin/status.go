@@ -27,7 +27,7 @@ func newStatusCommand() *cobra.Command {
 		Long: `Show the cluster as one node sees it: the members, whether they are alive, and how
 many ranges and replicas each has. That node asks the others for their version, disk
 and hints. HINTS PENDING wait on other nodes for this member; HINTS HELD wait on this
-member for others. A member that is down, or runs release 0.2, shows "?".
+member for others. A member that is down shows "?".
 
 REPLICAS HELD counts the ranges that a member holds in any keyspace. The table of
 keyspaces has the replicas of a range in each datacenter, without those that are still

@@ -25,7 +25,7 @@ func printMembers(out io.Writer, header []string, rows [][]string, datacenters [
 
 // printKeyspaces prints the replicas of each keyspace, with a column for each datacenter.
 func printKeyspaces(out io.Writer, keyspaces []admin.Keyspace) error {
-	if len(keyspaces) == 0 { // the node runs release 0.3 or an older release
+	if len(keyspaces) == 0 {
 		return nil
 	}
 	header := []string{"KEYSPACE", "STRATEGY"}

@@ -4,21 +4,16 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
-// notReported fills the cells of a member that is down, or runs release 0.2.
+// notReported fills the cells of a member that is down.
 const notReported = "?"
 
 // printNodes prints what each member says about itself.
 func printNodes(out io.Writer, members []admin.Member) error {
-	if !slices.ContainsFunc(members, func(m admin.Member) bool { return m.Version != "" }) {
-		_, err := fmt.Fprintln(out, "This node runs release 0.2. Ask an upgraded node for each member's version, disk and hints.")
-		return err
-	}
 	var rows [][]string
 	for _, m := range members {
 		version := cmp.Or(m.Version, notReported)

@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -73,8 +72,6 @@ func (e *eraser) resumePrefix(ctx context.Context) error {
 func (e *eraser) plan(ctx context.Context) (client.PrefixErasure, error) {
 	plan, err := e.client.PlanErasure(ctx, e.prefix)
 	switch {
-	case hasStatus(err, http.StatusNotFound):
-		return plan, errors.New("nothing was deleted: --prefix needs a release after 0.3 on all members")
 	case hasStatus(err, http.StatusForbidden):
 		return plan, fmt.Errorf("nothing was deleted, and --prefix needs both --write and --read on the prefix: %w", err)
 	case err != nil:

@@ -123,7 +123,7 @@ func TestStreamErase(t *testing.T) {
 		{line: "--prefix none --yes --wait", out: `No stream had the prefix "none"`},
 		{line: "--prefix web/* --yes", code: 1, loud: "--prefix 'web/'"},
 		{line: "--prefix b* --yes", deleted: "b*", out: "Deleted 1 stream"},
-		{line: "--prefix web/ --yes", refuses: map[string]int{unplanned: 404}, code: 1, loud: "after 0.3"},
+		{line: "--prefix web/ --yes", refuses: map[string]int{unplanned: 404}, code: 1, loud: "nothing was deleted"},
 		{line: "--prefix web/ --yes", refuses: map[string]int{"/v1/stream": 403}, code: 1, loud: "repeat the command"},
 		{line: "--prefix= --yes", code: 2, loud: "is empty"},
 		{line: "web/a --prefix web/ --yes", code: 2},

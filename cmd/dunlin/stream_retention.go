@@ -155,7 +155,7 @@ func explainRuleError(err error) error {
 	if ok && p.Status == http.StatusBadRequest && (p.Field == "streams" || p.Field == "retention") {
 		return &usageError{err}
 	}
-	return explainMissingRules(err)
+	return err
 }
 
 func printStreamLoss(cmd *cobra.Command, out io.Writer, c *client.Admin, plan client.RetentionChanged) {

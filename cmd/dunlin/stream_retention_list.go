@@ -25,10 +25,7 @@ func newRetentionList() *cobra.Command {
 			return port.with(cmd, func(c *client.Admin) error {
 				list, err := c.StreamRetention(cmd.Context())
 				if err != nil {
-					return explainMissingRules(err)
-				}
-				if list.TableSizeLimit == nil { // release 0.6 has size limits, and leaves them out of this list
-					list.TableSizeLimit = eventsSizeLimit(cmd.Context(), c)
+					return err
 				}
 				if output.json() {
 					return printJSON(cmd.OutOrStdout(), list)

@@ -21,10 +21,11 @@ import (
 type ruled struct {
 	schema  schema.Schema
 	changed bool
+	limit   *client.SizeLimit
 }
 
-func (*ruled) Rules(context.Context) (client.StreamRetention, error) {
-	return client.StreamRetention{Rules: []client.RetentionRule{
+func (r *ruled) Rules(context.Context) (client.StreamRetention, error) {
+	return client.StreamRetention{TableSizeLimit: r.limit, Rules: []client.RetentionRule{
 		{Streams: "a/*", Days: 7, MembersPending: 3}, {Streams: "b/*", Days: 7, Suspended: true}, {Streams: "c/*", Days: 365, Overridden: true},
 	}}, nil
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -15,10 +14,6 @@ import (
 )
 
 func newSynopsesCommand() *cobra.Command {
-	ask := func(c *client.Admin, ctx context.Context) (json.RawMessage, error) {
-		raw, err := c.Synopses(ctx)
-		return raw, explainMissingSynopses(err)
-	}
 	cmd := showAnswer(&cobra.Command{
 		Use:   "synopses",
 		Short: "Show which sealed events lack the synopses that make searches fast",
@@ -30,7 +25,7 @@ too: their synopses lack what makes charts and lists of labels fast.
 Two kinds of events are neither shown nor rewritten, and may lack synopses until their run
 is merged: recent events in small runs, and the events near repaired damage.`,
 		Example: "  dunlin synopses\n  dunlin synopses build",
-	}, ask, synopses.Print)
+	}, (*client.Admin).Synopses, synopses.Print)
 	cmd.AddCommand(newSynopsesBuild())
 	return cmd
 }
@@ -57,8 +52,7 @@ its current file. Run the command again to rewrite the rest.`,
 			}
 			return port.with(cmd, func(c *client.Admin) error {
 				return synopses.Build(cmd.Context(), cmd.OutOrStdout(), func(ctx context.Context) (backfill.Report, error) {
-					raw, err := c.BuildSynopses(ctx, rate)
-					return nodehttp.Decode[backfill.Report](raw, explainMissingSynopses(err))
+					return nodehttp.Decode[backfill.Report](c.BuildSynopses(ctx, rate))
 				})
 			})
 		},

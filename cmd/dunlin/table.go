@@ -109,7 +109,7 @@ func (s *tableSet) run(cmd *cobra.Command, table string) error {
 	if err != nil {
 		return wrap("table set", err)
 	}
-	if units.CheckPeriod(s.change.Retention, 0) != nil { // a node of release 0.3 does not check
+	if units.CheckPeriod(s.change.Retention, 0) != nil { // only the table's windows tell whether m means minutes
 		t, _ := tableStatus(cmd.Context(), c, table) // without the table's windows, the period stays ambiguous
 		if err := checkRetention(s.change.Retention, time.Duration(t.WindowSeconds)*time.Second); err != nil {
 			return err
@@ -123,7 +123,7 @@ func (s *tableSet) run(cmd *cobra.Command, table string) error {
 	}
 	raw, err := c.SetTable(cmd.Context(), table, s.change)
 	if err != nil {
-		return wrap("table set", explainUnknownLimit(err))
+		return wrap("table set", err)
 	}
 	err = show(cmd.OutOrStdout(), s.output, raw, func(out io.Writer, done client.TablePlan) error {
 		if !previews && mayDelete(done) {
@@ -148,26 +148,11 @@ func checkRetention(period string, window time.Duration) error {
 	return nil
 }
 
-// errCannotPlan stands for the 404 of a node that does not know the request.
-var errCannotPlan = errors.New("this node runs an older release, which cannot show what would be deleted")
-
-func (s *tableSet) plan(cmd *cobra.Command, c *client.Admin, table string) (client.TablePlan, error) {
-	plan, err := c.PlanTable(cmd.Context(), table, s.change)
-	if lacksRoute(err) {
-		err = errCannotPlan
-	}
-	return plan, explainUnknownLimit(err)
-}
-
 // approve shows what the change deletes, and returns nil if the command may make it.
 func (s *tableSet) approve(cmd *cobra.Command, c *client.Admin, table string) error {
 	d := consent.Deletion{Target: s.port.target(cmd.Context(), c), Question: "Set this retention?"}
-	plan, err := s.plan(cmd, c, table)
+	plan, err := c.PlanTable(cmd.Context(), table, s.change)
 	switch {
-	case errors.Is(err, errCannotPlan) && s.consent.DryRun:
-		return fmt.Errorf("nothing was changed: %w: give an upgraded node with --node", err)
-	case errors.Is(err, errCannotPlan) && s.change.Retention != "":
-		d.Loss = consent.Linef("%s: every window that ended more than %s ago is deleted permanently; %v.", table, s.change.Retention, err)
 	case err != nil:
 		return err
 	case !mayDelete(plan):

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"syscall"
 	"time"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
-	"github.com/dunlindb/dunlin/internal/input/oldtext"
 )
 
 // mergeProgressEvery is the pause between two lines about a running merge.
@@ -34,9 +32,7 @@ func mergeTable(cmd *cobra.Command, c *client.Admin, name string, options client
 	switch {
 	case err == nil:
 		return done, nil
-	case refused && p.Status == http.StatusNotFound && p.Field == "":
-		return done, errors.New("this node runs an older release, which cannot merge: use --as")
-	case done.ID != 0 && refused && saysHowToEndMerge(p):
+	case done.ID != 0 && refused && p.Reason == client.ReasonMergeUnfinished: // the node says how to end it
 		return done, fmt.Errorf("the merge has stopped after %s: %w", countRows(done.Rows), err)
 	case done.ID != 0:
 		return done, fmt.Errorf("%w\nThe merge is incomplete, after %s. To repeat it: dunlin table undrop %s --id %d --merge\n"+
@@ -45,13 +41,6 @@ func mergeTable(cmd *cobra.Command, c *client.Admin, name string, options client
 		return done, fmt.Errorf("%w\nThe merge may have begun: \"dunlin table offline\" shows that. Repeat the command to finish it", err)
 	}
 	return done, err
-}
-
-func saysHowToEndMerge(p *client.Problem) bool {
-	if p.Reason == "" {
-		return oldtext.MergeUnfinished(p.Detail)
-	}
-	return p.Reason == client.ReasonMergeUnfinished
 }
 
 func countRows(n int64) string { return text.Count(int(n), "row", "rows") }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -32,15 +31,6 @@ func (s *tableSet) checkSizeLimit(cmd *cobra.Command) (deletes bool, err error) 
 		deletes = true
 	}
 	return deletes, nil
-}
-
-// explainUnknownLimit rewords a node's refusal of a field that checkSizeLimit has found valid.
-func explainUnknownLimit(err error) error {
-	p, ok := errors.AsType[*client.Problem](err)
-	if ok && (p.Field == "max_disk" || p.Field == "min_retention") {
-		return errors.New("nothing was changed: this node runs an older release, which has no size limits: upgrade all members first")
-	}
-	return err
 }
 
 // printSizeLimitPlan says what a size limit deletes now, and what it may delete later.

@@ -91,11 +91,10 @@ func TestShorterRetention(t *testing.T) {
 		target   = "Cluster: \"prod\" (id 7) at URL\n"
 		question = target + "\nSet this retention? [y/N] "
 		dry      = "Nothing was changed (--dry-run).\n"
-		blind    = "k.t: every window that ended more than 30d ago is deleted permanently; this node runs an older release, which cannot show what would be deleted.\n"
 	)
 	for _, c := range []struct {
 		flags, typed string
-		script, old  bool // there is no terminal; the node is of release 0.2
+		script, old  bool // there is no terminal; the node cannot plan
 		out, loud    string
 		changes      int
 		fails        bool
@@ -123,7 +122,7 @@ func TestShorterRetention(t *testing.T) {
 		{flags: "--max-disk 80% --min-retention 120m", fails: true},
 		{flags: "--max-disk 80% --min-retention=", fails: true},
 		{flags: "--retention 30d --dry-run", old: true, fails: true},
-		{flags: "--retention 30d", old: true, typed: "yes\n", out: changed, loud: blind + question, changes: 1},
+		{flags: "--retention 30d", old: true, typed: "yes\n", fails: true},
 	} {
 		cluster := &retained{fakeCluster: newFakeCluster(), members: 3}
 		if c.single {

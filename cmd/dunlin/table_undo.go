@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -26,24 +25,16 @@ func undoing[T any](cmd *cobra.Command, flags *adminCommand, ask func(c *client.
 		}
 		return nil
 	}
-	return askingWith(cmd, flags, "table", func(c *client.Admin, args []string) (T, error) {
-		answer, err := askByName(cmd, c, args, ask)
-		if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound && p.Field == "" {
-			err = errors.New("this node runs an older release, which keeps no dropped tables")
+	return askingWith(cmd, flags, "table", func(c *client.Admin, args []string) (none T, _ error) {
+		if len(args) == 0 {
+			return ask(c, nil)
 		}
-		return answer, err
+		name, err := resolveKeptName(cmd.Context(), c, args[0])
+		if err != nil {
+			return none, err
+		}
+		return ask(c, []string{name})
 	}, show)
-}
-
-func askByName[T any](cmd *cobra.Command, c *client.Admin, args []string, ask func(*client.Admin, []string) (T, error)) (none T, _ error) {
-	if len(args) == 0 {
-		return ask(c, nil)
-	}
-	name, err := resolveKeptName(cmd.Context(), c, args[0])
-	if err != nil {
-		return none, err
-	}
-	return ask(c, []string{name})
 }
 
 func newTableOffline() *cobra.Command {

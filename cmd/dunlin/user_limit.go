@@ -33,8 +33,7 @@ to a second, and is then refused with an error that tells its client to retry.`,
 		if err != nil {
 			return done, &usageError{fmt.Errorf("--write-rate: %w", err)}
 		}
-		done, err = c.ChangeUser(cmd.Context(), change)
-		return done, explainMissingLimits(err)
+		return c.ChangeUser(cmd.Context(), change)
 	}, func(_ io.Writer, done client.AccessChanged) error {
 		printUserChange(cmd, &change, &done)
 		return nil

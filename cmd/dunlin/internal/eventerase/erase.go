@@ -10,12 +10,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/logql/causes"
 )
 
 // The command holds all matches in memory, and each becomes a tombstone.
@@ -199,11 +197,6 @@ func checkFailures(matches []client.StoredMatch) error {
 	if i < 0 {
 		return nil
 	}
-	for _, m := range matches {
-		if why := causes.ExplainDoubt(m.Error); why != "" { // a node of release 0.6 has passed on a newer member's doubt
-			return fmt.Errorf("the query may match more than you mean: %s", why)
-		}
-	}
 	return fmt.Errorf(`the query also matches events that one of its stages cannot process (%s). End it with | __error__="" to keep those, or with | drop __error__ to erase them too`, matches[i].Error)
 }
 
@@ -217,8 +210,6 @@ func (e *Erasure) explain(err error) error {
 		return errors.New("interrupted. No node stores the query, so only a repeated command can search again")
 	case isProblem && refused.Reason == client.ReasonWideErasure:
 		return errors.New("the " + refused.Detail)
-	case isProblem && refused.Status == http.StatusNotFound:
-		return errors.New("the command needs a release after 0.5 on all members")
 	}
 	return err
 }

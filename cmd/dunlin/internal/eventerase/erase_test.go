@@ -17,6 +17,7 @@ type script struct {
 	searches []string
 	misses   int // checks that report a missed event
 	calls    []string
+	warnings []client.ErasureWarning
 
 	unsearched, old bool // the erasure's record says so; the cluster keeps none
 }
@@ -37,6 +38,7 @@ func (s *script) PlanEventErasure(_ context.Context, _ client.EventSelection, li
 		plan.Matches = append(plan.Matches, m)
 	}
 	s.searches = s.searches[1:]
+	plan.Warnings = s.warnings
 	if len(plan.Matches) > limit {
 		return client.EventErasure{}, client.ErrTooManyMatches
 	}
@@ -135,12 +137,11 @@ func TestEvidentMistakeFails(t *testing.T) {
 	}
 }
 
-// TestLastLineOfAMistake has a node that sends no warnings, as in release 0.6.
 func TestLastLineOfAMistake(t *testing.T) {
 	for _, o := range []Options{{}, {Wait: true}, {DryRun: true}, {ShowText: true}} {
 		o.Query, o.MaxMatches = `{stream="s"} |= "hunter2|42"`, 3
 		var out strings.Builder
-		cluster := &script{searches: []string{"", ""}}
+		cluster := &script{searches: []string{"", ""}, warnings: []client.ErasureWarning{{Text: "For hunter2|42, use |~.", Redacted: "For a pattern, use |~."}}}
 		e := Erasure{Options: o, Cluster: cluster, Messages: &out, Confirm: func(_, _ string) error { return nil }, Await: askOnce, Recorded: cluster.recorded}
 		result, err := e.Run(t.Context())
 		if err != nil || result.Print(&out) != nil {

@@ -65,7 +65,7 @@ func (o *Options) CheckQuery() error {
 	case query.IsMetric():
 		return errors.New("the query is a metric query: give only its selector and filters")
 	}
-	// The node checks this too, unless it runs release 0.6.
+	// A node checks this too, but an archive has none.
 	err = causes.CheckErasure(query.Programs()[0])
 	if mistake, ok := errors.AsType[*logql.Error](err); ok && !o.ShowText {
 		return fmt.Errorf("the query may match more than you mean, at line %d, column %d: %s", mistake.Line, mistake.Column, mistake.Message)
@@ -94,30 +94,9 @@ func (o *Options) checkEmpty(matches int) error {
 	return fmt.Errorf("the query has a mistake, and matches nothing. %s", text.Plain(why))
 }
 
-// ownWarnings stands in for a node of release 0.6, which sends none.
-func (o *Options) ownWarnings(found bool) (warnings []client.ErasureWarning) {
-	query, err := logql.NewestRules.ParseFor(o.Tenant, o.Query)
-	if err != nil {
-		return nil
-	}
-	program := query.Programs()[0]
-	for _, w := range causes.ErasureWarnings(program, causes.Result{Found: found, Tenant: o.Tenant}) {
-		warnings = append(warnings, client.ErasureWarning(w))
-	}
-	if program.MayMissEscapes() {
-		const outdated = "The node runs release 0.6, which may miss the text where JSON has escaped it. Repeat the command after the upgrade."
-		warnings = append(warnings, client.ErasureWarning{Text: outdated, Redacted: outdated})
-	}
-	return warnings
-}
-
 // warnings returns the plan's warnings in the wording that ShowText allows.
 func (o *Options) warnings(plan client.EventErasure) (texts []string) {
-	warnings := plan.Warnings
-	if warnings == nil {
-		warnings = o.ownWarnings(len(plan.Matches) > 0)
-	}
-	for _, w := range warnings {
+	for _, w := range plan.Warnings {
 		wording := w.Redacted
 		if o.ShowText {
 			wording = w.Text

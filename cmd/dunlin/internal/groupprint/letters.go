@@ -84,7 +84,7 @@ func lettersCell(d *client.GroupDeadLetters) string {
 func lettersLine(d *client.GroupDeadLetters, now time.Time) string {
 	line := "Dead letters: " + waitingLetters(d)
 	if d == nil {
-		return line + ". This node runs a release that does not count them."
+		return line + "."
 	}
 	if c := d.Count; c != nil {
 		line += " waiting"
