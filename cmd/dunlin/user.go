@@ -11,7 +11,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/client"
@@ -59,7 +58,6 @@ func newUserChange(kind access.Kind, short, example string) *cobra.Command {
 		f.StringArrayVar(&flags.on[access.Append], "append", nil, "add events to `WHAT`")
 		f.StringArrayVar(&flags.on[access.Write], "write", nil, "add, overwrite and delete in `WHAT`")
 		f.StringArrayVar(&flags.on[access.Define], "ddl", nil, "create, alter and drop `WHAT`, and the tables and types in it")
-		f.AddFlag(&pflag.Flag{Name: "define", Value: f.Lookup("ddl").Value, Hidden: true}) // its name in release 0.2
 		f.BoolVar(&flags.monitor, "monitor", false, "read /metrics, as Prometheus does")
 		f.BoolVar(&flags.administrator, "administrator", false, "all permissions on everything, and the admin API")
 	}

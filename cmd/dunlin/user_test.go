@@ -12,8 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
-// TestAliases: both names send the same request.
-func TestAliases(t *testing.T) {
+func TestUserCommandsSendTheNamesOfTheAPI(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		http.Error(w, string(body), http.StatusBadRequest)
@@ -24,13 +23,11 @@ func TestAliases(t *testing.T) {
 		run(t.Context(), strings.Fields(line+" --node "+node.URL), io.Discard, &loud)
 		return loud.String()
 	}
-	for _, c := range []struct{ line, alias, holds string }{
-		{"user grant ada --ddl keyspace:a --ddl keyspace:b", "user grant ada --define keyspace:a --ddl keyspace:b", `{"right":"define","on":"keyspace:a"}`},
-		{"user password ada", "user secret ada", `"kind":"secret"`},
-	} {
-		if got, alias := sent(c.line), sent(c.alias); got != alias || !strings.Contains(got, c.holds) {
-			t.Errorf("%s: %s%s: %s", c.line, got, c.alias, alias)
-		}
+	if got, alias := sent("user secret ada"), sent("user password ada"); got != alias || !strings.Contains(got, `"kind":"secret"`) {
+		t.Errorf("secret: %spassword: %s", got, alias)
+	}
+	if got := sent("user grant ada --ddl keyspace:a"); !strings.Contains(got, `{"right":"define","on":"keyspace:a"}`) {
+		t.Errorf("--ddl: %s", got)
 	}
 }
 
