@@ -154,6 +154,7 @@ type Catalog struct {
 	previous atomic.Pointer[decided]
 	gone     atomic.Bool
 	heldBack atomic.Bool // see HeldBack
+	obstacle lastError   // what keeps the feature level from rising, or this node from joining an older cluster
 	founding atomic.Bool // this node looks whether there is a cluster already
 
 	joins      joinQueue
@@ -427,8 +428,14 @@ func (c *Catalog) member() ring.Member {
 // changes of replication, until ctx ends. It returns when its goroutines have.
 func (c *Catalog) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
-	for _, loop := range []func(context.Context){c.runLearner, c.runAnnouncer, c.runAddresses, c.runReplaced, c.runKeys, c.runUpgrade, c.runVotes, c.runQueued} {
+	for _, loop := range []func(context.Context){c.runLearner, c.runAnnouncer, c.runUpgrade} {
 		wg.Go(func() { loop(ctx) })
+	}
+	// These propose changes, which an older cluster must not get.
+	if c.await(ctx, func(d *document.Document) bool { return d.CheckLevel() == nil }) {
+		for _, loop := range []func(context.Context){c.runAddresses, c.runReplaced, c.runKeys, c.runVotes, c.runQueued} {
+			wg.Go(func() { loop(ctx) })
+		}
 	}
 	wg.Wait()
 	return nil

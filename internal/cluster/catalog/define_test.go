@@ -198,64 +198,6 @@ func TestDefineReplication(t *testing.T) {
 	})
 }
 
-// TestUpgrade: a cluster is upgraded when all its members are at one time, and from then on
-// takes in no older node.
-func TestUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFabric(t, 6)
-		var nodes []*node
-		defer func() { stopAll(nodes) }()
-		first := f.node(1)
-		first.older, first.config = true, func(c *Config) { c.Zone, c.Datacenter = "z1", "dc1" }
-		nodes = append(nodes, first.start())
-		if _, err := first.catalog.Found(t.Context(), nil, func(d document.Document) (document.Document, error) { d.Format = 0; return d, nil }); err != nil {
-			t.Fatal(err)
-		}
-		join := func(older bool) error {
-			n := f.node(len(nodes) + 1)
-			f.set(func() { n.older = older })
-			nodes = append(nodes, n.start())
-			defer first.carry()
-			return n.catalog.Join(within(t, time.Minute), []string{first.address})
-		}
-		restart := func(i int, older bool, format int) {
-			t.Helper()
-			n := nodes[i]
-			n.crash()
-			f.set(func() { n.older = older })
-			n.config = func(c *Config) { c.Addresses.CQL = fmt.Sprintf("10.1.%d.%d:9042", i, n.boot) }
-			n.start()
-			time.Sleep(5 * time.Second)
-			d := nodes[(i+1)%3].catalog.Document()
-			if m, _ := d.Member(n.catalog.Self()); d.Format != format || m.CQL != n.catalog.cfg.Addresses.CQL {
-				t.Fatalf("format %d, and CQL at %q", d.Format, m.CQL)
-			}
-		}
-		if err := errors.Join(join(true), join(false)); err != nil {
-			t.Fatal(err)
-		}
-		restart(0, false, 4)
-		restart(2, true, 4)
-		restart(1, false, 4) // each has run this version by now
-		if err := define(t.Context(), first.catalog, tables(1)); err == nil || !strings.Contains(err.Error(), "finish the upgrade first") {
-			t.Errorf("a definition meanwhile: %v", err)
-		}
-		restart(2, false, document.NewestFormat())
-		first.defines(tables(1))
-		if err := join(true); err == nil || !strings.Contains(err.Error(), "an older release of Dunlin than the cluster") {
-			t.Errorf("an older node: %v", err)
-		}
-		if err := join(false); err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range first.catalog.Document().Layout.Members {
-			if m.Zone != "z1" || m.Datacenter != "dc1" {
-				t.Errorf("%s is in %s of %s", m.Internode, m.Zone, m.Datacenter)
-			}
-		}
-	})
-}
-
 // TestADefinitionThatIsOvertaken: its draft names parts of a version that the node has no more.
 func TestADefinitionThatIsOvertaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

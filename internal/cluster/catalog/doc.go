@@ -14,6 +14,8 @@
 //   - Changes that wait at a node are decided together, and each caller hears how its own went.
 //   - A definition that fails, or finds nothing to do, has seen all that was decided before.
 //   - The feature level rises only to one that each member has reported of itself, and never falls.
+//   - Below schema.OldestFeatureLevel this node proposes only the rise, and joins no cluster. It votes
+//     on and stores what older members propose.
 //   - What an acceptor answers is durable before it is answered. An acceptor that
 //     has the document asked about, or a later one, answers with it.
 //   - The voters of v decide v+1 alone, also when v+1 adds voters: a joiner that

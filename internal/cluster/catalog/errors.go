@@ -32,6 +32,8 @@ const (
 	kindWait     = "wait"     // to a joiner: it is welcome, but has to wait for its turn
 	kindConflict = "conflict" // to a joiner: it may ask again, but an operator has to act
 	kindFailed   = "failed"
+	// kindOlderCluster tells a joiner that the cluster must be upgraded first.
+	kindOlderCluster = "older_cluster"
 )
 
 // crossing gives an error the kind under which it crosses to another node.
@@ -64,6 +66,8 @@ func crossing(err error) error {
 		kind = kindInvalid
 	case errors.As(err, &clock):
 		return &wire.ControlError{Kind: kindClock, Text: clock.Detail}
+	case errors.As(err, new(*document.OlderClusterError)):
+		kind = kindOlderCluster
 	case errors.Is(err, ErrNoCatalog):
 		kind = kindMember
 	case errors.Is(err, errFounding):

@@ -112,7 +112,6 @@ type node struct {
 	stop    context.CancelFunc     // of Run; nil while down
 	token   string                 // that it was given; empty: the one that all share
 
-	older bool // it answers and joins as the version without CQL does; guarded by f.mu
 	// reads, if set, is the newest format that it reports to others; guarded by f.mu.
 	reads int
 
@@ -302,19 +301,14 @@ func (r *run) Control(ctx context.Context, address, kind string, body []byte) (a
 		if refuse := r.f.refuse; refuse != nil && refuse(r.address, address) {
 			return wire.Refuse(kindGone, "not any more")
 		}
-		var olderHere, olderThere bool
-		r.f.set(func() { olderHere, olderThere = r.older, r.f.nodes[address].older })
 		var readsHere, readsThere int
 		r.f.set(func() { readsHere, readsThere = r.reads, r.f.nodes[address].reads })
 		if kind == CallJoin {
 			body = reportingFormat(body, readsHere)
 		}
 		// A node that plays an older release must not raise the level, as its own code would.
-		if kind == callStanding && (olderHere || olderThere || readsHere != 0) {
+		if kind == callStanding && readsHere != 0 {
 			return wire.Refuse(kindInvalid, "there is no such call")
-		}
-		if kind == CallJoin && olderHere {
-			body = bytes.Replace(body, []byte(`"format"`), []byte(`"nothing"`), 1)
 		}
 		handle := to.Handle
 		if member, ok := to.MemberOf(h.Key); !ok || member != h.Node {
@@ -345,6 +339,11 @@ func (r *run) Knock(ctx context.Context, address, kind string, body func(wire.He
 	}
 	h := to.Hello()
 	h.Binding = r.f.binding(r.address, address)
+	r.f.set(func() {
+		if r.f.nodes[address].reads == 0 {
+			h.Features = wire.Features
+		}
+	})
 	text, err := body(h)
 	if err != nil {
 		return nil, err

@@ -16,6 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/cluster/invite"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -80,6 +81,7 @@ func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRe
 		var errs []error
 		wrongPorts := 0
 		conflict := false
+		var older error
 		var refused *joinError // one member may be wrong: the others are asked too
 		for _, seed := range addresses {
 			err := c.joinInTurn(ctx, seed, req)
@@ -92,7 +94,10 @@ func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRe
 			if permanent(err) {
 				refused = &joinError{seed, err}
 			}
-			conflict = conflict || wire.RefusalKind(err) == kindConflict
+			if wire.RefusalKind(err) == kindOlderCluster {
+				older = &joinError{seed, err}
+			}
+			conflict = conflict || older != nil || wire.RefusalKind(err) == kindConflict
 			if wire.RefusalKind(err) == wire.KindWrongPort {
 				wrongPorts++
 				err = errWrongPort
@@ -102,6 +107,7 @@ func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRe
 		if refused != nil {
 			return refused
 		}
+		c.obstacle.set(older)
 		if wrongPorts == len(addresses) {
 			return fmt.Errorf("join: %w", errors.Join(errs...))
 		}
@@ -164,8 +170,42 @@ var errWrongPort = errors.New("that is not a node's internode port; it may be it
 // errSelf: a node has met itself.
 var errSelf = errors.New("catalog: that address is this node's own")
 
-// joinAt asks a node to propose this one as a member. Both prove that they know the token.
+// joinAt asks a node to propose this one as a member, unless its cluster is below schema.OldestFeatureLevel.
+// There this node would serve nothing, so its join would never end.
+//
+// A member of an earlier release does not refuse such a join, and tells its level only to members.
+// So it gets a trial request first, whose outcome tells.
 func (c *Catalog) joinAt(ctx context.Context, seed string, req *joinRequest) error {
+	tried := false
+	err := c.requestJoin(ctx, seed, func(theirs wire.Hello) joinRequest {
+		if tried = theirs.Features&wire.RefusesOlderJoins == 0; tried {
+			return req.trial()
+		}
+		return *req
+	})
+	switch kind := wire.RefusalKind(err); {
+	case tried && kind == kindRefused:
+		return c.requestJoin(ctx, seed, func(wire.Hello) joinRequest { return *req })
+	case tried && kind == kindFailed:
+		return errOlderCluster
+	}
+	return err
+}
+
+// trial returns a request that adds no member. A cluster at schema.OldestFeatureLevel or above refuses it
+// for its format. An older cluster accepts the format, and then fails to reach the address.
+// A node that is a member already gets the catalog from an older cluster, as with any request.
+func (r joinRequest) trial() joinRequest {
+	r.Format = document.FormatOf(schema.OldestFeatureLevel - 1)
+	r.Member.Internode = "127.0.0.1:65536"
+	return r
+}
+
+var errOlderCluster = wire.Refuse(kindOlderCluster, "the cluster is below feature level %d, so a node of this release does not join it: "+
+	"upgrade the cluster first, or add the node with the cluster's release (see docs/upgrade.md)", schema.OldestFeatureLevel)
+
+// requestJoin sends the request that is made for the node at seed. Both prove that they know the token.
+func (c *Catalog) requestJoin(ctx context.Context, seed string, request func(theirs wire.Hello) joinRequest) error {
 	secret, err := c.secret()
 	if err != nil {
 		return err
@@ -178,7 +218,7 @@ func (c *Catalog) joinAt(ctx context.Context, seed string, req *joinRequest) err
 		if theirs = h; theirs.Node == c.self {
 			return nil, errSelf
 		}
-		proven := *req
+		proven := request(theirs)
 		proven.Exposed = c.cfg.Exposed
 		if secret != nil {
 			proven.Proof = secret.Prove(invite.Joiner, theirs.Binding)

@@ -71,7 +71,7 @@ type standing struct {
 	Has    schema.Version `json:"has"`
 	Voted  bool           `json:"voted,omitempty"` // for a document that is to follow
 	Format int            `json:"format"`          // the newest that it reads
-	CQL    string         `json:"cql,omitempty"`   // its address
+	CQL    string         `json:"cql,omitempty"`   // its address, which release 0.7 compares with the catalog's
 }
 
 // partsRequest asks for parts of the document that a node has.

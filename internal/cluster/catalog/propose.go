@@ -62,6 +62,8 @@ type proposal struct {
 	change func(document.Document) (document.Document, error)
 	passed hlc.Timestamp
 	done   chan error // has a place for its result
+	// raisesLevel marks the only change that is proposed below schema.OldestFeatureLevel.
+	raisesLevel bool
 
 	// drafts have the change, and were made for one version. Another node may have had one of
 	// them decided. They belong to who holds Catalog.proposing.
@@ -101,6 +103,9 @@ func (p *proposal) drafted(d *document.Document) {
 const togetherMax = 64
 
 func (c *Catalog) propose(ctx context.Context, p *proposal) error {
+	if err := c.Document().CheckLevel(); err != nil && !p.raisesLevel {
+		return err
+	}
 	if err := c.checkDiskToPropose(); err != nil {
 		return err
 	}

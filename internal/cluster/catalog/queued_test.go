@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -84,37 +83,6 @@ func TestQueueTakesConcurrentStatements(t *testing.T) {
 			if k.Replication.Factor() != 3 {
 				t.Errorf("keyspace %s has %v", k.Name, k.Replication)
 			}
-		}
-	})
-}
-
-// TestAlterWaitsBelowTheQueuesLevel, for as long as its deadline allows.
-func TestAlterWaitsBelowTheQueuesLevel(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes := newFabric(t, 3).cluster(1)
-		defer stopAll(nodes)
-		n := nodes[0]
-		n.defines(schema.CreateKeyspace("a", anywhere(1)))
-		n.defines(alterTo("a", 2))
-		alterAsBefore := func() error {
-			_, err := n.catalog.Enact(t.Context(), func(d document.Document) (document.Document, error) {
-				format := d.Format
-				d.Format = document.FormatOf(schema.FeatureQueuedReplication - 1)
-				d, err := d.Define(alterTo("a", 3))
-				d.Format = format
-				return d, err
-			})
-			return err
-		}
-		if err := alterAsBefore(); !errors.Is(err, ring.ErrChanging) {
-			t.Errorf("while the first change does not end: %v", err)
-		}
-		second := make(chan error, 1)
-		go func() { second <- alterAsBefore() }()
-		time.Sleep(time.Second)
-		n.carry()
-		if err := <-second; err != nil {
-			t.Error(err)
 		}
 	})
 }

@@ -54,6 +54,28 @@ func (d Document) Upgrade(readers []ring.NodeID) (Document, error) {
 	return d.RaiseFeatureLevel(schema.FeatureCQL, readers)
 }
 
+// OlderClusterError says that a cluster is below schema.OldestFeatureLevel.
+type OlderClusterError struct{ Level schema.FeatureLevel }
+
+// Error gives both remedies.
+func (e *OlderClusterError) Error() string {
+	return fmt.Sprintf("the cluster has feature level %d, and this release serves nothing below level %d: "+
+		"stop all nodes and start this release on each, or start the earlier release on this node again (see docs/upgrade.md)",
+		e.Level, schema.OldestFeatureLevel)
+}
+
+// CheckLevel returns an *OlderClusterError if this release cannot serve by the document, which may be nil.
+func (d *Document) CheckLevel() error {
+	if d == nil || d.FeatureLevel() >= schema.OldestFeatureLevel {
+		return nil
+	}
+	return &OlderClusterError{Level: d.FeatureLevel()}
+}
+
+// MustSupport reports whether the feature level waits for a member. One that a recovery has given up
+// can never run again.
+func MustSupport(m ring.Member) bool { return m.State != ring.Dead || m.Voter }
+
 // RaiseFeatureLevel returns the document at a higher level. Every member must be among the
 // supporters: one may have joined since they were asked.
 func (d Document) RaiseFeatureLevel(level schema.FeatureLevel, supporters []ring.NodeID) (Document, error) {
@@ -61,7 +83,7 @@ func (d Document) RaiseFeatureLevel(level schema.FeatureLevel, supporters []ring
 		return d, ErrUnchanged
 	}
 	for _, m := range d.Layout.Members {
-		if !slices.Contains(supporters, m.ID) {
+		if MustSupport(m) && !slices.Contains(supporters, m.ID) {
 			return d, Conflictf("node %s has not reported that it supports feature level %d", m.ID, level)
 		}
 	}

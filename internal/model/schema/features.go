@@ -105,6 +105,10 @@ const (
 	FeatureMonitorPermission = FeatureWriteOrder
 )
 
+// OldestFeatureLevel is the level of the previous release. Below it a node serves nothing, and waits
+// until all members can rise together. So no code needs a gate for this level or an earlier one.
+const OldestFeatureLevel FeatureLevel = 9
+
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,
 // because it changes between releases and exported constants do not.
 func NewestFeatureLevel() FeatureLevel { return FeatureWriteOrder }

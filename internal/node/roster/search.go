@@ -17,10 +17,10 @@ const SearchEvery = 5 * time.Second
 // these are each other's, no seed is needed: they meet by dialling the recorded ones.
 func (r *Roster) Search(ctx context.Context) (idle bool, err error) {
 	v, g := r.env.Catalog.View(), r.gossip()
-	if v == nil || g == nil {
+	if v == nil {
 		return true, nil
 	}
-	if peers := r.gossipPeers(v); !slices.Equal(peers, r.searched) {
+	if peers := r.gossipPeers(v); g != nil && !slices.Equal(peers, r.searched) {
 		r.searched = peers
 		g.SetPeers(peers)
 	}

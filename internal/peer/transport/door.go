@@ -157,6 +157,11 @@ func (t *Transport) judge(theirs wire.Hello, member bool) error {
 	case purpose == wire.Once:
 		return t.env.Hello().SameCluster(theirs)
 	case purpose == wire.Calls || carriesData(purpose):
+		if t.env.Unavailable != nil {
+			if err := t.env.Unavailable(); err != nil {
+				return err
+			}
+		}
 		if err := t.admit(theirs); err != nil || member {
 			return err
 		}

@@ -69,6 +69,9 @@ type Env struct {
 	// It is also asked about strangers, only for why they are none: they are not let in, and
 	// nothing that they say of themselves but the key is true for certain.
 	Admit func(wire.Hello) error
+	// Unavailable says why this node accepts no connections for requests, so that its peers take it for
+	// down. Single control calls still arrive. It must not block. May be nil.
+	Unavailable func() error
 	// Transient reports whether a refusal, by Admit or by a peer, means only that a node is starting
 	// or joining. Those are not logged as warnings. May be nil.
 	Transient func(error) bool

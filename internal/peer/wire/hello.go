@@ -14,8 +14,11 @@ import (
 const (
 	// Protocol changes when frames do in a way that a feature bit cannot tell.
 	Protocol = 4
-	// Features of this version of the code: none beyond the protocol's own.
-	Features = 0
+	// Features are the bits of Hello.Features that this release sets, besides transport's own.
+	Features = RefusesOlderJoins
+	// RefusesOlderJoins says that the node lets nobody join a cluster whose feature level it cannot serve.
+	// Releases up to 0.7 lack this bit.
+	RefusesOlderJoins = 1 << 1
 	// HelloMax bounds an encoded hello.
 	HelloMax = 4 << 10
 )

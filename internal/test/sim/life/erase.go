@@ -72,9 +72,6 @@ func (w *world) eraseTenant() {
 // beginErasure asks for an erasure's timestamp. The erasures of a life take the true time instead, which the
 // model can compare with its writes.
 func (w *world) beginErasure(prefix, tenant string) {
-	if w.settings.Release != 0 && !w.upgraded {
-		return
-	}
 	r := new(erasure).request("begin", map[string]any{"prefix": prefix})
 	withTenant(r, tenant)
 	r.needsAllMembers = true
@@ -203,9 +200,6 @@ func (w *world) handOver(e *erasure) bool {
 		r := e.request("finish", body)
 		r.needsAllMembers = e.query != ""
 		got := w.send(r)
-		if w.settings.Release != 0 && (got.status == http.StatusNotFound || got.status == http.StatusNotImplemented) {
-			return true // the upgrade has not ended
-		}
 		var step struct{ Erasure *client.Erasure }
 		if !w.expect(got, http.StatusOK) || !w.decode(got, got.body, &step) {
 			return false

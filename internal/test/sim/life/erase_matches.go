@@ -14,9 +14,6 @@ func (w *world) eraseMatches() { w.eraseMatchesAs(oneOf(w.draw, "", "a")) }
 
 // eraseMatchesAs names a tenant, which hides no journal.
 func (w *world) eraseMatchesAs(tenant string) {
-	if w.settings.Release != 0 && !w.upgraded {
-		return
-	}
 	v, _ := w.drawJournalVersion()
 	owner := v.journal.owner
 	filter := oneOf(w.draw, ` |= %q`, ` | json | owner=%q`, ` |~ "(?i)owner" |~ %q`)

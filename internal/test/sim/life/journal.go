@@ -186,13 +186,7 @@ func (w *world) newJournalSearch(route string) *search {
 // drawJournalFilter draws a filter that a synopsis can serve, or must not serve.
 func (w *world) drawJournalFilter() filter {
 	v, _ := w.drawJournalVersion()
-	// Until the level of the second query language, line filters decode no escapes.
-	seen := func(f fact) string {
-		if w.settings.Release != 0 && !w.upgraded {
-			return f.payload
-		}
-		return f.payload + f.journal.note
-	}
+	seen := func(f fact) string { return f.payload + f.journal.note }
 	has := func(text string) func(fact) bool { return func(f fact) bool { return strings.Contains(seen(f), text) } }
 	hasFolded := func(f fact) bool { return strings.Contains(strings.ToLower(seen(f)), "deadlock") }
 	not := func(holds func(fact) bool) func(fact) bool { return func(f fact) bool { return !holds(f) } }

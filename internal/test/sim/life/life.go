@@ -109,7 +109,6 @@ type world struct {
 	vacancy  bool      // a dead node may still be a voter, because its replacement has not finished
 	filling  bool      // a disk is full, or about to be
 	exposed  bool      // the operator has just left a merge half done
-	upgraded bool      // the cluster has left the feature level of settings.Release
 	sent     int       // bytes of all requests, without compression, as the nodes' logs hold them
 
 	mu     sync.Mutex // guards report, which nodes add to through their logs

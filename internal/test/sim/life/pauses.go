@@ -13,9 +13,6 @@ const pauseSettles = 20 * time.Second
 // pauseGroup pauses the group under its running workers. The next audit shows that no event was skipped.
 // A pause without an end stays over some steps, and drainGroup ends it at the latest.
 func (w *world) pauseGroup() {
-	if w.settings.Release != 0 && !w.upgraded {
-		return
-	}
 	seconds := oneOf(w.extra, 0, 0, 5, 60)
 	var g client.Group
 	if w.currentGroup() == nil || !w.askGroup(http.MethodPost, groupPath+"/pause", map[string]int{"seconds": seconds}, &g) {

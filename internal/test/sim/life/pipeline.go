@@ -171,7 +171,7 @@ func (w *world) drawParsedFilter() stage {
 	took, size := fmt.Sprint(50*n, "ms"), fmt.Sprint(n, "KB")
 	// A search may skip the lines that lack the value of a field, but these labels have other sources too.
 	equality := oneOf(w.extra, labelIs("level", "info"), labelIs("level", "error"), labelIs("app", "c"), labelIs("trace_id", "t1"), labelIs("who", "Müller"))
-	if w.settings.Release == 0 && w.extra.IntN(4) == 0 {
+	if w.extra.IntN(4) == 0 {
 		equality = labelIs("offset", "YQ==")
 	}
 	return oneOf(w.draw, chain(), chain(), equality, labelIs("app_extracted", "inner"),

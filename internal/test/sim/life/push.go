@@ -142,9 +142,7 @@ func (w *world) newLine(tenant string, sent labels, at time.Time) *pushedLine {
 		l.text = fmt.Sprintf(`{"m": "%s","n":%d,"level":%q,"took":"%s","size":%q,"app":"inner","who":"M\u00fcller"}`, m, n, l.level, took, size)
 	case 1:
 		l.text = fmt.Sprintf(`level=%s m=%s n=%d took=%s size=%s app=inner who="Müller \"M\""`, l.level, m, n, took, size)
-		if w.settings.Release == 0 { // older releases read neither this name nor this value
-			l.text += " offset=YQ=="
-		}
+		l.text += " offset=YQ=="
 	default:
 		l.text = fmt.Sprintf("\x1b[32mGET /pay\x1b[0m %s %d %s %s", m, n, took, size)
 		l.level = oneOf(w.draw, "", l.level)
@@ -162,11 +160,9 @@ type batch struct {
 
 // extend adds the lines of some streams. Runs of lines share an instant, as those of a stack trace do.
 func (w *world) extend(b *batch, drawTime func() time.Time) {
-	// Older releases count in steps of 100 ns, and their selectors miss the labels of an overflow.
-	isNewest := w.settings.Release == 0
 	for range 1 + w.draw.IntN(3) {
 		sent := w.drawLabels()
-		if isNewest && w.extra.IntN(6) == 0 {
+		if w.extra.IntN(6) == 0 {
 			sent = labels{"app": "w", "stream": strings.Repeat(oneOf(w.extra, "o", "e"), longLabel)}
 		}
 		if b.otlp {
@@ -177,9 +173,7 @@ func (w *world) extend(b *batch, drawTime func() time.Time) {
 			if w.chance(2) {
 				at = drawTime()
 			}
-			if isNewest { // the time in the id stays a whole millisecond
-				at = at.Add(oneOf[time.Duration](w.extra, 0, 0, 1, 12))
-			}
+			at = at.Add(oneOf[time.Duration](w.extra, 0, 0, 1, 12)) // the time in the id stays a whole millisecond
 			l := w.newLine(b.tenant, sent, at)
 			for _, other := range b.lines {
 				if other.stream == l.stream && other.time.Equal(at) {

@@ -2,12 +2,8 @@ package life
 
 import (
 	"net/http"
-	"slices"
 	"testing"
 	"time"
-
-	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/test/sim/disk"
 )
 
 // sealJournals loads a few batches, with a pause after each in which the nodes seal them.
@@ -46,13 +42,6 @@ func (w *world) scrapeAll() {
 	for _, m := range w.members() {
 		w.scrape(m)
 	}
-}
-
-func (w *world) synopsisFiles() (count int) {
-	for _, m := range w.members() {
-		count += len(slices.DeleteFunc(w.rowFiles(m), func(f disk.File) bool { return !hasOnlySynopses(f) }))
-	}
-	return count
 }
 
 func expectHappened(t *testing.T, r Report, events ...string) {
@@ -131,81 +120,6 @@ func (w *world) damageSynopses() {
 	}
 }
 
-// Runs that were sealed below the feature level of synopses give the model's answers before a rolling
-// upgrade, during it, while they are rewritten, and afterwards.
-func TestSealedEventsGainSynopses(t *testing.T) {
-	report := simulate(t, Options{Seed: max(*seedFlag, 1)}, func(o Options) Report {
-		w := newWorld(o)
-		w.onlyJournals = true
-		w.settings.Release = schema.FeatureQueries
-		return w.live(func() {
-			w.sealJournals(5)
-			w.takeSteps(10, []action{{"amend a journal", 1, (*world).amendJournal}})
-			w.sealJournals(1)
-			time.Sleep(2 * time.Minute)
-			w.upgrade(func() {
-				w.askJournals(10)
-				if files := w.synopsisFiles(); files > 0 {
-					w.violate(BrokenPromise, "there are %d files of synopses, although a member could not read them", files)
-				}
-			})
-			w.askJournals(15)
-			w.sealJournals(1)
-			w.await(5*time.Minute, 0, func() string {
-				runs, known := w.missingSynopses(http.MethodPost)
-				if runs > 0 {
-					w.happened("run without synopses")
-				}
-				w.askJournals(4)
-				return pendingUnless(known && runs == 0, "some runs still lack synopses")
-			})
-			if w.synopsisFiles() == 0 {
-				w.violate(BrokenPromise, "no run lacks synopses, and no file has any")
-			}
-			w.askJournals(30)
-			w.searchRareWord()
-			w.scrapeAll()
-		})
-	})
-	expectHappened(t, report, "event found by a query", "exact point", "run without synopses", "pack skipped by its filter")
-}
-
-// chartSeconds asks for a chart whose points lie on whole seconds, as Grafana's do.
-func (w *world) chartSeconds() {
-	s := &search{request: newRequest(http.MethodGet, "/loki/api/v1/query_range"), began: w.now(), asked: 1, filter: always(`{stream=~".+"}`)}
-	s.query.Set("r", "one")
-	s.needs, s.reads = 1, true
-	const step = 5 * time.Second
-	w.judgeChart(s, counting(), oneOf(w.draw, "type", "stream"), chart{last: w.now().Truncate(step), points: 200, window: step, step: step})
-}
-
-// The synopses of release 0.5 serve during and after a rolling upgrade, until a build renews them.
-func TestOldSynopsesAreRenewed(t *testing.T) {
-	report := simulate(t, Options{Seed: max(*seedFlag, 1)}, func(o Options) Report {
-		w := newWorld(o)
-		w.onlyJournals = true
-		w.settings.Release = schema.FeatureSynopses
-		return w.live(func() {
-			w.sealJournals(4)
-			time.Sleep(2 * time.Minute)
-			w.upgrade(w.chartSeconds)
-			w.await(5*time.Minute, time.Second, func() string {
-				runs, known := w.missingSynopses(http.MethodPost)
-				if runs > 0 {
-					w.happened("run with old synopses")
-				}
-				w.chartSeconds()
-				return pendingUnless(known && runs == 0, "some runs still have old synopses")
-			})
-			w.askJournals(15)
-			w.eraseSealedJournal()
-			w.chartSeconds()
-			w.scrapeAll()
-		})
-	})
-	expectHappened(t, report, "exact point", "run with old synopses", "count from a synopsis", "secret in a synopsis", "erasure")
-}
-
 // upgrade restarts one node after the other as the newest release. It calls before ahead of each restart.
 func (w *world) upgrade(before func()) {
 	for _, m := range w.members() {
@@ -222,5 +136,4 @@ func (w *world) upgrade(before func()) {
 			return pendingUnless(status != nil && status.FeatureLevel == status.SupportedFeatureLevel, "the feature level has not risen")
 		})
 	}
-	w.upgraded = true
 }
