@@ -23,7 +23,7 @@ import (
 // openAdmission builds what keeps copies of data directories out, that of this node included.
 func (n *Node) openAdmission() (err error) {
 	n.admission, err = copyguard.Open(copyguard.Env{
-		Key: n.key, Meta: n.engine.Meta(), Catalog: n.catalog, Transport: n.transport, Seeds: n.seeds(),
+		Key: n.key, Meta: n.engine.Meta(), Catalog: n.catalog, Transport: n.transport, Seeds: n.cfg.seeds(),
 		Fence: n.replica.Fence, Horizon: n.highestHorizon, Reachable: n.peers.Reachable,
 		CountBoot: n.engine.CountBoot, Recovered: n.engine.LogPosition().Recovered(), Now: n.env.Physical, Logger: n.log,
 	})

@@ -65,7 +65,7 @@ func (n *Node) openExecutor(tables *system.Tables) (*exec.Executor, error) {
 		Timeout: n.cfg.Timeouts.CQL, Budget: n.cfg.Storage.MemoryBudget, MaxSkew: n.cfg.Clock.MaxSkew, MutationBytes: n.cfg.cqlBytes(),
 		Limits: rows.Limits{EventBytes: limits.EventBytes, KeyBytes: limits.KeyBytes, MaxFuture: limits.EventsMaxFuture},
 		Self:   n.Self(), Coordinator: n.coordinator, Catalog: n.catalog, System: tables, Roles: roles.New(n.catalog),
-		Clock: n.clock, IDs: n.ids, Logger: n.log, Registerer: n.env.Registry, Undo: n, Untold: n.catalog, Panics: n.panics,
+		Clock: n.clock, IDs: n.ids, Logger: n.log, Registerer: n.env.Registry, Undo: n.Undo, Untold: n.catalog, Panics: n.panics,
 	}
 	if _, err := io.ReadFull(n.env.Entropy, env.Seed[:]); err != nil {
 		return nil, fmt.Errorf("node: generate a seed for UUIDs: %w", err)

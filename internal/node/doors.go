@@ -65,10 +65,11 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 	}
 	key, _ := access.Generate()
 	ops, err := admin.New(admin.Env{
-		Node: n, Access: n, Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: guard, Connections: connections, PublicMetrics: n.cfg.MetricsPublic,
-		Local: n, Data: n, Tables: n, Undo: n, BackupSource: n.backups, Backups: n, Examiner: n, Staleness: n,
+		Node: n, Topology: n.Topology, Joining: n.Credentials, Access: n.Credentials,
+		Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: guard, Connections: connections, PublicMetrics: n.cfg.MetricsPublic,
+		Local: n, Data: n, Tables: n, Undo: n.Undo, BackupSource: n.backups, Backups: n, Examiner: n.Reporter, Staleness: n.Reporter,
 		Restores: n.newRestores(), RestoreMemory: restoreMemory, Retention: n.expirer, Catalog: n.catalog,
-		Console: web, Traffic: n.reporter, Queries: n.reporter, Synopses: n.survey, Clocks: clockplan.New(n.fitness, n.catalog, n.survey), Panics: n.panics,
+		Console: web, Traffic: n.Reporter, Queries: n.Reporter, Synopses: n.survey, Clocks: clockplan.New(n.fitness, n.catalog, n.survey), Panics: n.panics,
 	})
 	if err != nil {
 		return nil, err
@@ -107,7 +108,7 @@ func (n *Node) openHTTP(cfg httpapi.Config) (*httpapi.API, error) {
 			Coordinator: n.coordinator, View: n.catalog.View, Panics: n.panics,
 			Permits: n.replica.QueryPermits(), MemoryBudget: n.cfg.Storage.MemoryBudget,
 		},
-		Running: &n.reporter.Running, Unready: n.Unready, Rejects: n.rejects, Rejections: n.reporter,
+		Running: &n.Reporter.Running, Unready: n.Unready, Rejects: n.rejects, Rejections: n.Reporter,
 		Cluster: func() apitypes.Cluster {
 			doc := n.catalog.Document()
 			if doc == nil {

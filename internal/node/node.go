@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/dunlindb/dunlin/antientropy"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
@@ -56,6 +54,12 @@ import (
 // Node is one running node. Make it with Open; Run serves until its context
 // ends, and closes everything.
 type Node struct {
+	// These parts serve the admin port, and callers in the same process.
+	Topology    *topology.Manager
+	Credentials *credentials.Issuer
+	Undo        *undo.Policy
+	Reporter    *report.Reporter
+
 	cfg     Config
 	env     Env
 	log     *slog.Logger
@@ -91,15 +95,11 @@ type Node struct {
 	reopener    *reopen.Reopener
 	sizeLimiter *sizelimit.Limiter
 	expirer     *expiry.Expirer
-	undo        *undo.Policy
 	consumers   *groupstore.Monitor
-	reporter    *report.Reporter
 	rejects     *rejects.Recorder
 	staleness   *staleness.Recorder
 	backups     *backupSource
 	rebalance   *rebalance.Driver // nil: anti-entropy is switched off
-	topology    *topology.Manager
-	credentials *credentials.Issuer
 	logins      *login.Logins
 	ids         *event.IDs // of all doors
 	doors       *frontDoors
@@ -170,7 +170,7 @@ func (n *Node) build() error {
 	}
 	caller.Transport = n.transport
 	n.peers = roster.New(roster.Env{
-		Catalog: n.catalog, Transport: n.transport, Internode: n.cfg.addresses().Internode, Seeds: n.seeds(), Logger: n.log,
+		Catalog: n.catalog, Transport: n.transport, Internode: n.cfg.addresses().Internode, Seeds: n.cfg.seeds(), Logger: n.log,
 		Unmet: func(id ring.NodeID) bool { return n.admission.Unmet(id) }, // which is built later
 	})
 	n.outlier = n.newOutlier()
@@ -193,8 +193,8 @@ func (n *Node) build() error {
 	if n.rejects, err = rejects.NewRecorder(n.log, n.env.Registry); err != nil {
 		return fmt.Errorf("node: register metrics: %w", err)
 	}
-	n.topology = topology.New(topology.Env{Catalog: n.catalog, Driver: n.rebalance, Alive: n.peers.AliveOrSelf, Now: n.wall.Now})
-	n.credentials = n.newIssuer()
+	n.Topology = topology.New(topology.Env{Catalog: n.catalog, Driver: n.rebalance, Alive: n.peers.AliveOrSelf, Now: n.wall.Now})
+	n.Credentials = n.newIssuer()
 	n.backups = n.newBackupSource()
 	n.late = replica.NewLateResolver(n.replica, replica.LatePeers{Alive: n.peers.Alive, Ask: n.transport.ControlTo, AppendAgain: n.coordinator.AppendAgain})
 	n.reopener = n.newReopener()
@@ -202,10 +202,10 @@ func (n *Node) build() error {
 	if n.erasures, err = newFinisher(n); err != nil {
 		return err
 	}
-	n.expirer = n.newExpirer()
+	n.Reporter = n.newReporter()
 	n.sizeLimiter = n.newSizeLimiter()
-	n.undo = n.newUndo()
-	n.reporter = n.newReporter()
+	n.expirer = n.newExpirer()
+	n.Undo = n.newUndo()
 	n.watch()
 	if n.doors, err = n.openFrontDoors(); err != nil {
 		return err
@@ -332,7 +332,7 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 	case kind == sizelimit.Call:
 		return s.forMember(from, func() ([]byte, error) { return s.node.sizeLimiter.Respond(ctx, body) })
 	case kind == report.CallDoctor, kind == report.CallStaleness, kind == report.CallTraffic, kind == report.CallQueries, kind == report.CallRejections:
-		return s.forMember(from, func() ([]byte, error) { return s.node.reporter.Respond(kind, body) })
+		return s.forMember(from, func() ([]byte, error) { return s.node.Reporter.Respond(kind, body) })
 	case kind == fitness.CallClock:
 		return s.forMember(from, func() ([]byte, error) { return s.node.fitness.Respond(ctx, body) })
 	case kind == fitness.CallSyncTime:
@@ -407,14 +407,14 @@ func (n *Node) Coordinator() *coordinator.Coordinator { return n.coordinator }
 // Replica is this node as a replica, for callers in the same process.
 func (n *Node) Replica() *replica.Replica { return n.replica }
 
+// Catalog is this node's copy of the catalog, for callers in the same process.
+func (n *Node) Catalog() *catalog.Catalog { return n.catalog }
+
 // View is the catalog version that the node serves by; nil before it is a member.
 func (n *Node) View() *schema.View { return n.catalog.View() }
 
 // Self is the node's id.
 func (n *Node) Self() ring.NodeID { return n.catalog.Self() }
-
-// Registry holds the node's metrics.
-func (n *Node) Registry() *prometheus.Registry { return n.env.Registry }
 
 // closeStores closes what Open acquired and no part owns.
 func (n *Node) closeStores() error {

@@ -57,7 +57,7 @@ func (c *faultyCoordinator) Commit(ctx context.Context, w *coordinator.Write) (*
 
 // expectRecovered fails the test unless the node counts so many more panics of a kind when it ends.
 func expectRecovered(t *testing.T, n *Node, kind panics.Kind, want float64) {
-	count := func() float64 { return kit.Metric(t, n.Registry(), "dunlin_recovered_panics_total", string(kind)) }
+	count := func() float64 { return kit.Metric(t, n.env.Registry, "dunlin_recovered_panics_total", string(kind)) }
 	before := count()
 	t.Cleanup(func() {
 		if got := count() - before; got != want {
@@ -81,7 +81,7 @@ func TestPanics(t *testing.T) {
 		restore.createEmpty("next")
 	})
 	t.Run("the report", func(t *testing.T) {
-		p := n.reporter.Local().Panics
+		p := n.Reporter.Local().Panics
 		if _, count := n.panics.Last(); p == nil || p.Count != count || p.Cause != "planted" || !strings.HasPrefix(p.Place, "internal/node/panic_test.go:") {
 			t.Errorf("%+v", p)
 		}
@@ -144,7 +144,7 @@ func testPanicsOfBackups(t *testing.T, restore *restoreTest) {
 	registry.MustRegister(bounds.Collector("restore", memory))
 	service := *restore.service
 	server, err := admin.New(admin.Env{
-		Node: n, Access: n, Logins: n.logins, Key: "key", Gatherer: registry, Panics: n.panics, Restores: &service, RestoreMemory: memory,
+		Node: n, Access: n.Credentials, Logins: n.logins, Key: "key", Gatherer: registry, Panics: n.panics, Restores: &service, RestoreMemory: memory,
 		BackupSource: &backupSource{Reader: source.New(reads, 1<<20), node: n}, // with a single permit
 	})
 	if err != nil {

@@ -63,7 +63,7 @@ var referenceSections = []struct {
 
 // TestMetrics compares the manual with the metrics of a real node.
 func TestMetrics(t *testing.T) {
-	metrics := describeMetrics(t, runSingleNode(t).Registry())
+	metrics := describeMetrics(t, runSingleNode(t).env.Registry)
 
 	t.Run("the reference is current", func(t *testing.T) {
 		want := renderReference(t, metrics)

@@ -1,14 +1,11 @@
 package node
 
 import (
-	"context"
 	"crypto/tls"
 	"path/filepath"
-	"time"
 
 	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
-	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/node/report"
 )
 
@@ -18,7 +15,7 @@ func (n *Node) newReporter() *report.Reporter {
 		Self: n.Self(), Version: n.cfg.Version, DataDir: absolute(n.cfg.DataDir), Started: n.started,
 		Physical: n.env.Physical, Now: n.wall.Now, View: n.View, Document: n.catalog.Document, Panics: n.panics,
 		Call: n.transport.ControlTo, Peers: n.transport.Status, Gossip: n.peers.Gossiped,
-		Reachable: n.peers.Reachable, Alive: n.peers.AliveOrSelf, Progress: n.Progress,
+		Reachable: n.peers.Reachable, Alive: n.peers.AliveOrSelf, Progress: n.Topology.Progress,
 		Unready: n.Unready, Stalled: n.ceiling.Stalled, Insecurity: n.insecurity, Clock: n.fitness.Report, Certificate: n.certificateReport, LastCrash: n.crashes.Last,
 		Disk: reportedDisk{n.engine, n.figures.volume}, DiskSpeed: n.diskWatch.State,
 		Stored: n.rowBytes, Quarantined: n.quarantined, Abstains: n.replica.Abstains, Retention: n.retentionReport,
@@ -36,16 +33,6 @@ func (n *Node) newReporter() *report.Reporter {
 		env.Move = n.rebalance.State
 	}
 	return report.New(env)
-}
-
-// Examine asks all members for their reports, at once. Members that are known to be unreachable
-// are not waited for.
-func (n *Node) Examine(ctx context.Context) (*doctor.Snapshot, error) { return n.reporter.Examine(ctx) }
-
-// Staleness asks all members at once about a table ("keyspace.table") and the samples of a window.
-// The error may be a *schema.NotFoundError.
-func (n *Node) Staleness(ctx context.Context, table string, window time.Duration) (*staleness.Cluster, error) {
-	return n.reporter.Staleness(ctx, table, window)
 }
 
 func (n *Node) certificateReport() *doctor.Certificate {

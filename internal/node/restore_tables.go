@@ -14,7 +14,7 @@ const restoreWait = 30 * time.Second
 
 func (n *Node) newRestores() *target.Service {
 	undo := func(ctx context.Context) schema.Undo {
-		undo, _ := n.UndoFor(ctx, nil)
+		undo, _ := n.Undo.UndoFor(ctx, nil)
 		undo.Now = n.fitness.Median() // expiry and retention need it even without a window
 		return undo
 	}

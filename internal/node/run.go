@@ -50,7 +50,7 @@ func (n *Node) Run(ctx context.Context) error {
 	began := time.Now()
 	err = errors.Join(err, g.stop(watch.await))
 	watch.await("storage")
-	_ = n.credentials.WithdrawKey() // if it stays, it opens nothing
+	_ = n.Credentials.WithdrawKey() // if it stays, it opens nothing
 	err = errors.Join(err, n.closeStores())
 	n.log.Info("stopped", "took", time.Since(began).Round(time.Millisecond))
 	return err
@@ -59,13 +59,13 @@ func (n *Node) Run(ctx context.Context) error {
 // start brings the parts up; ctx bounds it.
 func (n *Node) start(ctx context.Context, g *group) error {
 	n.log.Info("starting", "node", n.Self(), "version", n.cfg.Version, "data", n.cfg.DataDir, "boot", n.engine.Identity().Boot)
-	err := n.credentials.PublishKey(n.cfg.Listen.Host, n.cfg.Listen.AdminPort, n.doors.key)
+	err := n.Credentials.PublishKey(n.cfg.Listen.Host, n.cfg.Listen.AdminPort, n.doors.key)
 	if err != nil { // a full disk must not keep the node from serving
 		n.log.Error("could not write the admin key file: commands on this machine will need credentials", "error", err)
 	}
 	g.start("admin", n.doors.runAdmin)
 	g.start("space", n.job(job{name: "space", every: nospace.Every, step: n.space.Step}))
-	g.start("ca", n.job(job{name: "ca", every: time.Minute, wake: n.republish, step: n.credentials.PublishCA}))
+	g.start("ca", n.job(job{name: "ca", every: time.Minute, wake: n.republish, step: n.Credentials.PublishCA}))
 	n.fitness.AwaitReserve(ctx)
 	g.start("batch log", n.batches.Run)
 	g.start("transport", n.transport.Run)
@@ -76,7 +76,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	g.start("membership of the cluster", n.awaitGone)
 	if n.View() != nil && len(n.cfg.Join) > 0 {
 		// A member of another cluster must not serve here: the node stops then.
-		g.start("seeds", func(ctx context.Context) error { return n.catalog.Join(ctx, n.seeds()) })
+		g.start("seeds", func(ctx context.Context) error { return n.catalog.Join(ctx, n.cfg.seeds()) })
 	}
 	if err := n.enter(ctx); err != nil {
 		return err
@@ -108,7 +108,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 		g.start("antientropy", n.antientropy.Run)
 		g.start("purge", n.job(job{name: "purge", every: n.cfg.antientropy().Purge.Every, step: n.antientropy.Purge}))
 		g.start("recovery loss", func(ctx context.Context) error {
-			return n.topology.CountRecoveryLoss(ctx, n.antientropy.CountRecoveryLoss)
+			return n.Topology.CountRecoveryLoss(ctx, n.antientropy.CountRecoveryLoss)
 		})
 	}
 	if n.rebalance != nil {
@@ -116,7 +116,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 		g.start("rebalance", n.job(job{name: "rebalance", every: rebalanceEvery, wake: n.adopted, throttle: n.rebalance.Pause, step: n.rebalance.Step}))
 	}
 	n.startUpkeep(g)
-	g.start("history", n.job(job{name: "history", every: report.HistoryEvery, step: n.reporter.SampleHistory}))
+	g.start("history", n.job(job{name: "history", every: report.HistoryEvery, step: n.Reporter.SampleHistory}))
 	n.startCoordinator(g)
 	g.start("consumer groups", n.job(n.consumerGroupsJob()))
 	g.start("http", n.doors.runHTTP)
@@ -150,8 +150,8 @@ func (n *Node) startFitness(g *group) {
 func (n *Node) startRetention(g *group) {
 	g.start("floors", n.job(job{name: "floors", every: time.Minute, step: n.advanceFloors}))
 	g.start("reopen", n.job(job{name: "reopen", every: reopen.Every, step: n.reopener.Step}))
-	g.start("undo windows", n.job(job{name: "undo windows", every: undo.Every, step: n.undo.Expire}))
-	g.start("disk relief", n.job(job{name: "disk relief", every: undo.Every, step: n.undo.Relieve}))
+	g.start("undo windows", n.job(job{name: "undo windows", every: undo.Every, step: n.Undo.Expire}))
+	g.start("disk relief", n.job(job{name: "disk relief", every: undo.Every, step: n.Undo.Relieve}))
 }
 
 // startCoordinator starts it, and the jobs that write through it.
@@ -182,7 +182,7 @@ func (n *Node) enter(ctx context.Context) error {
 func (n *Node) foundOrJoin(ctx context.Context) error {
 	switch {
 	case n.cfg.Bootstrap && !n.catalog.Rejoining():
-		invitation, err := n.credentials.Found(ctx, nil, n.env.Founded != nil)
+		invitation, err := n.Credentials.Found(ctx, nil, n.env.Founded != nil)
 		switch {
 		case err != nil:
 			return err
@@ -195,14 +195,14 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 	case n.antientropy == nil:
 		return errNoJoin
 	default:
-		return n.catalog.Join(ctx, n.seeds())
+		return n.catalog.Join(ctx, n.cfg.seeds())
 	}
 }
 
-// seeds completes the addresses of cfg.Join with the default port.
-func (n *Node) seeds() []string {
+// seeds completes the addresses of Join with the default port.
+func (c Config) seeds() []string {
 	var all []string
-	for _, s := range n.cfg.Join {
+	for _, s := range c.Join {
 		if _, _, err := net.SplitHostPort(s); err != nil {
 			s = net.JoinHostPort(s, strconv.Itoa(DefaultConfig().Listen.InternodePort))
 		}

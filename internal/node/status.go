@@ -151,12 +151,6 @@ func (n *Node) tableStatus(v *schema.View, stats storage.Stats) []admin.Table {
 	return all
 }
 
-// ChangeSchema has a change of keyspaces or tables decided.
-func (n *Node) ChangeSchema(ctx context.Context, change schema.Change) error {
-	_, err := n.catalog.Define(ctx, change)
-	return err
-}
-
 // SetTable changes settings of a table, and drops at once what a new retention no
 // longer keeps, unless the time is in doubt.
 func (n *Node) SetTable(ctx context.Context, table string, change schema.Settings) error {

@@ -1,10 +1,6 @@
 package node
 
 import (
-	"context"
-
-	"github.com/dunlindb/dunlin/client/apitypes"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/node/undo"
 	"github.com/dunlindb/dunlin/internal/query/survey"
 )
@@ -14,7 +10,7 @@ func (n *Node) newUndo() *undo.Policy {
 		Window: n.cfg.UndoWindow, MaxSkew: n.cfg.Clock.MaxSkew, Catalog: n.catalog,
 		Now: n.wall.Now, Median: n.fitness.Median, Lead: n.clock.Lead, Passed: n.fitness.Passed,
 		FullVolume: n.fullVolume, TransientBytes: n.engine.TransientBytes, TableBytes: n.tableBytes,
-		Disks: n.survey.Disks, Examine: n.Examine, Coordinator: n.coordinator,
+		Disks: n.survey.Disks, Examine: n.Reporter.Examine, Coordinator: n.coordinator,
 		Panics: n.panics, Logger: n.log,
 	})
 }
@@ -45,34 +41,7 @@ func (n *Node) disk(tables []uint32) (survey.Disk, error) {
 	if err != nil {
 		return survey.Disk{}, err
 	}
-	full, err := n.undo.WouldGiveWay(tables)
+	full, err := n.Undo.WouldGiveWay(tables)
 	short := n.fullVolume() != undo.Volume{}
 	return survey.Disk{Bytes: bytes, Full: full, Short: short, Undelivered: n.custody.Undelivered()}, err
-}
-
-// UndoFor says how long some tables are kept if they are removed now; no tables: they are not known.
-// If they are not kept, whyNot says why, unless the setting has turned undo off.
-func (n *Node) UndoFor(ctx context.Context, tables []uint32) (_ schema.Undo, whyNot string) {
-	return n.undo.For(ctx, tables)
-}
-
-// OfflineTables lists the tables that can be undropped, and those that restores fill.
-func (n *Node) OfflineTables(ctx context.Context) (apitypes.OfflineTables, error) {
-	return n.undo.OfflineTables(ctx)
-}
-
-// Undrop undoes the DROP TABLE or TRUNCATE of "keyspace.table", or the DROP KEYSPACE of "keyspace",
-// in one catalog version.
-func (n *Node) Undrop(ctx context.Context, name string, options apitypes.UndropOptions) (apitypes.Undropped, error) {
-	return n.undo.Undrop(ctx, name, options)
-}
-
-// MergeStep copies the next rows of a truncated table into the table that has its name.
-func (n *Node) MergeStep(ctx context.Context, name string, options apitypes.MergeOptions) (apitypes.Merged, error) {
-	return n.undo.MergeStep(ctx, name, options)
-}
-
-// Forget drops offline tables of "keyspace.table" or "keyspace" for good.
-func (n *Node) Forget(ctx context.Context, name string, options apitypes.ForgetOptions) (apitypes.OfflineTables, error) {
-	return n.undo.Forget(ctx, name, options)
 }

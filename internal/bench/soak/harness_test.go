@@ -111,7 +111,7 @@ type adminPort struct {
 
 func (w *world) administrator() adminPort {
 	change := access.Change{Kind: access.AddUser, Name: "operator", Grants: []access.Grant{access.Administer()}}
-	added, err := w.nodes[0].ChangeUser(w.t.Context(), client.UserChange{Change: change})
+	added, err := w.nodes[0].Credentials.ChangeUser(w.t.Context(), client.UserChange{Change: change})
 	w.must(err)
 	port := w.cfg.Admins[0].(adminPort)
 	port.login = nodehttp.Login{User: change.Name, Password: added.Secret, Insecure: true}

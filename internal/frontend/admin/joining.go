@@ -8,7 +8,7 @@ import (
 	"github.com/dunlindb/dunlin/client/apitypes"
 )
 
-// Joining is how nodes come in.
+// Joining is how nodes come in: *credentials.Issuer.
 type Joining interface {
 	// Init founds a cluster, unless the node is a member of one.
 	Init(ctx context.Context) (apitypes.Invitation, error)
@@ -22,7 +22,7 @@ func (s *Server) init(w http.ResponseWriter, r *http.Request) {
 	if !readBody(w, r, &request) {
 		return
 	}
-	operate(w, r, "init", "", s.env.Node.Init)
+	operate(w, r, "init", "", s.env.Joining.Init)
 }
 
 func (s *Server) invite(w http.ResponseWriter, r *http.Request) {
@@ -31,10 +31,10 @@ func (s *Server) invite(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	operate(w, r, "node invite", asJSON(request), func(ctx context.Context) (apitypes.Invitation, error) {
-		return s.env.Node.Invite(ctx, time.Duration(request.Seconds*float64(time.Second)))
+		return s.env.Joining.Invite(ctx, time.Duration(request.Seconds*float64(time.Second)))
 	})
 }
 
 func (s *Server) revokeInvitations(w http.ResponseWriter, r *http.Request) {
-	operate(w, r, "node invite --revoke", "", func(ctx context.Context) (struct{}, error) { return struct{}{}, s.env.Node.RevokeInvitations(ctx) })
+	operate(w, r, "node invite --revoke", "", func(ctx context.Context) (struct{}, error) { return struct{}{}, s.env.Joining.RevokeInvitations(ctx) })
 }

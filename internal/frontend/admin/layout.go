@@ -6,10 +6,12 @@ import (
 	"github.com/dunlindb/dunlin/client/apitypes"
 )
 
-// Changing is the part of a node that changes who holds what. An error with a method
+// Topology shows and changes who holds what: *topology.Manager. An error with a method
 // Conflict() bool that reports true is a refusal by the state of the cluster; the
 // others, no majority apart, blame the request.
-type Changing interface {
+type Topology interface {
+	// Layout is nil before the node is a member.
+	Layout() *Layout
 	// Plan says what a change would move; nothing happens.
 	Plan(ctx context.Context, r apitypes.ChangeRequest) (apitypes.LayoutPlan, error)
 	// Change begins a change, or finds that it has begun or is done already.
@@ -22,4 +24,8 @@ type Changing interface {
 	// Recover raises the generation and makes the survivors the only members; a dry run
 	// only returns what would keep it from that.
 	Recover(ctx context.Context, r apitypes.RecoverRequest) error
+	// PlanRecovery counts what a recovery would lose.
+	PlanRecovery(ctx context.Context, r apitypes.RecoverRequest) (apitypes.RecoveryPlan, error)
+	// ClearRecoveryLoss removes the record of what a recovery has lost.
+	ClearRecoveryLoss(ctx context.Context) (apitypes.ClearedLoss, error)
 }

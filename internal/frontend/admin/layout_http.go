@@ -25,7 +25,7 @@ func (s *Server) plan(w http.ResponseWriter, r *http.Request) {
 	if !readBody(w, r, &change) || !allowed(w, &change, true) {
 		return
 	}
-	plan, err := s.env.Node.Plan(r.Context(), change)
+	plan, err := s.env.Topology.Plan(r.Context(), change)
 	respond(w, plan, err, refuse)
 }
 
@@ -35,7 +35,7 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	before := s.currentSchema()
-	plan, err := s.env.Node.Change(r.Context(), change)
+	plan, err := s.env.Topology.Change(r.Context(), change)
 	s.auditReplication(w, change.Keyspace, before)
 	switch {
 	case audit(w, "layout change", asJSON(change), err) != nil:
@@ -50,7 +50,7 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) progress(w http.ResponseWriter, r *http.Request) {
-	progress, err := s.env.Node.Progress(r.Context())
+	progress, err := s.env.Topology.Progress(r.Context())
 	switch {
 	case err != nil:
 		refuse(w, err)
@@ -62,7 +62,7 @@ func (s *Server) progress(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) abort(w http.ResponseWriter, r *http.Request) {
-	operate(w, r, "layout abort", "", s.env.Node.Abort)
+	operate(w, r, "layout abort", "", s.env.Topology.Abort)
 }
 
 // allowed answers a change that makes no sense whatever the cluster is like.

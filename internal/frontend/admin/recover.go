@@ -12,7 +12,7 @@ func (s *Server) recoverCluster(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	if err := audit(w, "recover", asJSON(request), s.env.Node.Recover(r.Context(), request)); err != nil {
+	if err := audit(w, "recover", asJSON(request), s.env.Topology.Recover(r.Context(), request)); err != nil {
 		refuse(w, err)
 		return
 	}
@@ -24,12 +24,12 @@ func (s *Server) planRecovery(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	plan, err := s.env.Node.PlanRecovery(r.Context(), request)
+	plan, err := s.env.Topology.PlanRecovery(r.Context(), request)
 	respond(w, plan, err, refuse)
 }
 
 func (s *Server) clearRecoveryLoss(w http.ResponseWriter, r *http.Request) {
-	operate(w, r, "clear recovery loss", "", s.env.Node.ClearRecoveryLoss)
+	operate(w, r, "clear recovery loss", "", s.env.Topology.ClearRecoveryLoss)
 }
 
 // readRecovery reads a request for a recovery, or responds with what it lacks.

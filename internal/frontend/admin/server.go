@@ -31,8 +31,6 @@ type Node interface {
 	// SetTable changes settings of a table ("keyspace.table").
 	SetTable(ctx context.Context, table string, change schema.Settings) error
 	Healing
-	Changing
-	Joining
 }
 
 // Showing is what a node tells about itself and its cluster.
@@ -41,13 +39,11 @@ type Showing interface {
 	Unready() []string
 	// Status need not set Change: Progress tells that.
 	Status() (Status, error)
-	// Layout is nil before the node is a member.
-	Layout() *Layout
 	// HeaviestStreams lists streams that are written most, or of which most is stored, first.
 	HeaviestStreams(ctx context.Context, written bool, most int) ([]apitypes.HeavyStream, error)
 }
 
-// Healing is the part of a node that makes replicas equal, and accounts for what they have lost.
+// Healing is the part of a node that makes replicas equal.
 type Healing interface {
 	Hints() Hints
 	// ReplayHints makes replay look at once whether targets are alive.
@@ -57,15 +53,13 @@ type Healing interface {
 	RepairNow(table string) error
 	// AcceptLoss gives up the damaged rows that no replica can read.
 	AcceptLoss(ctx context.Context) error
-	// PlanRecovery counts what a recovery would lose.
-	PlanRecovery(ctx context.Context, r apitypes.RecoverRequest) (apitypes.RecoveryPlan, error)
-	// ClearRecoveryLoss removes the record of what a recovery has lost.
-	ClearRecoveryLoss(ctx context.Context) (apitypes.ClearedLoss, error)
 }
 
 // Env is what the admin port uses of the node around it.
 type Env struct {
 	Node     Node
+	Topology Topology
+	Joining  Joining
 	Access   Protecting
 	Logins   *login.Logins
 	Key      string // of those who can read the data directory
@@ -286,7 +280,7 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 	}
 	status, err := s.env.Node.Status()
 	if err == nil {
-		status.Change, err = s.env.Node.Progress(r.Context())
+		status.Change, err = s.env.Topology.Progress(r.Context())
 	}
 	if err != nil {
 		fail(w, http.StatusInternalServerError, err.Error(), "")
@@ -302,7 +296,7 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) layout(w http.ResponseWriter, _ *http.Request) {
-	layout := s.env.Node.Layout()
+	layout := s.env.Topology.Layout()
 	if layout == nil {
 		fail(w, http.StatusServiceUnavailable, "this node has not joined a cluster yet", "")
 		return

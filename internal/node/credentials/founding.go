@@ -18,6 +18,14 @@ import (
 // firstInvitation is how long the nodes of a new cluster have to join it.
 const firstInvitation = 24 * time.Hour
 
+// Init makes this node found a cluster. It has been started to join one, as all others were.
+func (s *Issuer) Init(ctx context.Context) (apitypes.Invitation, error) {
+	if s.env.Catalog.Rejoining() {
+		return apitypes.Invitation{}, document.Conflictf("this node has started to join a cluster, and will continue as soon as a member responds")
+	}
+	return s.Found(ctx, s.env.Seeds, true)
+}
+
 // Found makes a cluster with this node as its first member, and an invitation for the others
 // if somebody is there to read it, or this node was given the token. A cluster that other
 // machines can reach is protected from its first version on.
@@ -154,4 +162,9 @@ func unlessAllAre(byDefault string, names []string) []string {
 		return nil
 	}
 	return names
+}
+
+// RevokeInvitations ends all tokens that are not from a file.
+func (s *Issuer) RevokeInvitations(ctx context.Context) error {
+	return s.env.Catalog.RevokeInvitations(ctx)
 }

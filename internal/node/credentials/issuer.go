@@ -22,6 +22,8 @@ type Env struct {
 	EventsWindow time.Duration
 	// Internode is the address that this node advertises to other nodes.
 	Internode string
+	// Seeds are the addresses of the nodes that this one was started to join.
+	Seeds []string
 	// Reachable says that other machines can reach this node.
 	Reachable bool
 	// Exposed says that a cluster that this node founds must be protected.

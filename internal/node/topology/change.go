@@ -260,3 +260,8 @@ func warnOfReduction(plan *apitypes.LayoutPlan, v *schema.View, r *apitypes.Chan
 	plan.DroppedDatacenters = reduction.Datacenters
 	plan.Warnings = append(plan.Warnings, reduction.Warnings...)
 }
+
+// Abort drops the change on its way, what Replace prepared, or the queued changes of replication.
+func (t *Manager) Abort(ctx context.Context) (apitypes.Aborted, error) {
+	return t.env.Catalog.AbortPending(ctx)
+}

@@ -83,3 +83,9 @@ func (t *Manager) CountRecoveryLoss(ctx context.Context, count func(ranges int))
 		}
 	}
 }
+
+// ClearRecoveryLoss removes the catalog's record of the ranges that recoveries have lost.
+func (t *Manager) ClearRecoveryLoss(ctx context.Context) (apitypes.ClearedLoss, error) {
+	ranges, err := t.env.Catalog.ClearRecoveryLoss(ctx)
+	return apitypes.ClearedLoss{Ranges: ranges}, err
+}

@@ -75,9 +75,9 @@ func New(env Env) *Policy {
 	return p
 }
 
-// For says how long some tables are kept if they are removed now; no tables: they are not known.
+// UndoFor says how long some tables are kept if they are removed now; no tables: they are not known.
 // If they are not kept, whyNot says why, unless the setting has turned undo off.
-func (p *Policy) For(ctx context.Context, tables []uint32) (_ schema.Undo, whyNot string) {
+func (p *Policy) UndoFor(ctx context.Context, tables []uint32) (_ schema.Undo, whyNot string) {
 	if p.env.Window <= 0 {
 		return schema.Undo{}, ""
 	}

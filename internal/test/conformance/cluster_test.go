@@ -126,7 +126,7 @@ func (c *cluster) start(number int) {
 
 // protect makes logins needed. New connections are the administrator's.
 func (c *cluster) protect() {
-	done, err := c.machines[0].node.Protect(c.t.Context())
+	done, err := c.machines[0].node.Credentials.Protect(c.t.Context())
 	if c.check(err); done.User != nil {
 		c.administrator = driver.Options{User: done.User.Name, Password: done.Secret}
 	}

@@ -142,7 +142,7 @@ func (c *cluster) connect(o driver.Options) {
 
 // protect makes logins needed, and logs in as the administrator.
 func (c *cluster) protect() {
-	done, err := c.first.Protect(c.b.Context())
+	done, err := c.first.Credentials.Protect(c.b.Context())
 	c.check(err)
 	c.connect(driver.Options{User: done.User.Name, Password: done.Secret})
 }

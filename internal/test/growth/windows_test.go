@@ -135,7 +135,7 @@ func (y *year) read(path string, events int) func() {
 func (y *year) measureBackups() {
 	ctx := y.b.Context()
 	user := access.Change{Kind: access.AddUser, Name: "backup", Grants: []access.Grant{access.Administer()}}
-	added, err := y.first.ChangeUser(ctx, client.UserChange{Change: user})
+	added, err := y.first.Credentials.ChangeUser(ctx, client.UserChange{Change: user})
 	y.check(err)
 	login := client.Login{User: user.Name, Password: added.Secret, Insecure: true}
 	source, err := remote.Connect(ctx, remote.Config{URLs: []string{"http://10.0.0.1:7483"}, Login: login, Transport: y.http.Transport})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/node"
 	"github.com/dunlindb/dunlin/internal/test/sim/network"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -58,7 +59,7 @@ func (c *Cluster) separate(clients []*client) {
 // otherDatacenters are replication factors with a datacenter more than the built-in keyspace has
 // replicas in, or with one less. One that has not enough nodes is left out: a keyspace may want
 // it, but would have to wait for them.
-func (m *mover) otherDatacenters(n operated) map[string]int {
+func (m *mover) otherDatacenters(n *node.Node) map[string]int {
 	v := n.View()
 	now := v.Ring.Factors(v.TableNamed(schema.BuiltinKeyspace, "events").Placement)
 	factors := map[string]int{"datacenter1": 3, "datacenter2": 3}

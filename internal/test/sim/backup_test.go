@@ -57,7 +57,7 @@ func newAdministrator(t *testing.T, c *Cluster) *administrator {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	change := access.Change{Kind: access.AddUser, Name: "backup", Grants: []access.Grant{access.Administer()}}
-	added, err := c.machines[0].boot.node.(*node.Node).ChangeUser(ctx, dunlin.UserChange{Change: change})
+	added, err := c.machines[0].boot.node.(*node.Node).Credentials.ChangeUser(ctx, dunlin.UserChange{Change: change})
 	if err != nil {
 		t.Fatal(err)
 	}

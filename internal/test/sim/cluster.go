@@ -248,7 +248,7 @@ func (c *Cluster) Start(i int) {
 			host.Kill()
 		}
 	}()
-	node, err := c.launch(env)
+	started, err := c.launch(env)
 	if err != nil && m.disk.Failing() {
 		c.boots.Go(func() { c.restart(i) })
 		return
@@ -264,12 +264,12 @@ func (c *Cluster) Start(i int) {
 	}
 	launched = true
 	ctx, cancel := context.WithCancel(context.Background())
-	b := &boot{host: host, registry: env.Registry, node: node, cancel: cancel, done: make(chan struct{})}
+	b := &boot{host: host, registry: env.Registry, node: started, cancel: cancel, done: make(chan struct{})}
 	m.boot = b
 	c.boots.Go(func() {
-		err := node.Run(ctx)
+		err := started.Run(ctx)
 		gone := (*document.GoneError)(nil)
-		h, ok := node.(holder)
+		h, ok := started.(*node.Node)
 		if errors.As(err, &gone) {
 			c.leave(m, gone)
 		} else if b.crashed() {

@@ -5,22 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/frontend/admin"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/replica"
+	"github.com/dunlindb/dunlin/internal/node"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 )
-
-// holder is a node whose replicas can be looked at: *node.Node.
-type holder interface {
-	Self() ring.NodeID
-	View() *schema.View
-	Replica() *replica.Replica
-	Horizon(id token.RangeID) int64
-	Hints() admin.Hints
-}
 
 // place is what replicas must agree on.
 type place struct {
@@ -36,8 +26,8 @@ type content struct {
 }
 
 // holders are the nodes that are up, by machine.
-func (c *Cluster) holders() []holder {
-	var up []holder
+func (c *Cluster) holders() []*node.Node {
+	var up []*node.Node
 	for i := range c.machines {
 		if h, ok := c.holder(i); ok {
 			up = append(up, h)
@@ -47,14 +37,14 @@ func (c *Cluster) holders() []holder {
 }
 
 // holder is the node of a machine, if it is up and a member.
-func (c *Cluster) holder(i int) (holder, bool) {
+func (c *Cluster) holder(i int) (*node.Node, bool) {
 	m := c.machines[i]
 	m.turn <- struct{}{}
 	defer func() { <-m.turn }()
 	if m.boot == nil || m.absent.Load() {
 		return nil, false
 	}
-	h, ok := m.boot.node.(holder)
+	h, ok := m.boot.node.(*node.Node)
 	return h, ok && h.View() != nil
 }
 
@@ -111,8 +101,8 @@ func (c *Cluster) awaitDrained(patience time.Duration) (left string) {
 	for began := time.Now(); ; time.Sleep(time.Second) {
 		left = ""
 		for _, h := range c.holders() {
-			if n, ok := h.(interface{ Batches() int }); ok && n.Batches() > 0 {
-				left = fmt.Sprintf("node %s holds %d logged batches", h.Self(), n.Batches())
+			if h.Batches() > 0 {
+				left = fmt.Sprintf("node %s holds %d logged batches", h.Self(), h.Batches())
 			}
 			for _, t := range h.Hints().Targets {
 				if n := t.Plain.Hints + t.Counted.Hints; n > 0 {
@@ -127,7 +117,7 @@ func (c *Cluster) awaitDrained(patience time.Duration) (left string) {
 }
 
 // contentsOf reads everything that a node holds as a replica, as seen at horizons.
-func contentsOf(h holder, horizon func(token.RangeID) int64) (map[place]content, error) {
+func contentsOf(h *node.Node, horizon func(token.RangeID) int64) (map[place]content, error) {
 	v, contents := h.View(), map[place]content{}
 	self, _ := v.Ring.Index(h.Self())
 	for _, t := range v.Tables() {
@@ -145,7 +135,7 @@ func contentsOf(h holder, horizon func(token.RangeID) int64) (map[place]content,
 	return contents, nil
 }
 
-func contentOf(h holder, t *schema.TableView, id token.RangeID, horizon int64) (content, error) {
+func contentOf(h *node.Node, t *schema.TableView, id token.RangeID, horizon int64) (content, error) {
 	var what content
 	canon, heads := record.Canon{Horizon: horizon}, map[string][]byte{}
 	err := stored(h, t, id, func(k record.Key, key, fragment []byte) (bool, error) {

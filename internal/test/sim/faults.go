@@ -43,7 +43,7 @@ func (c *Cluster) changeTables(i int, while time.Duration) {
 	for round := 0; ctx.Err() == nil; round++ {
 		if n, ok := c.operated(i); ok {
 			for _, change := range tableChanges(fmt.Sprint("t", round%3)) {
-				if n.ChangeSchema(ctx, change.IfNeeded()) == nil {
+				if _, err := n.Catalog().Define(ctx, change.IfNeeded()); err == nil {
 					c.remade.Add(1)
 				}
 			}

@@ -73,17 +73,14 @@ func (f *follower) finish(patience time.Duration) {
 func (f *follower) step(ctx context.Context) {
 	present := f.c.present()
 	h, ok := f.c.holder(present[f.draw.IntN(len(present))])
-	n, able := h.(interface {
-		Coordinator() *coordinator.Coordinator
-	})
-	if !ok || !able {
+	if !ok {
 		return
 	}
 	q := coordinator.ChangesRequest{Table: h.View().Builtin(schema.EventsTable), Ranges: token.AllRanges(), After: f.mark(), MaxRows: 1 + f.draw.IntN(200)}
 	var came []string
 	mark := hlc.Timestamp(0)
 	for more := true; more; more = q.From != nil {
-		page, err := n.Coordinator().Changes(ctx, &q)
+		page, err := h.Coordinator().Changes(ctx, &q)
 		if err != nil || len(page.Standing) > 0 || page.Mark <= f.mark() {
 			return
 		}

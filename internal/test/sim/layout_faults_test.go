@@ -81,7 +81,7 @@ func TestDisplacedReplicaIsDown(t *testing.T) {
 		o.write()
 		time.Sleep(3 * time.Minute)
 		o.phase(0, ring.Streaming, 0)
-		p, err := o.node(1).Progress(t.Context())
+		p, err := o.node(1).Topology.Progress(t.Context())
 		if err != nil || p == nil {
 			t.Fatal(p, err)
 		}
@@ -213,7 +213,7 @@ func TestAwayForManyVersions(t *testing.T) {
 				t.Fatal(err)
 			}
 			if err := o.command(func(ctx context.Context) error {
-				_, err := o.node(0).Abort(ctx)
+				_, err := o.node(0).Topology.Abort(ctx)
 				return err
 			}); err != nil {
 				t.Fatal(err)
@@ -277,18 +277,18 @@ func TestOldMajorityIsBack(t *testing.T) {
 		if err := o.command(func(ctx context.Context) error {
 			r := request
 			r.ClusterName = "another"
-			return o.node(0).Recover(ctx, r)
+			return o.node(0).Topology.Recover(ctx, r)
 		}); err == nil {
 			t.Error("another cluster is recovered")
 		}
 		if err := o.command(func(ctx context.Context) error {
 			r := request
 			r.DryRun = true
-			return o.node(0).Recover(ctx, r)
+			return o.node(0).Topology.Recover(ctx, r)
 		}); err != nil || o.node(0).View().Version.Generation != 0 {
 			t.Errorf("a dry run: %v, generation %d", err, o.node(0).View().Version.Generation)
 		}
-		if err := o.command(func(ctx context.Context) error { return o.node(0).Recover(ctx, request) }); err != nil {
+		if err := o.command(func(ctx context.Context) error { return o.node(0).Topology.Recover(ctx, request) }); err != nil {
 			t.Fatal(err)
 		}
 		o.settled(0, 10*time.Minute)

@@ -90,10 +90,10 @@ func TestRejoinAfterAbort(t *testing.T) {
 				t.Fatal("the joiner has pulled nothing")
 			}
 		}
-		if a, err := o.node(0).Abort(t.Context()); err != nil || !a.Aborted || a.Kind != api.KindJoin {
+		if a, err := o.node(0).Topology.Abort(t.Context()); err != nil || !a.Aborted || a.Kind != api.KindJoin {
 			t.Fatal(a, err)
 		}
-		if a, err := o.node(0).Abort(t.Context()); err != nil || a.Aborted {
+		if a, err := o.node(0).Topology.Abort(t.Context()); err != nil || a.Aborted {
 			t.Fatal(a, err)
 		}
 		o.gone(3)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/node"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 
@@ -46,7 +47,7 @@ func (c *Cluster) unlisted(x *client) string {
 }
 
 // visible adds the streams of a range that have an event which a reader sees.
-func visible(h holder, t *schema.TableView, id token.RangeID, streams map[string]bool) error {
+func visible(h *node.Node, t *schema.TableView, id token.RangeID, streams map[string]bool) error {
 	heads := map[string]*record.Head{}
 	return stored(h, t, id, func(k record.Key, _, fragment []byte) (bool, error) {
 		name := string(k.Partition)

@@ -15,28 +15,13 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
-// operated is a node that operators can change the layout with: *node.Node.
-type operated interface {
-	holder
-	layouter
-	ChangeSchema(ctx context.Context, change schema.Change) error
-}
-
-// layouter changes the layout.
-type layouter interface {
-	Change(ctx context.Context, r api.ChangeRequest) (api.LayoutPlan, error)
-	Abort(ctx context.Context) (api.Aborted, error)
-}
-
-var _ operated = (*node.Node)(nil)
-
 // decommission takes a node out that is alive.
-func decommission(ctx context.Context, n layouter, id ring.NodeID) error {
+func decommission(ctx context.Context, n *node.Node, id ring.NodeID) error {
 	return begin(ctx, n, api.ChangeRequest{Kind: api.KindDecommission, Node: id.String()})
 }
 
 // remove gives dead nodes up.
-func remove(ctx context.Context, n layouter, ids ...ring.NodeID) error {
+func remove(ctx context.Context, n *node.Node, ids ...ring.NodeID) error {
 	r := api.ChangeRequest{Kind: api.KindRemove, Node: ids[0].String()}
 	for _, id := range ids[1:] {
 		r.Nodes = append(r.Nodes, id.String())
@@ -45,14 +30,14 @@ func remove(ctx context.Context, n layouter, ids ...ring.NodeID) error {
 }
 
 // replace lets the next node that joins take a dead one's ranges.
-func replace(ctx context.Context, n layouter, id ring.NodeID) error {
+func replace(ctx context.Context, n *node.Node, id ring.NodeID) error {
 	return giveUp(ctx, n, api.ChangeRequest{Kind: api.KindReplace, Node: id.String()})
 }
 
 // giveUp accepts the loss of a quorum once that was refused. It never accepts the loss of a last
 // replica, whose refusal comes first, and has no plan.
-func giveUp(ctx context.Context, n layouter, r api.ChangeRequest) error {
-	plan, err := n.Change(ctx, r)
+func giveUp(ctx context.Context, n *node.Node, r api.ChangeRequest) error {
+	plan, err := n.Topology.Change(ctx, r)
 	if err == nil || len(plan.QuorumLosses) == 0 {
 		return err
 	}
@@ -61,17 +46,17 @@ func giveUp(ctx context.Context, n layouter, r api.ChangeRequest) error {
 }
 
 // moveZone changes a node's zone.
-func moveZone(ctx context.Context, n layouter, id ring.NodeID, zone string) error {
+func moveZone(ctx context.Context, n *node.Node, id ring.NodeID, zone string) error {
 	return begin(ctx, n, api.ChangeRequest{Kind: api.KindZone, Node: id.String(), Zone: zone})
 }
 
 // replicate changes how many replicas the built-in keyspace has, by datacenter.
-func replicate(ctx context.Context, n layouter, factors map[string]int) error {
+func replicate(ctx context.Context, n *node.Node, factors map[string]int) error {
 	return begin(ctx, n, api.ChangeRequest{Kind: api.KindReplication, Keyspace: schema.BuiltinKeyspace, Factors: factors})
 }
 
-func begin(ctx context.Context, n layouter, r api.ChangeRequest) error {
-	_, err := n.Change(ctx, r)
+func begin(ctx context.Context, n *node.Node, r api.ChangeRequest) error {
+	_, err := n.Topology.Change(ctx, r)
 	return err
 }
 
@@ -120,7 +105,7 @@ func (m *mover) watch() {
 }
 
 // at is the node of some machine that is up and a member in good standing.
-func (m *mover) at(except int) (operated, bool) {
+func (m *mover) at(except int) (*node.Node, bool) {
 	with := m.c.present()
 	m.rand.Shuffle(len(with), func(i, j int) { with[i], with[j] = with[j], with[i] })
 	for _, i := range with {
@@ -132,14 +117,14 @@ func (m *mover) at(except int) (operated, bool) {
 }
 
 // operated is the node of a machine, if it is up and a member.
-func (c *Cluster) operated(i int) (operated, bool) {
+func (c *Cluster) operated(i int) (*node.Node, bool) {
 	m := c.machines[i]
 	m.turn <- struct{}{}
 	defer func() { <-m.turn }()
 	if m.boot == nil || m.absent.Load() {
 		return nil, false
 	}
-	n, ok := m.boot.node.(operated)
+	n, ok := m.boot.node.(*node.Node)
 	return n, ok && n.View() != nil
 }
 
@@ -157,7 +142,7 @@ func (m *mover) change(ctx context.Context) {
 	switch draw := m.rand.IntN(100); {
 	case draw < 8:
 		m.do(ctx, "abort", func(ctx context.Context) error {
-			_, err := n.Abort(ctx)
+			_, err := n.Topology.Abort(ctx)
 			return err
 		})
 	case draw < 16 || m.apart && draw < 50:
@@ -189,7 +174,7 @@ func (m *mover) change(ctx context.Context) {
 }
 
 // queueReplication asks for one to three replications in a row, of either strategy.
-func (m *mover) queueReplication(ctx context.Context, n operated) {
+func (m *mover) queueReplication(ctx context.Context, n *node.Node) {
 	for range 1 + m.rand.IntN(3) {
 		r := api.ChangeRequest{Kind: api.KindReplication, Keyspace: schema.BuiltinKeyspace, Queue: true}
 		r.Strategy, r.Factors = ring.NetworkTopologyStrategy, map[string]int{"datacenter1": 3 + m.rand.IntN(2)}
@@ -246,7 +231,7 @@ func (m *mover) burn(ctx context.Context, i int) {
 		case change != nil && change.Phase == ring.Flipped:
 			_ = remove(try, other, dead) // so that the change does without it
 		case change != nil:
-			_, _ = other.Abort(try) // it may wait for the dead
+			_, _ = other.Topology.Abort(try) // it may wait for the dead
 		case !replaced || time.Since(m.last) > replacePatience:
 			_ = remove(try, other, dead)
 		case !armed:
@@ -261,7 +246,7 @@ func (m *mover) burn(ctx context.Context, i int) {
 }
 
 // settling reports whether the change on its way gives a node up.
-func (m *mover) settling(n operated, dead ring.NodeID) bool {
+func (m *mover) settling(n *node.Node, dead ring.NodeID) bool {
 	r := n.View().Ring
 	i, ok := r.Index(dead)
 	return ok && r.Member(i).State == ring.Dead
@@ -323,12 +308,8 @@ func queuedIn(v *schema.View) string {
 }
 
 // progressOf is how far a change is, as a node tells.
-func progressOf(h holder) string {
-	n, ok := h.(*node.Node)
-	if !ok {
-		return ""
-	}
-	p, err := n.Progress(context.Background())
+func progressOf(n *node.Node) string {
+	p, err := n.Topology.Progress(context.Background())
 	if err != nil || p == nil {
 		return fmt.Sprint(err)
 	}
@@ -336,7 +317,7 @@ func progressOf(h holder) string {
 }
 
 // unclean names a range that a node has rows of and does not hold.
-func (c *Cluster) unclean(h holder) string {
+func (c *Cluster) unclean(h *node.Node) string {
 	v := h.View()
 	me, member := v.Ring.Index(h.Self())
 	leaves, err := h.Replica().AllLeaves(context.Background())

@@ -26,7 +26,7 @@ func (o *outage) logIn(at int) {
 		return
 	}
 	change := access.Change{Kind: access.AddUser, Name: operatorName, Grants: []access.Grant{access.Administer()}}
-	added, err := o.node(at).ChangeUser(o.t.Context(), api.UserChange{Change: change})
+	added, err := o.node(at).Credentials.ChangeUser(o.t.Context(), api.UserChange{Change: change})
 	if err != nil {
 		o.t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/node"
 	"github.com/dunlindb/dunlin/internal/test/sim/network"
 )
 
@@ -267,9 +268,7 @@ func (c *Cluster) keepEvents(leaves time.Duration) time.Duration {
 	retention := c.begin.Add(leaves).Sub(windowEnd(c.begin.Add(-2 * schema.EventsWindow))).Round(time.Second)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	n, ok := c.machines[0].boot.node.(interface {
-		SetTable(ctx context.Context, table string, change schema.Settings) error
-	})
+	n, ok := c.machines[0].boot.node.(*node.Node)
 	if ok {
 		if err := n.SetTable(ctx, "dunlin.events", schema.Settings{Retention: &retention}); err != nil {
 			c.problem("set the retention: %v", err)
@@ -355,7 +354,7 @@ func (c *Cluster) isMember(i int) bool {
 	if m.boot == nil {
 		return true
 	}
-	h, ok := m.boot.node.(holder)
+	h, ok := m.boot.node.(*node.Node)
 	return !ok || h.View() != nil
 }
 
@@ -396,7 +395,7 @@ func (c *Cluster) awaitReady(x *client) bool {
 // gathers reports whether nodes that were started to found the cluster are still joining it.
 func (c *Cluster) gathers() bool {
 	started := len(c.present())
-	return slices.ContainsFunc(c.holders(), func(h holder) bool {
+	return slices.ContainsFunc(c.holders(), func(h *node.Node) bool {
 		return h.View().Ring.Change() != nil || h.View().Ring.Members() < started
 	})
 }

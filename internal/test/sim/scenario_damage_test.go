@@ -148,7 +148,7 @@ func (o *outage) changed(node int, patience time.Duration) {
 	o.t.Helper()
 	for began := time.Now(); o.node(node).View().Ring.Change() != nil; time.Sleep(time.Second) {
 		if time.Since(began) > patience {
-			p, err := o.node(node).Progress(o.t.Context())
+			p, err := o.node(node).Topology.Progress(o.t.Context())
 			o.t.Fatalf("the change is still %s after %s: %d of %d; %q, %v", o.node(node).View().Ring.Change().Phase, patience, p.Done, p.Ranges, p.Waiting, err)
 		}
 	}

@@ -25,7 +25,7 @@ import (
 func (o *outage) define(at int, changes ...schema.Change) {
 	o.t.Helper()
 	for _, change := range changes {
-		if err := o.node(at).ChangeSchema(o.t.Context(), change); err != nil {
+		if _, err := o.node(at).Catalog().Define(o.t.Context(), change); err != nil {
 			o.t.Fatal(err)
 		}
 	}
@@ -264,7 +264,7 @@ func (o *outage) migrate(ctx context.Context, draw *rand.Rand, client, tables in
 		for _, change := range []schema.Change{notes(name).IfNeeded(), add} {
 			for done := false; !done && ctx.Err() == nil; time.Sleep(time.Duration(draw.IntN(3)) * time.Second) {
 				if n, up := o.c.operated(draw.IntN(3)); up {
-					err := n.ChangeSchema(ctx, change)
+					_, err := n.Catalog().Define(ctx, change)
 					if _, unknown := errors.AsType[*schema.NotFoundError](err); unknown {
 						o.t.Errorf("after it was made: %v", err)
 					}

@@ -12,7 +12,7 @@ import (
 
 func (o *outage) examine(machine int) *doctor.Snapshot {
 	o.t.Helper()
-	s, err := o.node(machine).Examine(o.t.Context())
+	s, err := o.node(machine).Reporter.Examine(o.t.Context())
 	if err != nil {
 		o.t.Fatal(err)
 	}

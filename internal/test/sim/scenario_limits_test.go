@@ -31,7 +31,7 @@ func withLimitedUser(t *testing.T, story func(t *testing.T, s *limitStory)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &limitStory{outage: newOutage(t, 3, everyday)}
 		defer s.end()
-		_, err := s.node(0).Protect(t.Context())
+		_, err := s.node(0).Credentials.Protect(t.Context())
 		s.check(err)
 		added, err := s.changeUser(0, access.AddUser, "noisy", access.Administer())
 		s.check(err)
@@ -58,7 +58,7 @@ func (s *limitStory) address(port uint16) string {
 
 // limit sets the limit through another node than the user's.
 func (s *limitStory) limit(rate int64) {
-	_, err := s.node(1).ChangeUser(s.t.Context(), dunlin.UserChange{Change: access.Change{Kind: access.SetLimit, Name: "noisy", WriteRate: rate}})
+	_, err := s.node(1).Credentials.ChangeUser(s.t.Context(), dunlin.UserChange{Change: access.Change{Kind: access.SetLimit, Name: "noisy", WriteRate: rate}})
 	s.check(err)
 }
 

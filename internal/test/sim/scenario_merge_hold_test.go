@@ -19,7 +19,7 @@ import (
 // mergeFinding is the severity of the doctor's finding about an unfinished merge; empty: it has none.
 func (s *cqlStory) mergeFinding() string {
 	s.t.Helper()
-	snapshot, err := s.node(0).Examine(s.t.Context())
+	snapshot, err := s.node(0).Reporter.Examine(s.t.Context())
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func TestMergeNeedsRoomAndHoldsItsTables(t *testing.T) {
 		s.run("INSERT INTO ks.a (p, c) VALUES ('between', 1)")
 		s.truncate("ks", "a")
 		disk := s.c.machines[small].disk
-		snapshot, err := s.node(small).Examine(t.Context())
+		snapshot, err := s.node(small).Reporter.Examine(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

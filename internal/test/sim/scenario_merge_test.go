@@ -209,7 +209,7 @@ func TestMergeCopiesRowsWhole(t *testing.T) {
 		s.run("ALTER TABLE ks.t ADD gone text")
 		s.run("UPDATE ks.t SET tags = tags + {2} WHERE p = 1")
 		s.run("UPDATE ks.t SET tags = {3}, v = 'new' WHERE p = 2")
-		if _, err := s.node(0).Undrop(t.Context(), "ks.t", api.UndropOptions{}); err == nil || !strings.Contains(err.Error(), "add --merge") {
+		if _, err := s.node(0).Undo.Undrop(t.Context(), "ks.t", api.UndropOptions{}); err == nil || !strings.Contains(err.Error(), "add --merge") {
 			t.Errorf("an undrop over new rows: %v", err)
 		}
 		time.Sleep(100 * time.Second)
@@ -374,14 +374,14 @@ func TestLongMerge(t *testing.T) {
 		for _, l := range append(s.c.between([]int{0, 1}, []int{2}), s.c.between([]int{2}, []int{0, 1})...) {
 			s.c.net.SetProfile(l[0], l[1], far)
 		}
-		first, err := s.node(0).MergeStep(t.Context(), "ks.a", api.MergeOptions{})
+		first, err := s.node(0).Undo.MergeStep(t.Context(), "ks.a", api.MergeOptions{})
 		if err != nil || first.Next == "" {
 			t.Fatalf("the first step: %+v, %v", first, err)
 		}
 		time.Sleep(3 * time.Minute)
 		rows := first.Rows
 		for step, at := first, 1; step.Next != ""; at++ {
-			if step, err = s.node(at%3).MergeStep(t.Context(), "ks.a", api.MergeOptions{After: step.Next}); err != nil {
+			if step, err = s.node(at%3).Undo.MergeStep(t.Context(), "ks.a", api.MergeOptions{After: step.Next}); err != nil {
 				t.Fatal(err)
 			}
 			rows += step.Rows
@@ -390,10 +390,10 @@ func TestLongMerge(t *testing.T) {
 			t.Errorf("%d rows are reported", rows)
 		}
 		s.truncate("ks", "a")
-		if _, err := s.node(0).MergeStep(t.Context(), "ks.a", api.MergeOptions{After: first.Next}); err == nil || !strings.Contains(err.Error(), "during the merge") {
+		if _, err := s.node(0).Undo.MergeStep(t.Context(), "ks.a", api.MergeOptions{After: first.Next}); err == nil || !strings.Contains(err.Error(), "during the merge") {
 			t.Errorf("a step into a table that was truncated: %v", err)
 		}
-		if _, err := s.node(0).MergeStep(t.Context(), "ks.a", api.MergeOptions{ID: id, After: "x"}); !errors.Is(err, admin.ErrMergeCursor) {
+		if _, err := s.node(0).Undo.MergeStep(t.Context(), "ks.a", api.MergeOptions{ID: id, After: "x"}); !errors.Is(err, admin.ErrMergeCursor) {
 			t.Errorf("a step after no cursor: %v", err)
 		}
 	})

@@ -35,7 +35,7 @@ func TestNoFreeByte(t *testing.T) {
 		if got := s.ask(full, wire.One, "SELECT count(*) FROM ks.a"); got != "10" || heldBack() {
 			t.Errorf("without space the node counts %s rows, and is unready for %q", got, n.Unready())
 		}
-		if err := n.ChangeSchema(t.Context(), schema.DropKeyspace("ks")); err == nil || !strings.Contains(err.Error(), "no space at all") {
+		if _, err := n.Catalog().Define(t.Context(), schema.DropKeyspace("ks")); err == nil || !strings.Contains(err.Error(), "no space at all") {
 			t.Errorf("a change through the node: %v", err)
 		}
 		s.run("ALTER KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}")

@@ -260,7 +260,7 @@ func TestDamagedLogHoldsUpAMove(t *testing.T) {
 
 		o.c.Enter(3)
 		time.Sleep(3 * time.Minute)
-		p, err := o.node(0).Progress(t.Context())
+		p, err := o.node(0).Topology.Progress(t.Context())
 		if err != nil || p == nil || p.Phase != "streaming" || !strings.Contains(fmt.Sprint(p.Waiting), "has had damage") {
 			t.Fatalf("the change is %+v, %v; want it to wait for the damaged node", p, err)
 		}

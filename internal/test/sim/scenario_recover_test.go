@@ -33,7 +33,7 @@ func TestOldMajorityWasOnlyCutOff(t *testing.T) {
 		cut()
 		time.Sleep(30 * time.Second) // until then they may still count as alive, and cannot be given up
 		if err := o.command(func(ctx context.Context) error {
-			return o.node(0).Recover(ctx, api.RecoverRequest{ClusterName: "sim", Reason: "believed to be burnt",
+			return o.node(0).Topology.Recover(ctx, api.RecoverRequest{ClusterName: "sim", Reason: "believed to be burnt",
 				Survivors: []string{o.node(0).Self().String(), o.node(2).Self().String()}})
 		}); err != nil {
 			t.Fatal(err)
@@ -86,7 +86,7 @@ func TestRecoveredAgain(t *testing.T) {
 			for _, i := range machines {
 				r.Survivors = append(r.Survivors, o.node(i).Self().String())
 			}
-			if err := o.command(func(ctx context.Context) error { return o.node(0).Recover(ctx, r) }); err != nil {
+			if err := o.command(func(ctx context.Context) error { return o.node(0).Topology.Recover(ctx, r) }); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -101,7 +101,7 @@ func TestRecoveredAgain(t *testing.T) {
 		o.c.Absent(2)
 		time.Sleep(time.Minute)
 		o.phase(0, ring.Streaming, 0)
-		p, err := o.node(1).Progress(t.Context())
+		p, err := o.node(1).Topology.Progress(t.Context())
 		if err != nil || p == nil {
 			t.Fatal(p, err)
 		}
@@ -109,7 +109,7 @@ func TestRecoveredAgain(t *testing.T) {
 			t.Errorf("it waits for:\n%s", said)
 		}
 		if err := o.command(func(ctx context.Context) error {
-			_, err := o.node(0).Abort(ctx)
+			_, err := o.node(0).Topology.Abort(ctx)
 			return err
 		}); err == nil || !strings.Contains(err.Error(), "recover again") {
 			t.Errorf("a recovery is aborted: %v", err)
@@ -165,7 +165,7 @@ func TestRecoveryKeepsWhatWasPulled(t *testing.T) {
 		o.c.Absent(0)
 		time.Sleep(30 * time.Second)
 		if err := o.command(func(ctx context.Context) error {
-			return survivor.Recover(ctx, api.RecoverRequest{ClusterName: "sim", Reason: "burnt", Survivors: []string{survivor.Self().String()}})
+			return survivor.Topology.Recover(ctx, api.RecoverRequest{ClusterName: "sim", Reason: "burnt", Survivors: []string{survivor.Self().String()}})
 		}); err != nil {
 			t.Fatal(err)
 		}

@@ -80,7 +80,7 @@ func TestJoinerIsDroppedWhileDown(t *testing.T) {
 	skipIfShort(t)
 	for name, drop := range map[string]func(o *outage){
 		"aborted": func(o *outage) {
-			if _, err := o.node(0).Abort(o.t.Context()); err != nil {
+			if _, err := o.node(0).Topology.Abort(o.t.Context()); err != nil {
 				o.t.Fatal(err)
 			}
 		},
@@ -114,7 +114,7 @@ func TestJoinerIsDroppedByARecovery(t *testing.T) {
 			o.client.nodes = o.c.addresses()[:2]
 			time.Sleep(30 * time.Second) // until they are known to be away
 			if err := o.command(func(ctx context.Context) error {
-				return o.node(0).Recover(ctx, api.RecoverRequest{ClusterName: "sim", Reason: "two of four are gone",
+				return o.node(0).Topology.Recover(ctx, api.RecoverRequest{ClusterName: "sim", Reason: "two of four are gone",
 					Survivors: []string{o.node(0).Self().String(), o.node(1).Self().String()}})
 			}); err != nil {
 				t.Fatal(err)
@@ -151,7 +151,7 @@ func TestJoinerIsCutOffDuringARecovery(t *testing.T) {
 		o.client.nodes = o.c.addresses()[:2]
 		time.Sleep(30 * time.Second) // until they are known to be away
 		if err := o.command(func(ctx context.Context) error {
-			return o.node(0).Recover(ctx, api.RecoverRequest{ClusterName: "sim", Reason: "two of four are gone",
+			return o.node(0).Topology.Recover(ctx, api.RecoverRequest{ClusterName: "sim", Reason: "two of four are gone",
 				Survivors: []string{o.node(0).Self().String(), o.node(1).Self().String()}})
 		}); err != nil {
 			t.Fatal(err)
@@ -209,7 +209,7 @@ func TestJoinerRestarts(t *testing.T) {
 		o.phase(3, ring.Streaming, time.Minute)
 		seeds = false
 		o.c.Kill(3, true, 100)
-		if _, err := o.node(0).Abort(t.Context()); err != nil {
+		if _, err := o.node(0).Topology.Abort(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		o.settled(0, time.Minute)

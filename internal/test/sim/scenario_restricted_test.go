@@ -38,7 +38,7 @@ func (o *outage) withAppenders() appenders {
 	added, err := o.changeUser(0, access.AddUser, appenderName,
 		access.Grant{Right: access.Append, On: access.Streams("")}, access.Grant{Right: access.Read, On: access.Streams("")})
 	if err == nil {
-		_, err = o.node(0).Protect(o.t.Context())
+		_, err = o.node(0).Credentials.Protect(o.t.Context())
 	}
 	if err != nil {
 		o.t.Fatal(err)

@@ -46,7 +46,7 @@ func TestSchemaChangesDisturbTheirTable(t *testing.T) {
 				_ = o.node(1).SetTable(ctx, "dunlin.events", schema.Settings{Sloppy: &sloppy}) // the versions are counted
 				time.Sleep(100 * time.Millisecond)
 				for _, change := range tableChanges("t") {
-					if err := o.node(2).ChangeSchema(ctx, change.IfNeeded()); err != nil && ctx.Err() == nil {
+					if _, err := o.node(2).Catalog().Define(ctx, change.IfNeeded()); err != nil && ctx.Err() == nil {
 						t.Error(err)
 					}
 				}

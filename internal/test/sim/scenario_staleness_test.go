@@ -26,7 +26,7 @@ import (
 // advise asks the first node. Its goal lets every measured pair qualify.
 func (o *outage) advise(window time.Duration) *staleness.Report {
 	o.t.Helper()
-	c, err := o.node(0).Staleness(o.t.Context(), "dunlin.events", window)
+	c, err := o.node(0).Reporter.Staleness(o.t.Context(), "dunlin.events", window)
 	if err != nil {
 		o.t.Fatal(err)
 	}

@@ -107,7 +107,7 @@ func (s ruleStory) loseMajority(after time.Duration) {
 	s.c.Start(1)
 	time.Sleep(time.Minute)
 	request := api.RecoverRequest{ClusterName: "sim", Reason: "burnt", Survivors: []string{s.node(0).Self().String(), s.node(1).Self().String()}}
-	if err := s.command(func(ctx context.Context) error { return s.node(0).Recover(ctx, request) }); err != nil {
+	if err := s.command(func(ctx context.Context) error { return s.node(0).Topology.Recover(ctx, request) }); err != nil {
 		s.t.Fatal(err)
 	}
 	s.settled(0, 10*time.Minute)

@@ -94,7 +94,7 @@ func TestRemovalOnAFullDisk(t *testing.T) {
 		}
 		s.undrop(0, "ks.a", api.UndropOptions{})
 		s.undrop(0, "ks.b", api.UndropOptions{})
-		if _, err := s.node(0).Forget(t.Context(), "ks.b", api.ForgetOptions{}); err != nil { // the empty table that had the name
+		if _, err := s.node(0).Undo.Forget(t.Context(), "ks.b", api.ForgetOptions{}); err != nil { // the empty table that had the name
 			t.Fatal(err)
 		}
 

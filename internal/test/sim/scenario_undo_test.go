@@ -68,7 +68,7 @@ func (o *outage) undrop(at int, name string, options api.UndropOptions) api.Undr
 // kept checks which tables are offline, the newest first.
 func (o *outage) kept(want ...string) {
 	o.t.Helper()
-	list, err := o.node(0).OfflineTables(o.t.Context())
+	list, err := o.node(0).Undo.OfflineTables(o.t.Context())
 	var got []string
 	for _, t := range list.Tables {
 		got = append(got, t.Table)

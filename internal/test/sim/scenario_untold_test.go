@@ -106,7 +106,7 @@ func TestPlanCountsTheRangesThatLoseAQuorum(t *testing.T) {
 			want += len(lost) / 2
 		}
 		request := api.ChangeRequest{Kind: api.KindRemove, Node: first.String()}
-		if plan, err := o.node(0).Plan(t.Context(), request); err != nil || len(plan.QuorumLosses) > 0 {
+		if plan, err := o.node(0).Topology.Plan(t.Context(), request); err != nil || len(plan.QuorumLosses) > 0 {
 			t.Errorf("one node: %+v, %v", plan.QuorumLosses, err)
 		}
 		request.Nodes = []string{second.String()}
@@ -117,7 +117,7 @@ func TestPlanCountsTheRangesThatLoseAQuorum(t *testing.T) {
 		}
 		o.unchanged(version)
 		for _, request.AcceptDataLoss = range []bool{true, false} {
-			plan, err := o.node(0).Change(t.Context(), request)
+			plan, err := o.node(0).Topology.Change(t.Context(), request)
 			counted := slices.Equal(plan.QuorumLosses, []api.QuorumLoss{{Keyspace: schema.BuiltinKeyspace, Ranges: want}})
 			if err != nil || !counted || !strings.Contains(strings.Join(plan.Warnings, ""), fmt.Sprintf("in %d of 1024 ranges", want)) {
 				t.Errorf("two nodes, with a quorum of %d ranges: %+v, %q, %v", want, plan.QuorumLosses, plan.Warnings, err)

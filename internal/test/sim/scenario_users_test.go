@@ -36,7 +36,7 @@ func (o *outage) accepts(node int, a *account) bool {
 func (o *outage) changeUser(node int, kind access.Kind, name string, grants ...access.Grant) (dunlin.AccessChanged, error) {
 	ctx, cancel := context.WithTimeout(o.t.Context(), 15*time.Second)
 	defer cancel()
-	return o.node(node).ChangeUser(ctx, dunlin.UserChange{Change: access.Change{Kind: kind, Name: name, Grants: grants}})
+	return o.node(node).Credentials.ChangeUser(ctx, dunlin.UserChange{Change: access.Change{Kind: kind, Name: name, Grants: grants}})
 }
 
 // TestUsersUnderPartitions: users come and go while other nodes are cut off each time. Every node
@@ -46,7 +46,7 @@ func TestUsersUnderPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, draw := newOutage(t, 5, everyday), rand.New(rand.NewPCG(1, 16))
 		defer o.end()
-		if _, err := o.node(0).Protect(t.Context()); err != nil {
+		if _, err := o.node(0).Credentials.Protect(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		version := func(node int) uint64 { return o.node(node).View().Version.Number }

@@ -81,7 +81,7 @@ func TestNodeWithAnotherWidth(t *testing.T) {
 			}
 		}))
 		defer o.end()
-		cluster, err := o.node(1).Examine(t.Context())
+		cluster, err := o.node(1).Reporter.Examine(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,13 +5,14 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/node"
 	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
 )
 
 // stored shows what a node has on disk of a range of a table: heads, and then the rows that
 // are not retired. It ends when see returns false.
-func stored(h holder, t *schema.TableView, id token.RangeID, see func(k record.Key, key, fragment []byte) (bool, error)) error {
+func stored(h *node.Node, t *schema.TableView, id token.RangeID, see func(k record.Key, key, fragment []byte) (bool, error)) error {
 	engine, leaf := h.Replica().Engine(), record.Leaf{Range: id, Table: t.ID}
 	if more, err := storedIn(engine, leaf, see); !more || err != nil {
 		return err

@@ -8,14 +8,9 @@ import (
 
 	api "github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/node"
 	"github.com/dunlindb/dunlin/ring/token"
 )
-
-// recoverable is a node that can go on without a majority: *node.Node.
-type recoverable interface {
-	holder
-	Recover(ctx context.Context, r api.RecoverRequest) error
-}
 
 // loseMajority burns so many machines that no majority is left, but a replica of everything,
 // and has an operator recover with the others, whom new nodes join. All replicas must be equal
@@ -27,13 +22,13 @@ func (c *Cluster) loseMajority(x *client) int {
 		return 0
 	}
 	request := api.RecoverRequest{ClusterName: "sim", Reason: "a majority has burnt"}
-	var first recoverable
+	var first *node.Node
 	var burnt []int
 	for _, i := range c.present() {
 		h, ok := c.holder(i)
 		if ok && slices.Contains(survivors, h) {
 			request.Survivors = append(request.Survivors, h.Self().String())
-			first, _ = h.(recoverable)
+			first = h
 			continue
 		}
 		c.Absent(i)
@@ -44,7 +39,7 @@ func (c *Cluster) loseMajority(x *client) int {
 	var err error
 	for range 12 { // until then they may still count as alive
 		time.Sleep(10 * time.Second)
-		if err = first.Recover(context.Background(), request); err == nil {
+		if err = first.Topology.Recover(context.Background(), request); err == nil {
 			break
 		}
 	}
@@ -60,14 +55,14 @@ func (c *Cluster) loseMajority(x *client) int {
 
 // someReplicaOfAll finds nodes that are no majority and together have every range, the
 // fewest; nil if there are none.
-func someReplicaOfAll(up []holder) (best []holder) {
+func someReplicaOfAll(up []*node.Node) (best []*node.Node) {
 	v := up[0].View()
 	for set := 1; set < 1<<len(up); set++ {
 		size := bits.OnesCount(uint(set))
 		if 2*size > v.Ring.Members() || best != nil && size >= len(best) {
 			continue
 		}
-		var some []holder
+		var some []*node.Node
 		var members []uint16
 		for i, h := range up {
 			if set&(1<<i) != 0 {
