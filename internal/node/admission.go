@@ -16,7 +16,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/peer/transport"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/metric"
-	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
 )
 
@@ -24,7 +23,7 @@ import (
 func (n *Node) openAdmission() (err error) {
 	n.admission, err = copyguard.Open(copyguard.Env{
 		Key: n.key, Meta: n.engine.Meta(), Catalog: n.catalog, Transport: n.transport, Seeds: n.cfg.seeds(),
-		Fence: n.replica.Fence, Horizon: n.highestHorizon, Reachable: n.peers.Reachable,
+		Fence: n.replica.Fence, Horizon: n.Healing.highestHorizon, Reachable: n.peers.Reachable,
 		CountBoot: n.engine.CountBoot, Recovered: n.engine.LogPosition().Recovered(), Now: n.env.Physical, Logger: n.log,
 	})
 	if err != nil {
@@ -48,13 +47,6 @@ func syncedPosition(c *catalog.Catalog, position *storage.LogPosition) func() ui
 		}
 		return position.Synced()
 	}
-}
-
-func (n *Node) highestHorizon() (highest int64) {
-	for id := range token.RangeID(token.Ranges) {
-		highest = max(highest, n.Horizon(id))
-	}
-	return highest
 }
 
 // awaitAdmission lets the node connect to its peers once it is known not to be a copy.

@@ -75,8 +75,8 @@ func (c clusterCollector) Collect(to chan<- prometheus.Metric) {
 func (c clusterCollector) collectMembers(to chan<- prometheus.Metric, v *schema.View) {
 	n := c.n
 	hints := map[ring.NodeID]hinted.TargetStatus{}
-	if n.hints != nil {
-		for _, s := range n.hints.Status() {
+	if n.Healing.hints != nil {
+		for _, s := range n.Healing.hints.Status() {
 			hints[s.Target] = s
 		}
 	}

@@ -9,16 +9,16 @@ import (
 )
 
 // Lacking lists why this node cannot stand in for another replica, although it may serve clients.
-func (n *Node) Lacking() []string {
-	v := n.View()
+func (h *Healing) Lacking() []string {
+	v := h.view()
 	if v == nil {
 		return nil // Unready says so
 	}
 	var damaged []admin.Quarantined
-	if n.antientropy != nil { // otherwise no quarantine ends
-		damaged = n.quarantined()
+	if h.antientropy != nil { // otherwise no quarantine ends
+		damaged = h.quarantined()
 	}
-	return lacking(v.Ring, n.Self(), damaged)
+	return lacking(v.Ring, h.self, damaged)
 }
 
 // lacking counts only what passes by itself, and is true of this node alone. A probe that all

@@ -10,10 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/dunlindb/dunlin/antientropy"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/hinted/batchlog"
 	"github.com/dunlindb/dunlin/internal/cluster/catalog"
 	"github.com/dunlindb/dunlin/internal/cluster/copyguard"
@@ -46,7 +44,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/internal/query/survey"
 	"github.com/dunlindb/dunlin/internal/replica"
-	"github.com/dunlindb/dunlin/internal/replica/scrub"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/storage"
 )
@@ -55,6 +52,7 @@ import (
 // ends, and closes everything.
 type Node struct {
 	// These parts serve the admin port, and callers in the same process.
+	Healing     *Healing
 	Topology    *topology.Manager
 	Credentials *credentials.Issuer
 	Undo        *undo.Policy
@@ -84,11 +82,8 @@ type Node struct {
 	admission   *copyguard.Guard
 	replica     *replica.Replica
 	coordinator *coordinator.Coordinator
-	hints       *hinted.Handoff // nil: switched off
 	batches     *batchlog.Log
 	custody     *custody.Holder
-	antientropy *antientropy.AntiEntropy // nil: switched off
-	scrub       *scrub.Scrub
 	survey      *survey.Surveyor
 	erasures    *erasures.Finisher
 	late        *replica.LateResolver
@@ -174,10 +169,11 @@ func (n *Node) build() error {
 		Unmet: func(id ring.NodeID) bool { return n.admission.Unmet(id) }, // which is built later
 	})
 	n.outlier = n.newOutlier()
+	n.Healing = &Healing{self: n.Self(), view: n.catalog.View, alive: n.peers.Alive, wasAlive: map[ring.NodeID]bool{}}
 	n.replica, err = replica.New(n.cfg.replica(), replica.Env{
 		Engine: n.engine, Self: n.catalog.Self(), View: n.catalog.View, CatchUp: n.catalog.CatchUp,
 		Clock: n.clock, Stalled: n.ceiling.Stalled, StalledWrites: n.stalledReplica, CPUQuota: n.env.CPUQuota,
-		Horizon: n.Horizon, Panics: n.panics, Logger: n.log, Registerer: n.env.Registry,
+		Horizon: n.Healing.Horizon, Panics: n.panics, Logger: n.log, Registerer: n.env.Registry,
 	})
 	if err != nil {
 		return err
@@ -230,8 +226,8 @@ func (n *Node) openCoordinator() (err error) {
 		IndexEntries: n.replica.IndexEntries,
 	}
 	env.Vote, env.MaxSkew = transport.Register(n.transport, voteMethod, n.replica.Vote), n.cfg.Clock.MaxSkew
-	if n.hints != nil {
-		env.Hints = n.hints
+	if n.Healing.hints != nil {
+		env.Hints = n.Healing.hints
 	}
 	n.coordinator, err = coordinator.New(n.cfg.coordinator(), env)
 	return err
@@ -366,7 +362,7 @@ func (s *server) Stranger(ctx context.Context, from wire.Hello, kind string, bod
 	if err := s.node.screen(from); err != nil {
 		return nil, err
 	}
-	if kind == catalog.CallJoin && s.node.antientropy == nil {
+	if kind == catalog.CallJoin && s.node.Healing.antientropy == nil {
 		return nil, wire.Refuse("refused", "%v", errNoJoin)
 	}
 	return s.node.catalog.Stranger(ctx, from, kind, body)
@@ -392,8 +388,8 @@ func (n *Node) adopt(v *schema.View) error {
 		return err
 	}
 	n.peers.Set(v)
-	if n.antientropy != nil {
-		n.antientropy.Wake()
+	if n.Healing.antientropy != nil {
+		n.Healing.antientropy.Wake()
 	}
 	for _, job := range []chan struct{}{n.adopted, n.wakeLate, n.republish} {
 		conc.Signal(job)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/peer/cas"
 	"github.com/dunlindb/dunlin/internal/peer/transport"
-	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // voteMethod carries the requests of Paxos proposers to acceptors.
@@ -29,7 +28,7 @@ const (
 // tendProposals completes the proposals that were left pending here, and lets ranges vote again
 // that were damaged; it is a job.
 func (n *Node) tendProposals(ctx context.Context) (idle bool, err error) {
-	if err := n.replica.ResumeVoting(n.verifiedSince); err != nil {
+	if err := n.replica.ResumeVoting(n.Healing.verifiedSince); err != nil {
 		return false, err
 	}
 	unfinished, err := n.replica.Unfinished(ctx, proposalGrace)
@@ -49,9 +48,4 @@ func (n *Node) tendProposals(ctx context.Context) (idle bool, err error) {
 		}
 	}
 	return true, err
-}
-
-func (n *Node) verifiedSince(id token.RangeID, after time.Time) bool {
-	v := n.replica.View()
-	return v != nil && n.antientropy != nil && n.antientropy.VerifiedByAll(v, id, after)
 }

@@ -16,12 +16,12 @@ const rebalanceEvery = time.Second
 // openRebalance builds what carries changes of the layout out. Without anti-entropy
 // nothing can be moved.
 func (n *Node) openRebalance() (err error) {
-	if n.antientropy == nil {
+	if n.Healing.antientropy == nil {
 		return nil
 	}
 	n.rebalance, err = rebalance.New(n.cfg.rebalance(), rebalance.Env{
 		Self: n.catalog.Self(), Replica: n.replica, Engine: n.engine, Stored: n.rowBytes, Catalog: n.catalog, Ask: n.transport.ControlTo, Alive: n.peers.Alive,
-		Verified: n.antientropy.VerifiedBy, Moved: n.antientropy.Moved, Held: n.custody.Owed, Abstains: n.replica.Abstains,
+		Verified: n.Healing.antientropy.VerifiedBy, Moved: n.Healing.antientropy.Moved, Held: n.custody.Owed, Abstains: n.replica.Abstains,
 		Logger: n.log, Registerer: n.env.Registry,
 	})
 	return err

@@ -18,18 +18,18 @@ func (n *Node) newReporter() *report.Reporter {
 		Reachable: n.peers.Reachable, Alive: n.peers.AliveOrSelf, Progress: n.Topology.Progress,
 		Unready: n.Unready, Stalled: n.ceiling.Stalled, Insecurity: n.insecurity, Clock: n.fitness.Report, Certificate: n.certificateReport, LastCrash: n.crashes.Last,
 		Disk: reportedDisk{n.engine, n.figures.volume}, DiskSpeed: n.diskWatch.State,
-		Stored: n.rowBytes, Quarantined: n.quarantined, Abstains: n.replica.Abstains, Retention: n.retentionReport,
+		Stored: n.rowBytes, Quarantined: n.Healing.quarantined, Abstains: n.replica.Abstains, Retention: n.retentionReport,
 		Samples: n.staleness, Traffic: n.metrics.traffic, Groups: n.consumers.Groups, Moved: n.catalog.Moved, Cursor: n.engine.Cursor,
 		Rejects:    n.rejects,
 		LostWrites: n.admission.LostWrites,
 		Labels:     diskwatch.NewFigure[doctor.Label](n.diskWatch, n.panics),
 		Settings:   n.cfg.sharedSettings(), EventsWindow: n.cfg.EventsWindow,
 	}
-	if n.hints != nil {
-		env.Hints = n.hints.Status
+	if n.Healing.hints != nil {
+		env.Hints = n.Healing.hints.Status
 	}
-	if n.antientropy != nil {
-		env.AntiEntropy = n.antientropy.Status
+	if n.Healing.antientropy != nil {
+		env.AntiEntropy = n.Healing.antientropy.Status
 		env.Move = n.rebalance.State
 	}
 	return report.New(env)

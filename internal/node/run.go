@@ -98,17 +98,17 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	}
 	n.startFitness(g)
 	n.startRetention(g)
-	if n.hints != nil {
-		g.start("hints", n.hints.Run)
+	if n.Healing.hints != nil {
+		g.start("hints", n.Healing.hints.Run)
 	}
 	g.start("search", n.job(job{name: "search", every: roster.SearchEvery, step: n.peers.Search}))
 	g.start("late", n.job(job{name: "late", every: replica.LateEvery, wake: n.wakeLate, step: n.late.Step}))
-	g.start("returns", n.job(job{name: "returns", every: returnsEvery, step: newReturns(n).step}))
-	if n.antientropy != nil {
-		g.start("antientropy", n.antientropy.Run)
-		g.start("purge", n.job(job{name: "purge", every: n.cfg.antientropy().Purge.Every, step: n.antientropy.Purge}))
+	g.start("returns", n.job(job{name: "returns", every: returnsEvery, step: n.Healing.noticeReturns}))
+	if n.Healing.antientropy != nil {
+		g.start("antientropy", n.Healing.antientropy.Run)
+		g.start("purge", n.job(job{name: "purge", every: n.cfg.antientropy().Purge.Every, step: n.Healing.antientropy.Purge}))
 		g.start("recovery loss", func(ctx context.Context) error {
-			return n.Topology.CountRecoveryLoss(ctx, n.antientropy.CountRecoveryLoss)
+			return n.Topology.CountRecoveryLoss(ctx, n.Healing.antientropy.CountRecoveryLoss)
 		})
 	}
 	if n.rebalance != nil {
@@ -130,7 +130,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 
 // startUpkeep starts the jobs that check and tidy this node's own files.
 func (n *Node) startUpkeep(g *group) {
-	g.start("scrub", n.job(job{name: "scrub", every: time.Minute, throttle: n.scrub.Pause, step: n.scrub.Step}))
+	g.start("scrub", n.job(job{name: "scrub", every: time.Minute, throttle: n.Healing.scrub.Pause, step: n.Healing.scrub.Step}))
 	g.start("unreadable files", n.job(n.unreadableJob()))
 	g.start("erasure", n.job(job{name: "erasure", every: time.Minute, wake: n.survey.Wake(), step: n.survey.Step}))
 	g.start("names", n.job(job{name: "names", every: time.Minute, throttle: n.replica.TidyPause, step: n.replica.TidyNames}))
@@ -192,7 +192,7 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 			n.log.Info("other nodes need a token to join; create one with this command", "command", "dunlin node invite --data-dir "+n.cfg.DataDir)
 		}
 		return nil
-	case n.antientropy == nil:
+	case n.Healing.antientropy == nil:
 		return errNoJoin
 	default:
 		return n.catalog.Join(ctx, n.cfg.seeds())

@@ -6,7 +6,6 @@ import (
 	"net/netip"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/system"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
@@ -24,39 +23,9 @@ func (n *Node) systemTables(clients func() []system.Client) *system.Tables {
 		Lookup: func(ctx context.Context, host string) ([]netip.Addr, error) {
 			return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		},
-		Size: estimator{n.engine, n.Self()}.rangeSize, Clients: clients, Hints: n.hintQueues, Repair: n.tableRepairs,
+		Size: estimator{n.engine, n.Self()}.rangeSize, Clients: clients, Hints: n.Healing.hintQueues, Repair: n.Healing.tableRepairs,
 		IndexProgress: n.replica.IndexProgress,
 	})
-}
-
-func (n *Node) hintQueues() (all []system.Hints) {
-	if n.hints == nil {
-		return nil
-	}
-	for _, t := range n.hints.Status() {
-		for counted, q := range map[bool]hinted.QueueStatus{false: t.Plain, true: t.Counted} {
-			if q.Hints > 0 {
-				all = append(all, system.Hints{
-					Target: t.Target, Counted: counted, Hints: q.Hints, Rows: q.Rows, Bytes: q.Bytes,
-					Oldest: q.Oldest, Replaying: q.Replaying, LastError: q.LastError,
-				})
-			}
-		}
-	}
-	return all
-}
-
-func (n *Node) tableRepairs() (all []system.Repair) {
-	if n.antientropy == nil {
-		return nil
-	}
-	for _, t := range n.antientropy.Status().Tables {
-		all = append(all, system.Repair{
-			Keyspace: t.Keyspace, Table: t.Table, OldestUnverified: t.OldestUnverified, NeverVerified: t.Never,
-			CleanLeaves: t.Clean, DirtyLeaves: t.Dirty, RowsRepaired: int64(t.Rows), BytesRepaired: int64(t.Bytes),
-		})
-	}
-	return all
 }
 
 // estimator tells from what one node has how large tables are.

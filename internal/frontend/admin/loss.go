@@ -16,9 +16,9 @@ func (s *Server) acceptLoss(w http.ResponseWriter, r *http.Request) {
 	// A client that leaves must not end it halfway: a large span takes long to copy.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), acceptLossTimeout)
 	defer cancel()
-	if err := s.env.Node.AcceptLoss(ctx); err != nil {
+	if err := s.env.Healing.AcceptLoss(ctx); err != nil {
 		fail(w, http.StatusConflict, err.Error(), "")
 		return
 	}
-	answer(w, s.env.Node.Repair())
+	answer(w, s.env.Healing.Repair())
 }

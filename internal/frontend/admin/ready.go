@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// DataReadiness is whether a node holds the data that it should: *node.Node.
+// DataReadiness is whether a node holds the data that it should: *node.Healing.
 type DataReadiness interface {
 	// Lacking lists why the node cannot stand in for another replica.
 	Lacking() []string

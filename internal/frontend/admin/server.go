@@ -30,7 +30,6 @@ type Node interface {
 	Showing
 	// SetTable changes settings of a table ("keyspace.table").
 	SetTable(ctx context.Context, table string, change schema.Settings) error
-	Healing
 }
 
 // Showing is what a node tells about itself and its cluster.
@@ -43,7 +42,7 @@ type Showing interface {
 	HeaviestStreams(ctx context.Context, written bool, most int) ([]apitypes.HeavyStream, error)
 }
 
-// Healing is the part of a node that makes replicas equal.
+// Healing is the part of a node that makes replicas equal: *node.Healing.
 type Healing interface {
 	Hints() Hints
 	// ReplayHints makes replay look at once whether targets are alive.
@@ -58,6 +57,7 @@ type Healing interface {
 // Env is what the admin port uses of the node around it.
 type Env struct {
 	Node     Node
+	Healing  Healing
 	Topology Topology
 	Joining  Joining
 	Access   Protecting
@@ -304,20 +304,20 @@ func (s *Server) layout(w http.ResponseWriter, _ *http.Request) {
 	answer(w, layout)
 }
 
-func (s *Server) hints(w http.ResponseWriter, _ *http.Request) { answer(w, s.env.Node.Hints()) }
+func (s *Server) hints(w http.ResponseWriter, _ *http.Request) { answer(w, s.env.Healing.Hints()) }
 
 func (s *Server) replayHints(w http.ResponseWriter, _ *http.Request) {
-	if err := s.env.Node.ReplayHints(); err != nil {
+	if err := s.env.Healing.ReplayHints(); err != nil {
 		fail(w, http.StatusConflict, err.Error(), "")
 		return
 	}
-	answer(w, s.env.Node.Hints())
+	answer(w, s.env.Healing.Hints())
 }
 
-func (s *Server) repair(w http.ResponseWriter, _ *http.Request) { answer(w, s.env.Node.Repair()) }
+func (s *Server) repair(w http.ResponseWriter, _ *http.Request) { answer(w, s.env.Healing.Repair()) }
 
 func (s *Server) repairNow(w http.ResponseWriter, r *http.Request) {
-	hurry := func() error { return s.env.Node.RepairNow(r.URL.Query().Get("table")) }
+	hurry := func() error { return s.env.Healing.RepairNow(r.URL.Query().Get("table")) }
 	switch err := s.confirmRefusal(r.Context(), isNotFound, hurry); {
 	case isNotFound(err):
 		fail(w, http.StatusNotFound, err.Error(), "table")
@@ -326,7 +326,7 @@ func (s *Server) repairNow(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		fail(w, http.StatusConflict, err.Error(), "")
 	default:
-		answer(w, s.env.Node.Repair())
+		answer(w, s.env.Healing.Repair())
 	}
 }
 

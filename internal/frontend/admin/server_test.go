@@ -76,7 +76,7 @@ func newServer(t *testing.T, n *fakeNode, guard Guard) *Server {
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(collectors.NewGoCollector())
 	n.users = kit.NewUsers(t)
-	s, err := New(Env{Node: n, Topology: n, Joining: n, Access: fakeAccess{}, Logins: n.users.Logins, Key: "the-key", Gatherer: registry, Guard: guard})
+	s, err := New(Env{Node: n, Healing: n, Topology: n, Joining: n, Access: fakeAccess{}, Logins: n.users.Logins, Key: "the-key", Gatherer: registry, Guard: guard})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -265,7 +265,7 @@ func runBackupSeed(t *testing.T, seed uint64) {
 		if s := quiet.Summary(); s.Rows != last.Rows || s.Rows != full.Rows || quiet.ReusedBytes < s.Bytes*9/10 {
 			t.Errorf("a quiet cluster has %d, %d and %d rows, and %d of %d bytes were reused", last.Rows, s.Rows, full.Rows, quiet.ReusedBytes, s.Bytes)
 		}
-		if w.cluster.machines[w.cluster.present()[0]].boot.node.(*node.Node).Repair().Purge.Horizon == nil {
+		if w.cluster.machines[w.cluster.present()[0]].boot.node.(*node.Node).Healing.Repair().Purge.Horizon == nil {
 			t.Error("no tombstone was purged")
 		}
 	}

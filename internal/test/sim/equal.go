@@ -71,7 +71,7 @@ func (c *Cluster) differences() (differing []string) {
 	for _, h := range up {
 		contents, err := contentsOf(h, func(id token.RangeID) (horizon int64) {
 			for _, other := range up { // the larger one of two sides counts
-				horizon = max(horizon, other.Horizon(id))
+				horizon = max(horizon, other.Healing.Horizon(id))
 			}
 			return horizon
 		})
@@ -104,7 +104,7 @@ func (c *Cluster) awaitDrained(patience time.Duration) (left string) {
 			if h.Batches() > 0 {
 				left = fmt.Sprintf("node %s holds %d logged batches", h.Self(), h.Batches())
 			}
-			for _, t := range h.Hints().Targets {
+			for _, t := range h.Healing.Hints().Targets {
 				if n := t.Plain.Hints + t.Counted.Hints; n > 0 {
 					left = fmt.Sprintf("node %s keeps %d hints for node %s: %+v", h.Self(), n, t.Node, t)
 				}

@@ -196,7 +196,7 @@ func TestFencesWaitForABatch(t *testing.T) {
 		mend()
 		s.drained()
 		s.there(true, missed)
-		for began := time.Now(); s.node(0).Horizon(0) < began.Unix(); time.Sleep(10 * time.Second) {
+		for began := time.Now(); s.node(0).Healing.Horizon(0) < began.Unix(); time.Sleep(10 * time.Second) {
 			if time.Since(began) > 20*time.Minute {
 				t.Fatal("the horizon stands")
 			}

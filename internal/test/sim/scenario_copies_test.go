@@ -181,7 +181,7 @@ func (s *copyStory) purgeKey(key string) {
 	s.must(Op{Kind: Delete, Key: key, Level: "all", Stamped: true})
 	deleted := time.Now().Add(5 * time.Second).Unix()
 	for i := range 3 {
-		for began := time.Now(); s.node(i).Horizon(0) <= deleted; time.Sleep(10 * time.Second) {
+		for began := time.Now(); s.node(i).Healing.Horizon(0) <= deleted; time.Sleep(10 * time.Second) {
 			if time.Since(began) > 30*time.Minute {
 				s.t.Fatal("the horizon does not rise")
 			}
@@ -630,7 +630,7 @@ func TestNewMemberInheritsHorizon(t *testing.T) {
 		s.c.Enter(3)
 		s.serving()
 		time.Sleep(15 * time.Second)
-		if s.node(3).Horizon(0) != 0 {
+		if s.node(3).Healing.Horizon(0) != 0 {
 			s.t.Fatal("the new member has found a horizon of its own")
 		}
 		s.c.each(s.c.Stop)

@@ -83,7 +83,7 @@ func (o *outage) awaitWhole(patience time.Duration, machines ...int) {
 		}
 		if time.Since(began) > patience {
 			for _, i := range machines {
-				o.t.Logf("node %d: %+v", i, o.node(i).Repair().Quarantined)
+				o.t.Logf("node %d: %+v", i, o.node(i).Healing.Repair().Quarantined)
 			}
 			o.t.Fatalf("after %s %v ranges are in quarantine, and %v of %d machines have mended any", patience, left, rebuilt, len(machines))
 		}

@@ -404,7 +404,7 @@ func TestErasureOnOneNode(t *testing.T) {
 			s.t.Error("the erasure has removed other events")
 		}
 		s.awaitErasure(bob, s.deletePrefix("team/"))
-		if horizon := s.node(0).Horizon(0); horizon > 0 {
+		if horizon := s.node(0).Healing.Horizon(0); horizon > 0 {
 			s.t.Errorf("one clock has raised the GC horizon to %d", horizon)
 		}
 	})

@@ -86,7 +86,7 @@ func (o *outage) listAt(through int, stream, level string) Op {
 }
 
 func (o *outage) lostRanges(machine int) (n int) {
-	for _, q := range o.node(machine).Repair().Quarantined {
+	for _, q := range o.node(machine).Healing.Repair().Quarantined {
 		if q.Phase == admin.PhaseLost {
 			n++
 		}
@@ -112,19 +112,19 @@ func TestSoleReplicaWaitsForItsOperator(t *testing.T) {
 				t.Fatalf("a read of the damaged stream: %v, %s", op.Result, op.Detail)
 			}
 			if o.lostRanges(0) != 1 || o.metric(0, "dunlin_antientropy_lost_ranges_total") > 0 {
-				t.Fatalf("in quarantine: %+v", o.node(0).Repair().Quarantined)
+				t.Fatalf("in quarantine: %+v", o.node(0).Healing.Repair().Quarantined)
 			}
 			o.restart(0)
 		}
-		if err := o.node(0).AcceptLoss(t.Context()); err != nil {
+		if err := o.node(0).Healing.AcceptLoss(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		o.expectHistory(0, weeks, "one")
 		if op := o.listAt(0, "new", "one"); !slices.Equal(op.Values, []string{"in an intact run"}) {
 			t.Errorf("the damaged stream has %q: %s", op.Values, op.Detail)
 		}
-		if len(o.node(0).Repair().Quarantined) > 0 || o.metric(0, "dunlin_antientropy_lost_ranges_total") != 1 {
-			t.Errorf("in quarantine: %+v", o.node(0).Repair().Quarantined)
+		if len(o.node(0).Healing.Repair().Quarantined) > 0 || o.metric(0, "dunlin_antientropy_lost_ranges_total") != 1 {
+			t.Errorf("in quarantine: %+v", o.node(0).Healing.Repair().Quarantined)
 		}
 	})
 }
@@ -227,11 +227,11 @@ func (o *outage) acceptLossEverywhere() {
 	}
 	for i := range 3 {
 		if o.lostRanges(i) != 1 {
-			o.t.Errorf("node %d has in quarantine: %+v", i, o.node(i).Repair().Quarantined)
+			o.t.Errorf("node %d has in quarantine: %+v", i, o.node(i).Healing.Repair().Quarantined)
 		}
 	}
 	for i := range 3 {
-		if err := o.node(i).AcceptLoss(o.t.Context()); err != nil {
+		if err := o.node(i).Healing.AcceptLoss(o.t.Context()); err != nil {
 			o.t.Fatal(err)
 		}
 	}

@@ -137,11 +137,11 @@ func TestUnreadableSectorIsRepaired(t *testing.T) {
 				if n := failures() - before; n > 0 {
 					t.Errorf("%v compactions, seals or merges have failed since the repair", n)
 				}
-				if passed := o.node(2).Repair().Scrub.Passed; passed == nil || passed.Before(repaired) {
+				if passed := o.node(2).Healing.Repair().Scrub.Passed; passed == nil || passed.Before(repaired) {
 					t.Errorf("the scrub has last passed at %v", passed)
 				}
 				for id := range token.RangeID(token.Ranges) {
-					if horizon := time.Unix(o.node(0).Horizon(id), 0); horizon.Before(repaired) {
+					if horizon := time.Unix(o.node(0).Healing.Horizon(id), 0); horizon.Before(repaired) {
 						t.Fatalf("the GC horizon of range %d stands at %s", id, horizon)
 					}
 				}

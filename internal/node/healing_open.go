@@ -1,0 +1,165 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/antientropy"
+	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/coordinator/rows"
+	"github.com/dunlindb/dunlin/hinted"
+	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/node/custody"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/query/survey"
+	"github.com/dunlindb/dunlin/internal/replica/scrub"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/storage"
+)
+
+// openHealing builds what makes replicas equal again, one way or the other.
+func (n *Node) openHealing() error {
+	n.Healing.replica = n.replica
+	store := n.engine.Hints()
+	if err := errors.Join(n.openHints(store), n.openBatchLog(store)); err != nil {
+		return err
+	}
+	n.custody = custody.New(custody.Env{
+		Self: n.Self(), View: n.catalog.View, Hints: n.Healing.hints, Batches: n.batches, Store: n.engine.Hints,
+		BeforePending: n.replica.BeforePending, Alive: n.peers.Alive,
+	})
+	return errors.Join(n.openAntiEntropy(), n.openScrub(), n.openSurvey())
+}
+
+// openAntiEntropy builds what makes replicas equal in the background.
+func (n *Node) openAntiEntropy() error {
+	if !n.cfg.AntiEntropy.Enabled {
+		return nil
+	}
+	env := antientropy.Env{
+		Self: n.catalog.Self(), Replica: n.replica, Marks: n.replica, Purger: n.replica, Gaps: n.replica, Past: n.replica, Tallies: n.replica,
+		WantedBaselines: n.replica.WantedBaselines,
+		ReceivePacks:    func(v *schema.View) (antientropy.Reception, error) { return n.replica.ReceivePacks(v) },
+		Engine:          n.engine, Clock: n.clock,
+		Call: n.transport.ControlTo, Alive: n.peers.Alive, OnCorrupt: n.replica.Quarantine,
+		Pace: n.pace, Hints: n.custody, Abstains: n.replica.Abstains, LostLog: n.replica.LostLog, RecordLoss: n.recordLostRows,
+		Logger: n.log, Registerer: n.env.Registry,
+	}
+	var err error
+	n.Healing.antientropy, err = antientropy.New(n.cfg.antientropy(), env)
+	return err
+}
+
+// openScrub builds what reads everything again, slowly.
+func (n *Node) openScrub() (err error) {
+	n.Healing.scrub, err = scrub.New(n.cfg.scrub(), scrub.Env{
+		Engine: n.engine, Report: n.replica.Quarantine, Bytes: n.rowBytes, Registerer: n.env.Registry,
+	})
+	return err
+}
+
+// openSurvey builds what asks all members about streams.
+func (n *Node) openSurvey() (err error) {
+	n.survey, err = survey.New(survey.Env{
+		Panics: n.panics,
+		Self:   n.catalog.Self(), View: n.catalog.View, Store: n.replica, Names: n.replica, Wipe: n.engine.Wipe, Horizon: n.Healing.Horizon, Blocked: n.purgeBlocked, Ask: n.transport.ControlTo,
+		WindowSizes: n.engine.WindowSizes, Disk: n.disk, Synopses: n.engine.BackfillSynopses, Undelivered: n.custody.UndeliveredUntil,
+		Events: n.replica,
+		Timestamps: &survey.Timestamps{
+			Clock:   func() hlc.Timestamp { return n.coordinator.Clock() }, // which is built later
+			MaxSkew: n.cfg.Clock.MaxSkew,
+			Newest: func(ctx context.Context, q storage.NewestRequest) (storage.NewestWrite, error) {
+				return q.Run(ctx, n.engine)
+			},
+		},
+		Alone: &survey.Alone{DropHidden: n.replica.DropHidden, Lag: n.cfg.AntiEntropy.PurgeLag, Now: n.clock.Physical},
+	})
+	return err
+}
+
+// purgeBlocked lists whom the horizon waits for.
+func (n *Node) purgeBlocked() (all []survey.Waiting) {
+	if n.Healing.antientropy == nil {
+		return []survey.Waiting{{Node: n.Self(), Why: "has anti-entropy turned off, so tombstones are never removed"}}
+	}
+	for _, b := range n.Healing.antientropy.Status().Purge.Blockers {
+		all = append(all, survey.Waiting{Node: b.Node, Why: b.Why})
+	}
+	if why := n.fitness.ExplainDelay(); why != "" {
+		all = append(all, survey.Waiting{Node: n.Self(), Why: why})
+	}
+	return all
+}
+
+// HeaviestStreams lists streams that are written most, or of which most is stored, first.
+func (n *Node) HeaviestStreams(ctx context.Context, written bool, most int) ([]apitypes.HeavyStream, error) {
+	t, err := rows.Table(n.View(), schema.EventsTable)
+	if err != nil {
+		return nil, err
+	}
+	found, err := n.survey.Heaviest(ctx, survey.Heavy{Table: t.ID, Written: written, Most: most})
+	all := make([]apitypes.HeavyStream, len(found))
+	for i, w := range found {
+		all[i] = apitypes.HeavyStream{Name: string(w.Partition), Events: w.Rows, Bytes: w.Bytes}
+	}
+	return all, err
+}
+
+// openHints finds what is kept for replicas that missed writes.
+func (n *Node) openHints(store *storage.Hints) (err error) {
+	if !n.cfg.Hints.Enabled {
+		return nil
+	}
+	n.Healing.hints, err = hinted.New(n.cfg.hints(), hinted.Env{
+		Hints: store, Self: n.catalog.Self(), View: n.catalog.View, Alive: n.peers.Alive,
+		Apply: func(to ring.NodeID, g *wire.Group, deadline time.Time, sink wire.Sink, tag uint32) {
+			n.transport.Apply(to, g, deadline, sink, tag)
+		},
+		AppendAgain: func(ctx context.Context, groups []wire.Group) error { return n.coordinator.AppendAgain(ctx, groups) },
+		OnDrop:      n.Healing.onDroppedHints, Physical: n.wall.Now, Logger: n.log, Registerer: n.diskRegisterer(),
+	})
+	return err
+}
+
+// onlyMembers refuses a call of anybody else.
+func onlyMembers(v *schema.View, from wire.Hello) error {
+	if _, member := v.Ring.Index(from.Node); !member || from.Cluster != v.Cluster {
+		return wire.Refuse("refused", "node %s is not a member of this cluster", from.Node)
+	}
+	return nil
+}
+
+// compare answers a member's anti-entropy; nobody else is shown rows.
+func (n *Node) compare(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
+	v := n.View()
+	if v == nil || n.Healing.antientropy == nil {
+		return nil, wire.Refuse("off", "anti-entropy is turned off on this node")
+	}
+	if err := onlyMembers(v, from); err != nil {
+		return nil, err
+	}
+	return n.Healing.antientropy.Handle(ctx, from.Node, kind, body)
+}
+
+// changes answers a member that follows a table.
+func (n *Node) changes(ctx context.Context, from wire.Hello, body []byte) ([]byte, error) {
+	v := n.View()
+	if v == nil {
+		return nil, wire.Refuse("off", "this node has not joined a cluster yet")
+	}
+	if err := onlyMembers(v, from); err != nil {
+		return nil, err
+	}
+	var q wire.ChangesRequest
+	if err := wire.DecodeChangesRequest(body, &q); err != nil {
+		return nil, err
+	}
+	a := n.replica.Changes(ctx, from.Node, &q)
+	return wire.AppendChangesAnswer(make([]byte, 0, len(a.Rows)+128), &a), nil
+}
+
+// isAntiEntropy reports whether a control call is anti-entropy's.
+func isAntiEntropy(kind string) bool { return strings.HasPrefix(kind, "antientropy.") }
