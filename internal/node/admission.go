@@ -13,7 +13,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/node/roster"
-	"github.com/dunlindb/dunlin/internal/peer/transport"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/metric"
 	"github.com/dunlindb/dunlin/storage"
@@ -99,23 +98,6 @@ func givenUp(err error) bool {
 func olderDirectory(err error) bool {
 	refused, ok := errors.AsType[*document.RefusedError](err)
 	return ok && refused.OlderDirectory
-}
-
-// learnOfRecovery has the catalog ask each peer that refuses this node because of a recovery.
-// Its answer ends the node.
-//
-// The catalog's periodic pull is not enough: it picks any member, and most were given up too.
-// Meanwhile these would form quorums with each other, and acknowledge writes that are lost.
-func (n *Node) learnOfRecovery(peers []transport.PeerStatus) {
-	for _, p := range peers {
-		// A survivor's own refusal of that peer has the same kind, but is no RefusedError.
-		refusal, byPeer := errors.AsType[*transport.RefusedError](p.Err)
-		if !byPeer || refusal.Reason.Kind != kindRecovered {
-			continue
-		}
-		at, _ := n.catalog.Durable()
-		n.catalog.LearnOf(p.ID, schema.Version{Generation: at.Generation + 1}, document.Hash{})
-	}
 }
 
 // errNotInView lasts only while a new catalog version is being applied.

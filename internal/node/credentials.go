@@ -11,7 +11,7 @@ func (n *Node) newIssuer() *credentials.Issuer {
 	return credentials.New(credentials.Env{
 		Catalog: n.catalog, Token: n.cfg.joinToken(n.env.FS), ClusterName: n.cfg.ClusterName, EventsWindow: n.cfg.EventsWindow,
 		Internode: n.cfg.addresses().Internode, Seeds: n.cfg.seeds(), Reachable: n.cfg.reachable() != "", Exposed: n.cfg.exposed() != "",
-		DataDir: n.cfg.DataDir, Publish: n.env.Publish, Unfit: n.unfit, Now: n.wall.Now, Entropy: n.env.Entropy, Logger: n.log,
+		DataDir: n.cfg.DataDir, Publish: n.env.Publish, Unfit: n.Readiness.unfit, Now: n.wall.Now, Entropy: n.env.Entropy, Logger: n.log,
 	})
 }
 

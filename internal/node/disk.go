@@ -6,7 +6,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
-	"github.com/dunlindb/dunlin/internal/node/fitness"
 	"github.com/dunlindb/dunlin/storage"
 )
 
@@ -56,10 +55,4 @@ func (n *Node) rowBytes() uint64 {
 		return s.Bytes, err
 	})
 	return bytes
-}
-
-func (n *Node) newOutlier() *fitness.Outlier {
-	return fitness.NewOutlier(fitness.OutlierEnv{
-		Ceiling: n.ceiling, Peers: n.peers.FailoverPeers, Call: n.transport.ControlTo, Panics: n.panics,
-	})
 }

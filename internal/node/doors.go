@@ -65,9 +65,9 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 	}
 	key, _ := access.Generate()
 	ops, err := admin.New(admin.Env{
-		Node: n, Healing: n.Healing, Topology: n.Topology, Joining: n.Credentials, Access: n.Credentials,
+		Node: n, Readiness: n.Readiness, Healing: n.Healing, Topology: n.Topology, Joining: n.Credentials, Access: n.Credentials,
 		Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: guard, Connections: connections, PublicMetrics: n.cfg.MetricsPublic,
-		Local: n, Data: n.Healing, Tables: n, Undo: n.Undo, BackupSource: n.backups, Backups: n, Examiner: n.Reporter, Staleness: n.Reporter,
+		Data: n.Healing, Tables: n, Undo: n.Undo, BackupSource: n.backups, Backups: n, Examiner: n.Reporter, Staleness: n.Reporter,
 		Restores: n.newRestores(), RestoreMemory: restoreMemory, Retention: n.expirer, Catalog: n.catalog,
 		Console: web, Traffic: n.Reporter, Queries: n.Reporter, Synopses: n.survey, Clocks: clockplan.New(n.fitness, n.catalog, n.survey), Panics: n.panics,
 	})
@@ -108,7 +108,7 @@ func (n *Node) openHTTP(cfg httpapi.Config) (*httpapi.API, error) {
 			Coordinator: n.coordinator, View: n.catalog.View, Panics: n.panics,
 			Permits: n.replica.QueryPermits(), MemoryBudget: n.cfg.Storage.MemoryBudget,
 		},
-		Running: &n.Reporter.Running, Unready: n.Unready, Rejects: n.rejects, Rejections: n.Reporter,
+		Running: &n.Reporter.Running, Unready: n.Readiness.Unready, Rejects: n.rejects, Rejections: n.Reporter,
 		Cluster: func() apitypes.Cluster {
 			doc := n.catalog.Document()
 			if doc == nil {

@@ -19,8 +19,3 @@ func (n *Node) drain(g *group) {
 		n.log.Info("skipping the rest of shutdown.delay")
 	}
 }
-
-// LocallyReady reports whether the node would be ready if it reached a quorum.
-func (n *Node) LocallyReady() bool {
-	return n.serving.Load() && n.stalledReads() == nil && n.unfit() == nil && n.peers.Unresolved() == nil
-}

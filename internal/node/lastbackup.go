@@ -12,7 +12,7 @@ import (
 // RecordBackup records in the catalog that a backup of the whole cluster has just finished.
 func (n *Node) RecordBackup(ctx context.Context, r apitypes.BackupReport) error {
 	// A time in the future would silence the alert on old backups.
-	if err := n.unfit(); err != nil {
+	if err := n.Readiness.unfit(); err != nil {
 		return document.Conflictf("report the backup to another node: %v", err)
 	}
 	backup := document.Backup{ID: r.ID, Destination: r.Destination, Endpoint: r.Endpoint, Finished: n.wall.Now().UTC()}

@@ -34,7 +34,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 func (n *Node) watch() {
 	set := metric.MustSet(n.env.Registry, "dunlin_node_")
 	set.GaugeFunc("ready", "1 while the node is ready to serve, as /readyz reports, else 0.", func() float64 {
-		if len(n.Unready()) > 0 {
+		if len(n.Readiness.Unready()) > 0 {
 			return 0
 		}
 		return 1

@@ -52,6 +52,7 @@ import (
 // ends, and closes everything.
 type Node struct {
 	// These parts serve the admin port, and callers in the same process.
+	Readiness   *Readiness
 	Healing     *Healing
 	Topology    *topology.Manager
 	Credentials *credentials.Issuer
@@ -74,7 +75,6 @@ type Node struct {
 	wall        *hlc.Wall
 	clock       *hlc.Clock
 	ceiling     *fitness.Ceiling
-	outlier     *fitness.Outlier
 	fitness     *fitness.Monitor
 	transport   *transport.Transport
 	peers       *roster.Roster
@@ -101,13 +101,11 @@ type Node struct {
 	cql         *cqlDoor
 	listeners   []net.Listener
 
-	gone      chan error            // one slot: why this node is no member any more
-	adopted   chan struct{}         // one slot: the catalog has changed
-	wakeLate  chan struct{}         // the same, for the job that notes since when each range has had its replicas
-	republish chan struct{}         // the same, for the file of what clients trust
-	early     atomic.Bool           // that retention waits for voters' clocks was said
-	outcast   atomic.Pointer[error] // why most peers refuse this node; nil: they do not
-	serving   atomic.Bool           // clients are served; /readyz adds what else must hold
+	gone      chan error    // one slot: why this node is no member any more
+	adopted   chan struct{} // one slot: the catalog has changed
+	wakeLate  chan struct{} // the same, for the job that notes since when each range has had its replicas
+	republish chan struct{} // the same, for the file of what clients trust
+	early     atomic.Bool   // that retention waits for voters' clocks was said
 }
 
 // Open acquires the data directory and the listeners, and builds the node. It
@@ -168,11 +166,14 @@ func (n *Node) build() error {
 		Catalog: n.catalog, Transport: n.transport, Internode: n.cfg.addresses().Internode, Seeds: n.cfg.seeds(), Logger: n.log,
 		Unmet: func(id ring.NodeID) bool { return n.admission.Unmet(id) }, // which is built later
 	})
-	n.outlier = n.newOutlier()
+	n.Readiness = &Readiness{
+		catalog: n.catalog, transport: n.transport, peers: n.peers, fitness: n.fitness, ceiling: n.ceiling, diskWatch: n.diskWatch, log: n.log,
+		outlier: fitness.NewOutlier(fitness.OutlierEnv{Ceiling: n.ceiling, Peers: n.peers.FailoverPeers, Call: n.transport.ControlTo, Panics: n.panics}),
+	}
 	n.Healing = &Healing{self: n.Self(), view: n.catalog.View, alive: n.peers.Alive, wasAlive: map[ring.NodeID]bool{}}
 	n.replica, err = replica.New(n.cfg.replica(), replica.Env{
 		Engine: n.engine, Self: n.catalog.Self(), View: n.catalog.View, CatchUp: n.catalog.CatchUp,
-		Clock: n.clock, Stalled: n.ceiling.Stalled, StalledWrites: n.stalledReplica, CPUQuota: n.env.CPUQuota,
+		Clock: n.clock, Stalled: n.ceiling.Stalled, StalledWrites: n.Readiness.stalledReplica, CPUQuota: n.env.CPUQuota,
 		Horizon: n.Healing.Horizon, Panics: n.panics, Logger: n.log, Registerer: n.env.Registry,
 	})
 	if err != nil {
@@ -219,7 +220,7 @@ func (n *Node) openCoordinator() (err error) {
 	}
 	env := coordinator.Env{
 		Self: n.catalog.Self(), View: n.catalog.View, Peers: n.transport, Liveness: n.peers, Clock: n.clock,
-		CatchUp: n.catalog.CatchUp, Unfit: n.unfit, Stalled: n.stalled, StalledReads: n.stalledReads, Rand: n.env.random(2),
+		CatchUp: n.catalog.CatchUp, Unfit: n.Readiness.unfit, Stalled: n.Readiness.stalled, StalledReads: n.Readiness.stalledReads, Rand: n.env.random(2),
 		Logger: n.log, Registerer: n.metrics.traffic, TableMetrics: n.metrics.tables, Samples: n.staleness, Panics: n.panics,
 		Increment:    n.registerIncrement(),
 		Query:        transport.Register(n.transport, queryMethod, n.replica.Query),
@@ -241,9 +242,10 @@ func (n *Node) openCatalog(caller catalog.Caller, ceiling hlc.Timestamp) error {
 		Key:     ring.Key(n.key.Public().(ed25519.PublicKey)),
 		Entropy: n.env.Entropy, Rand: n.env.random(1), OnAdopt: n.adopt, OnGone: n.onGone, OnJoin: n.auditJoin, Now: n.wall.Now,
 		Passed: func(t hlc.Timestamp) bool { return !t.Time().After(n.wall.Now().Add(n.cfg.Clock.MaxSkew)) },
-		Token:  n.cfg.joinToken(n.env.FS).Read, Space: n.space.Check, Stalled: n.ceiling.Stalled, StalledAdoption: n.stalledReplica,
+		Token:  n.cfg.joinToken(n.env.FS).Read, Space: n.space.Check, Stalled: n.ceiling.Stalled,
 		Logger: n.log, Registerer: n.env.Registry, Panics: n.panics, MaxFeatureLevel: n.env.MaxFeatureLevel,
-		Alive: func(id ring.NodeID) bool { return n.peers.Reachable(id) }, // which is built later
+		Alive:           func(id ring.NodeID) bool { return n.peers.Reachable(id) }, // which is built later
+		StalledAdoption: func() error { return n.Readiness.stalledReplica() },       // the same
 	})
 	if err != nil {
 		return err
@@ -332,7 +334,7 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 	case kind == fitness.CallClock:
 		return s.forMember(from, func() ([]byte, error) { return s.node.fitness.Respond(ctx, body) })
 	case kind == fitness.CallSyncTime:
-		return s.forMember(from, s.node.outlier.Respond)
+		return s.forMember(from, s.node.Readiness.outlier.Respond)
 	case kind == cqlports.CallAccepts || kind == cqlports.CallCloses:
 		s.node.cql.ports.Hear(from, kind == cqlports.CallCloses)
 		return nil, nil

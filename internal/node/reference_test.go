@@ -140,7 +140,7 @@ func runSingleNode(t *testing.T) *Node {
 		stop()
 		<-ended
 	})
-	for poll := time.Tick(10 * time.Millisecond); len(n.Unready()) > 0; {
+	for poll := time.Tick(10 * time.Millisecond); len(n.Readiness.Unready()) > 0; {
 		select {
 		case <-ended:
 			t.Fatal("the node stopped before it was ready")

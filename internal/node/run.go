@@ -35,11 +35,11 @@ func (n *Node) Run(ctx context.Context) error {
 	interrupted := !unwatch()
 	switch {
 	case interrupted:
-		n.serving.Store(false)
+		n.Readiness.serving.Store(false)
 	case err == nil:
 		n.log.Info("ready", "node", n.Self(), "http", n.cfg.listenAddress(n.cfg.Listen.HTTPPort), "cql", n.cfg.listenAddress(n.cfg.Listen.CQLPort), "took", time.Since(n.started).Round(time.Millisecond))
 		g.wait(ctx)
-		n.serving.Store(false)
+		n.Readiness.serving.Store(false)
 		n.drain(g)
 	}
 	if errors.Is(err, context.Canceled) && (ctx.Err() != nil || g.hasFailed()) {
@@ -122,7 +122,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	g.start("http", n.doors.runHTTP)
 	g.start("console", n.doors.console.Open())
 	n.cql.start(g)
-	n.serving.Store(true)
+	n.Readiness.serving.Store(true)
 	v := n.View()
 	n.metrics.info.WithLabelValues(n.Self().String(), v.Cluster.String(), n.cfg.Version).Set(1)
 	return nil
@@ -140,9 +140,9 @@ func (n *Node) startUpkeep(g *group) {
 // startFitness starts the jobs that decide whether this node may coordinate requests.
 func (n *Node) startFitness(g *group) {
 	g.start("clock", n.job(job{name: "clock", every: n.clock.ReserveAhead() / 8, wake: n.clock.Needed(), step: n.ceiling.Reserve}))
-	g.start("disk comparison", n.job(job{name: "disk comparison", every: fitness.CompareEvery, step: n.outlier.Compare}))
+	g.start("disk comparison", n.job(job{name: "disk comparison", every: fitness.CompareEvery, step: n.Readiness.outlier.Compare}))
 	g.start("skew", n.job(job{name: "skew", every: fitness.Every, wake: n.fitness.Wake(), step: n.fitness.Check}))
-	g.start("refused", n.job(job{name: "refused", every: fitness.Every, step: n.checkRefused}))
+	g.start("refused", n.job(job{name: "refused", every: fitness.Every, step: n.Readiness.checkRefused}))
 	g.start("confirmed time", n.job(job{name: "confirmed time", every: fitness.Every, step: n.fitness.Confirm}))
 }
 
@@ -228,33 +228,4 @@ func (n *Node) startGossip(g *group) error {
 	n.peers.UseGossip(m)
 	g.start("membership", m.Run)
 	return nil
-}
-
-// Unready lists why the node should not be sent requests; none: it is ready. Only what is
-// true of this node counts: for what a part of the cluster lacks, all nodes would say so at
-// once, and a balancer would take all of them away.
-func (n *Node) Unready() []string {
-	var reasons []string
-	if n.View() == nil {
-		reasons = append(reasons, "this node has not joined a cluster yet")
-	}
-	if !n.serving.Load() {
-		reasons = append(reasons, "this node is starting or stopping")
-	}
-	if err := n.stalledReads(); err != nil {
-		reasons = append(reasons, err.Error())
-	}
-	if err := n.unfit(); err != nil {
-		reasons = append(reasons, err.Error())
-	}
-	if err := n.peers.Unresolved(); err != nil {
-		reasons = append(reasons, err.Error())
-	}
-	if err := n.peers.Isolation(); err != nil {
-		reasons = append(reasons, err.Error())
-		if moved := n.catalog.Moved(); moved != nil {
-			reasons = append(reasons, moved.Advice())
-		}
-	}
-	return reasons
 }

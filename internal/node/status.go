@@ -14,7 +14,7 @@ import (
 
 // Status is what the admin port shows of this node and its cluster.
 func (n *Node) Status() (admin.Status, error) {
-	reasons := n.Unready()
+	reasons := n.Readiness.Unready()
 	s := admin.Status{
 		Node: n.Self().String(), Version: n.cfg.Version, Boot: n.engine.Identity().Boot,
 		UptimeSeconds: time.Since(n.started).Seconds(), Ready: len(reasons) == 0, Unready: reasons,

@@ -37,7 +37,7 @@ func TestListSurface(t *testing.T) {
 	defer stop()
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()
-	for poll := time.Tick(10 * time.Millisecond); len(n.Unready()) > 0; {
+	for poll := time.Tick(10 * time.Millisecond); len(n.Readiness.Unready()) > 0; {
 		select {
 		case err := <-ended:
 			t.Fatalf("the node ended before it was ready: %v", err)

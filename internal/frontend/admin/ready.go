@@ -8,6 +8,14 @@ import (
 	"strings"
 )
 
+// Readiness is whether a node should be sent requests: *node.Readiness.
+type Readiness interface {
+	// Unready lists why it should not.
+	Unready() []string
+	// LocallyReady disregards the quorum.
+	LocallyReady() bool
+}
+
 // DataReadiness is whether a node holds the data that it should: *node.Healing.
 type DataReadiness interface {
 	// Lacking lists why the node cannot stand in for another replica.
@@ -28,8 +36,8 @@ func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "data must be true or false", http.StatusBadRequest)
 		return
 	}
-	reasons := s.env.Node.Unready()
-	if !needsQuorum && s.env.Local != nil && s.env.Local.LocallyReady() {
+	reasons := s.env.Readiness.Unready()
+	if !needsQuorum && s.env.Readiness.LocallyReady() {
 		reasons = nil
 	}
 	if needsData && s.env.Data != nil {

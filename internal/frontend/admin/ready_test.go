@@ -8,12 +8,13 @@ import (
 type fillingNode struct{}
 
 func (fillingNode) Lacking() []string  { return []string{"it is filling"} }
+func (fillingNode) Unready() []string  { return nil }
 func (fillingNode) LocallyReady() bool { return true }
 
 func TestReadinessNeedsDataOnlyIfAsked(t *testing.T) {
 	s := newServer(t, &fakeNode{}, nil)
 	s.env.Data = fillingNode{}
-	s.env.Local = fillingNode{}
+	s.env.Readiness = fillingNode{}
 	for query, want := range map[string]int{
 		"": 200, "?data=false": 200, "?quorum=false": 200,
 		"?data=true": 503, "?data=1&quorum=false": 503,

@@ -34,8 +34,6 @@ type Node interface {
 
 // Showing is what a node tells about itself and its cluster.
 type Showing interface {
-	// Unready lists why the node should not be sent requests.
-	Unready() []string
 	// Status need not set Change: Progress tells that.
 	Status() (Status, error)
 	// HeaviestStreams lists streams that are written most, or of which most is stored, first.
@@ -56,21 +54,20 @@ type Healing interface {
 
 // Env is what the admin port uses of the node around it.
 type Env struct {
-	Node     Node
-	Healing  Healing
-	Topology Topology
-	Joining  Joining
-	Access   Protecting
-	Logins   *login.Logins
-	Key      string // of those who can read the data directory
-	Gatherer prometheus.Gatherer
-	Guard    Guard // nil lets all pass
+	Node      Node
+	Readiness Readiness
+	Healing   Healing
+	Topology  Topology
+	Joining   Joining
+	Access    Protecting
+	Logins    *login.Logins
+	Key       string // of those who can read the data directory
+	Gatherer  prometheus.Gatherer
+	Guard     Guard // nil lets all pass
 	// PublicMetrics serves /metrics without a login, also in a protected cluster.
 	PublicMetrics bool
 	// Connections bounds how many may be open at once; nil: nothing does.
 	Connections *bounds.Bound
-	// Local answers /readyz?quorum=false. If it is nil, /readyz always needs the quorum.
-	Local LocalReadiness
 	// Data answers /readyz?data=true. If it is nil, the node lacks no data.
 	Data DataReadiness
 	// Catalog is confirmed for the routes that need it, and has the old values for the audit log.
@@ -112,11 +109,6 @@ type Env struct {
 type Console interface {
 	// Handler returns nil for a request that is not the console's.
 	Handler(*http.Request) http.Handler
-}
-
-// LocalReadiness is readiness without regard to the quorum: *node.Node.
-type LocalReadiness interface {
-	LocallyReady() bool
 }
 
 // TablePlanner tells what a change of a table would delete: *node.Node.

@@ -38,8 +38,9 @@ type fakeNode struct {
 
 func (*fakeNode) AcceptLoss(context.Context) error { return nil }
 
-func (n *fakeNode) Unready() []string { return n.unready }
-func (n *fakeNode) Layout() *Layout   { return n.layout }
+func (n *fakeNode) Unready() []string  { return n.unready }
+func (n *fakeNode) LocallyReady() bool { return false }
+func (n *fakeNode) Layout() *Layout    { return n.layout }
 
 func (n *fakeNode) HeaviestStreams(_ context.Context, written bool, most int) ([]apitypes.HeavyStream, error) {
 	return []apitypes.HeavyStream{{Name: fmt.Sprint(written), Events: float64(most)}}, nil
@@ -76,7 +77,7 @@ func newServer(t *testing.T, n *fakeNode, guard Guard) *Server {
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(collectors.NewGoCollector())
 	n.users = kit.NewUsers(t)
-	s, err := New(Env{Node: n, Healing: n, Topology: n, Joining: n, Access: fakeAccess{}, Logins: n.users.Logins, Key: "the-key", Gatherer: registry, Guard: guard})
+	s, err := New(Env{Node: n, Readiness: n, Healing: n, Topology: n, Joining: n, Access: fakeAccess{}, Logins: n.users.Logins, Key: "the-key", Gatherer: registry, Guard: guard})
 	if err != nil {
 		t.Fatal(err)
 	}

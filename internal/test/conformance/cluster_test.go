@@ -117,9 +117,9 @@ func (c *cluster) start(number int) {
 		<-done
 		m.host.Kill()
 	}
-	for began := time.Now(); len(m.node.Unready()) > 0 || m.node.View().Ring.Change() != nil; time.Sleep(100 * time.Millisecond) {
+	for began := time.Now(); len(m.node.Readiness.Unready()) > 0 || m.node.View().Ring.Change() != nil; time.Sleep(100 * time.Millisecond) {
 		if time.Since(began) > 10*time.Minute {
-			c.t.Fatalf("node %d does not get ready: %v", number, m.node.Unready())
+			c.t.Fatalf("node %d does not get ready: %v", number, m.node.Readiness.Unready())
 		}
 	}
 }

@@ -117,9 +117,9 @@ func (c *cluster) start(number int, changes ...func(*node.Config)) *node.Node {
 func (c *cluster) awaitReady(n *node.Node) {
 	poll := time.NewTicker(10 * time.Millisecond)
 	defer poll.Stop()
-	for began := time.Now(); len(n.Unready()) > 0 || n.View().Ring.Change() != nil; <-poll.C {
+	for began := time.Now(); len(n.Readiness.Unready()) > 0 || n.View().Ring.Change() != nil; <-poll.C {
 		if time.Since(began) > time.Minute || c.b.Failed() {
-			c.b.Fatalf("a node does not get ready: %v", n.Unready())
+			c.b.Fatalf("a node does not get ready: %v", n.Readiness.Unready())
 		}
 	}
 }

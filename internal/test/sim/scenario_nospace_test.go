@@ -26,14 +26,14 @@ func TestNoFreeByte(t *testing.T) {
 		n := s.node(full)
 		version := n.View().Version
 		heldBack := func() bool {
-			return slices.ContainsFunc(n.Unready(), func(why string) bool { return strings.Contains(why, "no space") })
+			return slices.ContainsFunc(n.Readiness.Unready(), func(why string) bool { return strings.Contains(why, "no space") })
 		}
 
 		s.c.machines[full].disk.FillUpTo(1)
 		time.Sleep(10 * time.Second)
 		s.kept("ks.b")
 		if got := s.ask(full, wire.One, "SELECT count(*) FROM ks.a"); got != "10" || heldBack() {
-			t.Errorf("without space the node counts %s rows, and is unready for %q", got, n.Unready())
+			t.Errorf("without space the node counts %s rows, and is unready for %q", got, n.Readiness.Unready())
 		}
 		if _, err := n.Catalog().Define(t.Context(), schema.DropKeyspace("ks")); err == nil || !strings.Contains(err.Error(), "no space at all") {
 			t.Errorf("a change through the node: %v", err)
@@ -41,7 +41,7 @@ func TestNoFreeByte(t *testing.T) {
 		s.run("ALTER KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}")
 		time.Sleep(30 * time.Second)
 		if n.View().Version != version || !heldBack() {
-			t.Errorf("without space the node has gone from version %s to %s, and is unready for %q", version, n.View().Version, n.Unready())
+			t.Errorf("without space the node has gone from version %s to %s, and is unready for %q", version, n.View().Version, n.Readiness.Unready())
 		}
 		s.shows(wire.One, "SELECT count(*) FROM ks.a", "10")
 		if op := s.listAt(full, "any", "one"); op.Result == OK || !strings.Contains(op.Detail, "not-serving") {
@@ -51,7 +51,7 @@ func TestNoFreeByte(t *testing.T) {
 		s.c.machines[full].disk.Fill(false)
 		time.Sleep(2 * time.Minute)
 		if v := n.View(); v.Version != s.node(0).View().Version || v.Ring.Change() != nil || heldBack() {
-			t.Errorf("with space the node has version %s, the change %v, and is unready for %q", v.Version, v.Ring.Change(), n.Unready())
+			t.Errorf("with space the node has version %s, the change %v, and is unready for %q", v.Version, v.Ring.Change(), n.Readiness.Unready())
 		}
 		s.kept("ks.b")
 		s.counts("ks.a", 10)

@@ -20,7 +20,7 @@ func TestReadiness(t *testing.T) {
 			t.Helper()
 			time.Sleep(20 * time.Second) // until those that are gone are known to be
 			for _, i := range machines {
-				said := strings.Join(o.node(i).Unready(), "; ")
+				said := strings.Join(o.node(i).Readiness.Unready(), "; ")
 				if got, _ := o.client.ready(t.Context(), i); got != want || !strings.Contains(said, reason) || want != (said == "") {
 					t.Errorf("node %d: ready %v, want %v: %q", i, got, want, said)
 				}

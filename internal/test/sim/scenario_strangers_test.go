@@ -25,7 +25,7 @@ func TestJoinerWithAWrongSeed(t *testing.T) {
 		o.c.Enter(3)
 		time.Sleep(5 * time.Minute)
 		o.unchanged(version)
-		if n := o.node(3); n.View() != nil || len(n.Unready()) == 0 {
+		if n := o.node(3); n.View() != nil || len(n.Readiness.Unready()) == 0 {
 			t.Errorf("a node without a cluster is ready, and serves by %v", n.View())
 		}
 		o.client.nodes = o.c.addresses()[:3]

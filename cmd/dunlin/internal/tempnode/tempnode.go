@@ -104,7 +104,7 @@ func open(cfg node.Config, network node.Network, log *os.File) (*node.Node, erro
 // has died gets another parent. Linux's signal for that follows the parent's thread, which may end sooner.
 func watch(ctx context.Context, n *node.Node, parent int, announce func() error) error {
 	for pause := readyPoll; os.Getppid() == parent; {
-		if pause == readyPoll && len(n.Unready()) == 0 {
+		if pause == readyPoll && len(n.Readiness.Unready()) == 0 {
 			if err := announce(); err != nil {
 				return fmt.Errorf("dev: cannot print the node's addresses: %w", err)
 			}
