@@ -116,7 +116,7 @@ func TestRetentionCommandsNameTheSizeLimit(t *testing.T) {
 	const day = 86400
 	node := &sizeLimited{retained: &retained{fakeCluster: newFakeCluster()}}
 	server, err := admin.New(admin.Env{
-		Node: node, Retention: &ruled{schema: schema.Builtin(3, "dc"), limit: &node.limit},
+		Node: node, Topology: node, Retention: &ruled{schema: schema.Builtin(3, "dc"), limit: &node.limit},
 		Access: struct{ admin.Protecting }{}, Logins: kit.NewUsers(t).Logins, Key: "key", Gatherer: prometheus.NewRegistry(),
 	})
 	if err != nil {

@@ -23,18 +23,18 @@ import (
 // fakeCluster is the node behind an admin port: three members, of which the third is
 // dead. A change is done at once.
 type fakeCluster struct {
-	admin.Healing // not asked
-	members       []admin.Member
-	progress      *client.ChangeProgress
-	aborts        bool // changes are dropped as soon as they begin
-	err           error
-	asked         []client.ChangeRequest // of Change
-	recovered     []client.RecoverRequest
-	prepared      bool // a replace of the third is
-	done          bool // all that is asked for
-	survivors     []string
-	quorumLosses  []client.QuorumLoss
-	tokenFile     string // that its nodes are given
+	admin.Topology // for the methods that are not called
+	members        []admin.Member
+	progress       *client.ChangeProgress
+	aborts         bool // changes are dropped as soon as they begin
+	err            error
+	asked          []client.ChangeRequest // of Change
+	recovered      []client.RecoverRequest
+	prepared       bool // a replace of the third is
+	done           bool // all that is asked for
+	survivors      []string
+	quorumLosses   []client.QuorumLoss
+	tokenFile      string // that its nodes are given
 }
 
 func newFakeCluster() *fakeCluster {
@@ -50,7 +50,6 @@ func newFakeCluster() *fakeCluster {
 	return c
 }
 
-func (c *fakeCluster) Unready() []string                                       { return nil }
 func (c *fakeCluster) SetTable(context.Context, string, schema.Settings) error { return nil }
 func (c *fakeCluster) Progress(context.Context) (*client.ChangeProgress, error) {
 	return c.progress, nil
@@ -131,7 +130,7 @@ func (c *fakeCluster) Recover(_ context.Context, r client.RecoverRequest) error 
 // port serves the cluster's admin port until the test ends.
 func (c *fakeCluster) port(t *testing.T) (url string) {
 	t.Helper()
-	server, err := admin.New(admin.Env{Node: c, Access: struct{ admin.Protecting }{}, Logins: kit.NewUsers(t).Logins, Key: "key", Gatherer: prometheus.NewRegistry()})
+	server, err := admin.New(admin.Env{Node: c, Topology: c, Joining: c, Access: struct{ admin.Protecting }{}, Logins: kit.NewUsers(t).Logins, Key: "key", Gatherer: prometheus.NewRegistry()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -50,7 +50,7 @@ func TestRetentionRuleCommands(t *testing.T) {
 	rules := &ruled{schema: schema.Builtin(3, "dc")}
 	rules.schema.Tables[0].StreamRules = schema.StreamRules{{Prefix: "a/", Days: 7}, {Prefix: "a/x/"}}
 	server, err := admin.New(admin.Env{
-		Node: &retained{fakeCluster: newFakeCluster(), members: 3}, Retention: rules,
+		Node: &retained{fakeCluster: newFakeCluster(), members: 3}, Topology: newFakeCluster(), Retention: rules,
 		Access: struct{ admin.Protecting }{}, Logins: kit.NewUsers(t).Logins, Key: "key", Gatherer: prometheus.NewRegistry(),
 	})
 	if err != nil {

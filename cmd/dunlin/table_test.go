@@ -129,7 +129,7 @@ func TestShorterRetention(t *testing.T) {
 			cluster.members = 1
 		}
 		server, err := admin.New(admin.Env{
-			Node: cluster, Tables: cluster, Access: struct{ admin.Protecting }{}, Logins: kit.NewUsers(t).Logins, Key: "key", Gatherer: prometheus.NewRegistry(),
+			Node: cluster, Topology: cluster, Tables: cluster, Access: struct{ admin.Protecting }{}, Logins: kit.NewUsers(t).Logins, Key: "key", Gatherer: prometheus.NewRegistry(),
 		})
 		if err != nil {
 			t.Fatal(err)
