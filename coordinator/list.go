@@ -34,7 +34,7 @@ type ListRequest struct {
 	// is listed if any of them has a visible row of it.
 	Level *quorum.Level
 	// Filter, unless it is empty, is an encoded filter of the names of streams, which replicas apply.
-	// Only rows in Span then count. It needs schema.FeatureQueryRules2.
+	// Only rows in Span then count.
 	Filter []byte
 	Span   record.Span
 }
@@ -68,9 +68,6 @@ func (c *Coordinator) List(ctx context.Context, req *ListRequest) (*ListResult, 
 	}
 	var result *ListResult
 	err := c.serveRead(ctx, opList, req.Table, options, func(ctx context.Context, e execution) (int, error) {
-		if len(req.Filter) > 0 && e.view.Features < schema.FeatureQueryRules2 {
-			return 0, errNoQueries
-		}
 		l := lister{execution: e, request: wire.ListRequest{
 			Version: e.view.Version.Number, Table: e.table.ID, Prefix: req.Prefix, After: req.After, Details: req.Details,
 			MaxRows: wire.AtMost(req.MaxRows, c.cfg.PageRows), Now: c.env.Clock.Physical().Unix(), Filter: req.Filter, Span: req.Span,

@@ -23,7 +23,7 @@ const (
 	crowdedRetry = 20 * time.Millisecond
 )
 
-var errNoQueries = errors.New("coordinator: queries need Env.Query, and all members upgraded")
+var errNoQueries = errors.New("coordinator: queries need Env.Query")
 
 // QueryRound runs the beginning of a request on one replica set, and then waits as long as the
 // replicas' throttles ask. Package round describes the protocol. Errors: those of Read.
@@ -76,7 +76,7 @@ func (q *queryRound) serve(ctx context.Context, c *Coordinator, table *schema.Ta
 	}
 	defer c.admission.EndRead()
 	err = c.withView(ctx, execution{op: opScan, table: table, start: time.Now()}, c.cfg.ReadTimeout, func(ctx context.Context, e execution) (err error) {
-		if c.env.Query == nil || e.view.Features < schema.FeatureQueries {
+		if c.env.Query == nil {
 			return errNoQueries
 		}
 		q.begin(e)

@@ -25,7 +25,7 @@ func (c *Coordinator) QueryMarks(ctx context.Context, table *schema.TableView, l
 	}
 	defer c.admission.EndRead()
 	err = c.withView(ctx, execution{op: opScan, table: table, start: time.Now()}, c.cfg.ReadTimeout, func(ctx context.Context, e execution) error {
-		if c.env.Query == nil || e.view.Features < schema.FeatureQueryRules2 {
+		if c.env.Query == nil {
 			return nil
 		}
 		var first token.Set

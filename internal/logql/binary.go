@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// This file has the binary operators. Only the coordinator evaluates them, so they need no Rules.
+// This file has the binary operators. Only the coordinator evaluates them, so a change needs no new version of the language.
 //
 // Series are matched anew at each point. Two series with the same matching labels, such as a pod
 // and its successor, conflict only at a time at which both have a value.

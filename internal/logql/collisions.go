@@ -8,7 +8,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 )
 
-// From Rules3 on, no pushed label or metadata hides another. A name that is taken gets extractedSuffix,
+// No pushed label or metadata hides another. A name that is taken gets extractedSuffix,
 // as often as it takes to be free. The language's own labels come first, then the stream's, and then
 // the metadata. A label whose name is free always keeps that name:
 //
@@ -30,8 +30,8 @@ func freeName(labels []rawLabel, reserved []byte) string {
 }
 
 // renameLabels gives free names to some of a stream's labels, and keeps the labels sorted.
-func (r Rules) renameLabels(labels []rawLabel, collides func(rawLabel) bool) {
-	if r < Rules3 || !slices.ContainsFunc(labels, collides) {
+func renameLabels(labels []rawLabel, collides func(rawLabel) bool) {
+	if !slices.ContainsFunc(labels, collides) {
 		return
 	}
 	for i, l := range labels {
@@ -44,16 +44,16 @@ func (r Rules) renameLabels(labels []rawLabel, collides func(rawLabel) bool) {
 
 // RenameListed gives a stream's labels the names by which a selector finds them, for lists of labels.
 // A label such as detected_level="error" keeps its name, because it has decided the level of its lines.
-func (r Rules) RenameListed(labels []labelset.RawLabel) {
-	r.renameLabels(labels, func(l rawLabel) bool {
+func RenameListed(labels []labelset.RawLabel) {
+	renameLabels(labels, func(l rawLabel) bool {
 		return isReserved(l.Name) && (string(l.Name) == ErrorLabel || PushedLevel(l.Value) != string(l.Value))
 	})
 }
 
 // streamLabel returns the value that a selector sees under a name, among labels that are not renamed.
-func (r Rules) streamLabel(labels []rawLabel, name string) []byte {
+func streamLabel(labels []rawLabel, name string) []byte {
 	value := labelset.Value(labels, name)
-	if value != nil || r < Rules3 || !strings.HasSuffix(name, extractedSuffix) {
+	if value != nil || !strings.HasSuffix(name, extractedSuffix) {
 		return value
 	}
 	for _, l := range labels {

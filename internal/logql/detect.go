@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/logql/logfmt"
 	"github.com/dunlindb/dunlin/internal/logql/quantity"
 )
 
@@ -92,7 +93,7 @@ func (d *detector) addJSON(object []byte) {
 }
 
 func (d *detector) addLogfmt() {
-	for pairs := d.program.rules.pairsOf(d.line); pairs.Next(); {
+	for pairs := logfmt.NewScanner(d.line); pairs.Next(); {
 		text := pairs.Value(&d.scratch)
 		if len(text) > 0 && !d.add(Field{Name: d.label(d.labelOf(pairs.Key)), Value: string(text), Type: typeOfText(text), Parser: "logfmt"}) {
 			return

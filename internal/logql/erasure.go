@@ -11,7 +11,7 @@ import (
 )
 
 // This file has what an erasure adds to a program (ADR 94). Each member of an erasure reports its own
-// matches, and none compares digests, so these additions need no new Rules.
+// matches, and none compares digests, so these additions need no new version of the language.
 
 // The results of Runner.Doubt.
 const (

@@ -67,9 +67,6 @@ func (b *builder) formatStage(t syntax.Token) (stage, error) {
 	if s, isPlain := b.plainFormatStage(text); isPlain {
 		return s, nil
 	}
-	if b.rules == Rules1 {
-		return nil, notUpgraded(t.Pos, "a template action other than {{.name}}")
-	}
 	compiled, err := b.template(t)
 	return &templateStage{compiled}, err
 }

@@ -52,7 +52,6 @@ type rangeFunction struct {
 	mergedBy  string // the outer aggregation that equals a coarser grouping of the samples
 
 	ofLabel *rangeFunction // what the function is after unwrap, if unwrap is optional
-	since   Rules
 }
 
 var rangeFunctions = map[string]*rangeFunction{
@@ -64,14 +63,14 @@ var rangeFunctions = map[string]*rangeFunction{
 	"min_over_time":   {sample: sampleLabel, groups: true, mergedBy: "min", reducer: reduceMin},
 	"max_over_time":   {sample: sampleLabel, groups: true, mergedBy: "max", reducer: reduceMax},
 
-	"quantile_over_time": {sample: sampleLabel, groups: true, quantile: true, since: Rules2},
+	"quantile_over_time": {sample: sampleLabel, groups: true, quantile: true},
 	"rate": {
 		sample: sampleOne, mergedBy: "sum", perSecond: true,
-		ofLabel: &rangeFunction{sample: sampleLabel, perSecond: true, since: Rules2},
+		ofLabel: &rangeFunction{sample: sampleLabel, perSecond: true},
 	},
 	"absent_over_time": {
-		sample: sampleOne, absent: true, since: Rules2,
-		ofLabel: &rangeFunction{sample: sampleLabel, absent: true, since: Rules2},
+		sample: sampleOne, absent: true,
+		ofLabel: &rangeFunction{sample: sampleLabel, absent: true},
 	},
 }
 

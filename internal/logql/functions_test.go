@@ -100,26 +100,6 @@ func TestPairsOfSeriesAreLimited(t *testing.T) {
 	}
 }
 
-// Replicas of release 0.4 parse the programs of Rules1, and never see the operators around them.
-func TestRules1LeaveReplicasTheirLanguage(t *testing.T) {
-	const count = `count_over_time({stream="a"}[1m])`
-	q, err := Rules1.Parse(`sort(bottomk(1, ` + count + ` % 2 > bool on (a) group_left ` + count + ` or vector(0)))`)
-	if err != nil || q.Programs()[0].Encode() != count || q.Programs()[1].Encode() != count {
-		t.Errorf("operators under Rules1: %v", err)
-	}
-	for _, text := range []string{
-		median,
-		`rate({stream="a"}[1m] offset 0s)`,
-		`sum(rate({stream="a"} | json | unwrap n [1m]))`,
-		`absent_over_time({stream="a"}[1m])`,
-		`absent_over_time({stream="a"} | json | unwrap n [1m])`,
-	} {
-		if _, err := Rules1.Parse(text); err == nil || !strings.Contains(err.Error(), "until all nodes are upgraded") {
-			t.Errorf("%s: the error is %v", text, err)
-		}
-	}
-}
-
 // Nodes of different releases exchange cells.
 func TestEncodingOfCellsStays(t *testing.T) {
 	// One series without labels, and one cell for point 0, with two samples.

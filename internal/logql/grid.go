@@ -13,13 +13,8 @@ type Grid struct{ Start, End, Step int64 }
 // Validate checks a grid. All other uses of a grid require a valid one.
 func (g Grid) Validate() error { return g.validate(maxGridPoints) }
 
-// ValidateRequest checks a grid that a client asks for. Under Rules2 it stays valid if it is aligned.
-func (g Grid) ValidateRequest(rules Rules) error {
-	if rules == Rules1 {
-		return g.validate(MaxPoints - 1)
-	}
-	return g.validate(MaxPoints)
-}
+// ValidateRequest checks a grid that a client asks for. It stays valid if it is aligned.
+func (g Grid) ValidateRequest() error { return g.validate(MaxPoints) }
 
 func (g Grid) validate(maxPoints int64) error {
 	switch span := g.End - g.Start; {

@@ -17,7 +17,7 @@ const idLabel = "id"
 func (r *Runner) Identify(id [16]byte) { r.id = id }
 
 // ExactTimes reports whether the program sees the nanoseconds of pushed lines, and not only the times in their ids.
-func (p *Program) ExactTimes() bool { return p.onLabels && p.rules >= Rules3 }
+func (p *Program) ExactTimes() bool { return p.onLabels }
 
 // Time returns the time of the identified event, as the program sees it.
 func (r *Runner) Time() time.Time {
@@ -51,7 +51,7 @@ func (f *idFilter) run(r *Runner) bool {
 // After a stage that may extract a field id, it means that field. Pushed lines have
 // only the labels that Loki gives them.
 func (b *builder) comparesEventID(c *syntax.Comparison) bool {
-	if b.rules == Rules1 || b.p.onLabels || c.Name.Value != idLabel || c.String == nil || !isStringOperator(c.Operator.Value) {
+	if b.p.onLabels || c.Name.Value != idLabel || c.String == nil || !isStringOperator(c.Operator.Value) {
 		return false
 	}
 	return !b.parsesAll && !b.setsID

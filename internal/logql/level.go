@@ -6,37 +6,37 @@ import (
 	"github.com/dunlindb/dunlin/internal/format/jsontext"
 )
 
-// This file derives the label detected_level. The type decides if it names a level. Under Rules2,
-// an event whose type names none gets the level of its OTLP record, if its data is such a record.
+// This file derives the label detected_level. The type decides if it names a level.
+// An event whose type names none gets the level of its OTLP record, if its data is such a record.
 // The level of a pushed line was found when the line was stored, and is its type.
 
 // DetectedLevel returns an event's label detected_level, or "".
-func (r Rules) DetectedLevel(typ, data []byte) string {
-	return string((&Program{rules: r}).appendLevel(nil, typ, data))
+func DetectedLevel(typ, data []byte) string {
+	return string((&Program{}).appendLevel(nil, typ, data))
 }
 
 // unknownLevel is Loki's level of a line without a level.
 const unknownLevel = "unknown"
 
 func (p *Program) appendLevel(dst, typ, data []byte) []byte {
-	switch named := p.rules.appendNamedLevel(dst, typ); {
-	case len(named) > len(dst) || p.rules < Rules2:
+	switch named := appendNamedLevel(dst, typ); {
+	case len(named) > len(dst):
 		return named
 	case p.onLabels:
 		return append(dst, unknownLevel...)
 	}
-	return p.rules.appendRecordLevel(dst, data)
+	return appendRecordLevel(dst, data)
 }
 
 // appendNamedLevel appends the level that a name such as ERROR stands for, if any.
-func (r Rules) appendNamedLevel(dst, name []byte) []byte {
-	level, _ := r.levelsOf(name)
+func appendNamedLevel(dst, name []byte) []byte {
+	level, _ := levelsOf(name)
 	return append(dst, level...)
 }
 
 // PushedLevel returns the one of Loki's seven levels that a name such as WARNING stands for, or "".
 func PushedLevel(name []byte) string {
-	_, level := NewestRules.levelsOf(name)
+	_, level := levelsOf(name)
 	return level
 }
 
@@ -44,7 +44,7 @@ func PushedLevel(name []byte) string {
 // name, and the level of a pushed line that states this name.
 //
 // An event keeps a usual spelling, because alerts select on "warning" as well as on "warn".
-func (r Rules) levelsOf(name []byte) (ofEvent, ofLine string) {
+func levelsOf(name []byte) (ofEvent, ofLine string) {
 	var room [len("informational")]byte
 	if len(name) > len(room) {
 		return "", ""
@@ -61,10 +61,7 @@ func (r Rules) levelsOf(name []byte) (ofEvent, ofLine string) {
 			return l.name, l.ofLine
 		}
 	}
-	switch {
-	case r < Rules2, r < Rules3 && string(lower) == "trc":
-		return "", ""
-	case string(name) == "CONFIG": // Java's. In lower case, the word is a usual type of other events
+	if string(name) == "CONFIG" { // Java's. In lower case, the word is a usual type of other events
 		return "debug", "debug"
 	}
 	level := levelOfSynonym(lower)
@@ -117,7 +114,7 @@ func SeverityLevel(number []byte) string {
 // The severity number decides. Without a valid number, the severity text counts if an event name
 // has taken its place as the type. Package otlp writes these members directly after the body, so
 // the walk ends before the attributes and the resource.
-func (r Rules) appendRecordLevel(dst, data []byte) []byte {
+func appendRecordLevel(dst, data []byte) []byte {
 	if !bytes.HasPrefix(data, []byte(recordStart)) {
 		return dst
 	}
@@ -137,7 +134,7 @@ func (r Rules) appendRecordLevel(dst, data []byte) []byte {
 		return append(dst, level...)
 	}
 	if named {
-		return r.appendNamedLevel(dst, text)
+		return appendNamedLevel(dst, text)
 	}
 	return dst
 }

@@ -7,21 +7,21 @@ import (
 )
 
 // checkLevel checks the label, a selector, a label filter and a grouping.
-func checkLevel(t *testing.T, rules Rules, typ, data, want string) {
+func checkLevel(t *testing.T, typ, data, want string) {
 	t.Helper()
-	if got := rules.DetectedLevel([]byte(typ), []byte(data)); got != want {
-		t.Errorf("Rules%d: the level of %q with %s is %q, want %q", rules+1, typ, data, got, want)
+	if got := DetectedLevel([]byte(typ), []byte(data)); got != want {
+		t.Errorf("the level of %q with %s is %q, want %q", typ, data, got, want)
 	}
 	events := []testEvent{{1, []byte("s"), []byte(typ), []byte(data)}}
 	for _, selection := range []string{`{stream="s"}`, `{detected_level=LEVEL}`, `{stream="s"} | detected_level=LEVEL`} {
 		text := "sum by (detected_level) (count_over_time(" + strings.Replace(selection, "LEVEL", Quote(want), 1) + " [1m]))"
-		q, err := rules.Parse(text)
+		q, err := Parse(text)
 		if err != nil {
 			t.Fatal(err)
 		}
 		series, err := evaluateSplit(t, q, Grid{Start: 60e9, End: 60e9}, events, 1)
 		if err != nil || len(series) != 1 || series[0].Labels.Get("detected_level") != want {
-			t.Errorf("Rules%d: %s on %q with %s: got %v, %v", rules+1, text, typ, data, series, err)
+			t.Errorf("%s on %q with %s: got %v, %v", text, typ, data, series, err)
 		}
 	}
 }
@@ -29,8 +29,7 @@ func checkLevel(t *testing.T, rules Rules, typ, data, want string) {
 func TestLevelsOfNames(t *testing.T) {
 	const fatal = `{"body":"x","severity_number":21}`
 	for name := range strings.FieldsSeq("TRACE Debug info NOTICE WARN WARNING err ERROR crit CRITICAL alert emerg Emergency FATAL panic") {
-		checkLevel(t, Rules1, name, fatal, strings.ToLower(name))
-		checkLevel(t, Rules2, name, fatal, strings.ToLower(name))
+		checkLevel(t, name, fatal, strings.ToLower(name))
 	}
 	for want, names := range map[string]string{
 		"trace": "FINEST Verbose VRB trce TRACE2",
@@ -42,8 +41,7 @@ func TestLevelsOfNames(t *testing.T) {
 		"":      "config click errors ERROR5 17 informationally",
 	} {
 		for name := range strings.FieldsSeq(names) {
-			checkLevel(t, Rules1, name, "{}", "")
-			checkLevel(t, Rules2, name, "{}", want)
+			checkLevel(t, name, "{}", want)
 		}
 	}
 }
@@ -52,8 +50,7 @@ func TestLevelsOfOTLPRecords(t *testing.T) {
 	byNumber := strings.Split(",trace,trace,trace,trace,debug,debug,debug,debug,info,info,info,info,warn,warn,warn,warn,error,error,error,error,fatal,fatal,fatal,fatal,", ",")
 	for n, want := range byNumber {
 		data := fmt.Sprintf(`{"body":"x","severity_number":%d,"resource":{}}`, n)
-		checkLevel(t, Rules1, "", data, "")
-		checkLevel(t, Rules2, "", data, want)
+		checkLevel(t, "", data, want)
 	}
 	for _, c := range [][3]string{
 		{"exception", `{"body":null,"severity":"ERROR","severity_number":17,"event_name":"exception"}`, "error"},
@@ -69,7 +66,6 @@ func TestLevelsOfOTLPRecords(t *testing.T) {
 		{"", `{"severity_number":17}`, ""},
 		{"", `{"body":"x","severity_number":"17"}`, ""},
 	} {
-		checkLevel(t, Rules1, c[0], c[1], "")
-		checkLevel(t, Rules2, c[0], c[1], c[2])
+		checkLevel(t, c[0], c[1], c[2])
 	}
 }

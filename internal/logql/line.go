@@ -10,7 +10,7 @@ import (
 
 // This file applies line filters.
 //
-// JSON has several spellings of a text: Python stores Müller as M\u00fcller. So under Rules2, a
+// JSON has several spellings of a text: Python stores Müller as M\u00fcller. So a
 // filter looks at two forms of the data: as stored, and with its escapes decoded. One form is the
 // line, and Runner.otherForm returns the other. Data that is one string has no quotes in either
 // form, so that ^ and $ match at the ends of the text.
@@ -39,19 +39,6 @@ func (f *lineFilter) run(r *Runner) bool {
 	return found != f.negated
 }
 
-// HasOpenFilter reports whether a positive line filter needs no text, such as |= "" or |~ "a|".
-// An arbitrary line tells such a filter from one that asks for empty lines.
-//
-// Programs reach it through the package coordinator, so it stays. causes.CheckErasure knows more.
-func (p *Program) HasOpenFilter() bool {
-	for _, f := range p.asWritten {
-		if !f.negated && f.matches(nil) && f.matches([]byte("Any line: 1")) {
-			return true
-		}
-	}
-	return false
-}
-
 func (r *Runner) setLine(data []byte) {
 	if r.program.onLabels {
 		data, _ = labelset.SplitData(data)
@@ -69,7 +56,7 @@ func (r *Runner) setLine(data []byte) {
 // lineMatches applies the filters on the stored line. It needs the other form only if a filter misses the line.
 func (r *Runner) lineMatches() bool {
 	var other []byte
-	otherKnown := r.program.rules < Rules2 || r.program.onLabels
+	otherKnown := r.program.onLabels
 	for i := range r.program.lineFilters {
 		f := &r.program.lineFilters[i]
 		found := f.matches(r.line)

@@ -39,7 +39,7 @@ func (p *Program) needs() needs {
 	n := needs{
 		data:        len(p.lineFilters) > 0,
 		length:      p.function.sample == sampleBytes,
-		recordLevel: p.usesLevel && p.rules >= Rules2 && !p.onLabels,
+		recordLevel: p.usesLevel && !p.onLabels,
 		metadata:    p.onLabels && (len(p.names) > fixedSlots || p.keepsRest),
 	}
 	if !n.addStages(p.stages) {
@@ -95,7 +95,7 @@ func (n *needs) addStages(stages []stage) (known bool) {
 // does: it leaves out the streams of other tenants, and the stream of refused records.
 func (p *Program) AllStreams() bool {
 	mayRefuse := func(m matcher) bool { return m.negated || !m.pattern.MatchesAllNames() }
-	return p.tenantPrefix == "" && !p.matchesNothing && !slices.ContainsFunc(p.streamMatchers, mayRefuse)
+	return p.tenantPrefix == "" && !slices.ContainsFunc(p.streamMatchers, mayRefuse)
 }
 
 // RulesOut reports whether no event of a type is a candidate, whatever its data.

@@ -11,21 +11,13 @@ import (
 // labelset.Overflow. MatchesStream passes over a matcher on such a label, and the runner applies that
 // matcher to each line. Filters and groupings need no care, since they read metadata anyway.
 
-// OverflowOf returns the overflow of the labels in a stream's name, if these rules know overflows.
-func (r Rules) OverflowOf(labels ...labelset.RawLabel) labelset.Overflow {
-	if r < Rules3 {
-		return nil
-	}
-	return labelset.OverflowOf(labels...)
-}
-
 // needsLine reports whether the matcher's label has moved out of a name with these labels.
 func (m *labelMatcher) needsLine(labels []rawLabel, overflow labelset.Overflow) bool {
 	return overflow != nil && overflow.Has(m.name) && labelset.Value(labels, m.name) == nil
 }
 
 func (p *Program) needsLine(labels []rawLabel) bool {
-	overflow := p.rules.OverflowOf(labels...)
+	overflow := labelset.OverflowOf(labels...)
 	return overflow != nil && slices.ContainsFunc(p.labelMatchers, func(m labelMatcher) bool { return m.needsLine(labels, overflow) })
 }
 
@@ -43,7 +35,7 @@ func (p *Program) SelectsByLine(stream []byte) bool {
 // MatchesMoved applies the matchers that MatchesStream has passed over. It takes the labels in a
 // stream's name, and the result of labelset.Overflow.AppendMoved.
 func (p *Program) MatchesMoved(inName, all []labelset.RawLabel) bool {
-	overflow := p.rules.OverflowOf(inName...)
+	overflow := labelset.OverflowOf(inName...)
 	for i := range p.labelMatchers {
 		if m := &p.labelMatchers[i]; m.needsLine(inName, overflow) && !m.matches(labelset.Value(all, m.name)) {
 			return false
@@ -60,8 +52,7 @@ func (r *Runner) movedLabelsMatch(data []byte) bool {
 
 // openStreams reads the streams of a batch, and keeps them if the result depends on them.
 func (p *Projection) openStreams(b columns.Batch) (err error) {
-	mayOverflow := p.program.onLabels && p.program.rules >= Rules3
-	if !p.needs.stream && !mayOverflow {
+	if !p.needs.stream && !p.program.onLabels {
 		return nil
 	}
 	if p.streams, err = b.Streams(); err != nil {

@@ -126,7 +126,7 @@ func checkSeries(t *testing.T, series []Series) {
 	}
 }
 
-// A query in capitals means the same as in lower case. Rules1 refuse it, as release 0.4 does.
+// A query in capitals means the same as in lower case.
 func TestKeywordsInAnyCase(t *testing.T) {
 	events := []testEvent{
 		{1, []byte("s"), []byte("a"), []byte(`{"OR":"x","or":"y","SUM":2,"sum":3,"By":1}`)},
@@ -145,12 +145,6 @@ func TestKeywordsInAnyCase(t *testing.T) {
 		want := runCommand(t, &datadriven.TestData{}, lower, events)
 		if got := runCommand(t, &datadriven.TestData{}, upper, events); !slices.Equal(got, want) || len(want) == 0 {
 			t.Errorf("%s: got %q, want %q", upper, got, want)
-		}
-		if _, err := Rules1.Parse(lower); err != nil {
-			t.Errorf("%s: %v", lower, err)
-		}
-		if _, err := Rules1.Parse(upper); err == nil || !strings.Contains(err.Error(), "lower case until all nodes are upgraded") {
-			t.Errorf("%s: the error is %v", upper, err)
 		}
 	}
 }

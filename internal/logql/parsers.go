@@ -45,13 +45,6 @@ func (b *builder) logfmtStage(l *syntax.Logfmt) (stage, error) {
 	return s, nil
 }
 
-// pairsOf returns a scanner that reads a line as these rules do.
-func (r Rules) pairsOf(line []byte) logfmt.Scanner {
-	pairs := logfmt.NewScanner(line)
-	pairs.RefusesEquals = r < Rules3
-	return pairs
-}
-
 // next moves to the next pair that counts. With --strict, the first malformed pair ends the line.
 func (f logfmtFlags) next(pairs *logfmt.Scanner) bool {
 	for pairs.Next() && !(f.strict && pairs.Malformed) {
@@ -90,7 +83,7 @@ type logfmtStage struct{ logfmtFlags }
 
 func (s *logfmtStage) run(r *Runner) bool {
 	r.parsed(s, r.line)
-	pairs, names := r.program.rules.pairsOf(r.line), r.program.wanted.names
+	pairs, names := logfmt.NewScanner(r.line), r.program.wanted.names
 	for missing := r.missingFields(r.line, false); (missing > 0 || s.strict) && s.next(&pairs); {
 		if !names.MayStartWith(pairs.Key[0]) {
 			continue
@@ -104,7 +97,7 @@ func (s *logfmtStage) run(r *Runner) bool {
 }
 
 func (s *logfmtStage) listFields(r *Runner, line []byte) {
-	for pairs := r.program.rules.pairsOf(line); s.next(&pairs); {
+	for pairs := logfmt.NewScanner(line); s.next(&pairs); {
 		name := r.labelOf(pairs.Key)
 		if len(name) > 0 && !r.listField(name, pairs.Value(&r.scratch)) {
 			return
@@ -121,7 +114,7 @@ type logfmtKeysStage struct {
 }
 
 func (s *logfmtKeysStage) run(r *Runner) bool {
-	pairs := r.program.rules.pairsOf(r.line)
+	pairs := logfmt.NewScanner(r.line)
 	for missing := s.count; (missing > 0 || s.strict) && s.next(&pairs); {
 		if !s.keys.MayStartWith(pairs.Key[0]) {
 			continue

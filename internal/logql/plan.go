@@ -10,27 +10,26 @@ import (
 // planner turns a syntax tree into programs and operators, and refuses the trees that mean nothing.
 type planner struct {
 	text        string
-	rules       Rules
 	tenant      string
 	programs    []*Program
 	operators   int
 	patternSize int
 }
 
-func plan(text string, tree *syntax.Expression, rules Rules, tenant string) (*Query, error) {
-	pl := &planner{text: text, rules: rules, tenant: tenant}
+func plan(text string, tree *syntax.Expression, tenant string) (*Query, error) {
+	pl := &planner{text: text, tenant: tenant}
 	if selector, suffixes := logQuery(tree); selector != nil {
 		p, err := pl.logProgram(selector, suffixes)
 		if err != nil {
 			return nil, err
 		}
-		return &Query{programs: []*Program{p}, rules: rules}, nil
+		return &Query{programs: []*Program{p}}, nil
 	}
 	root, err := pl.expression(tree)
 	if err != nil {
 		return nil, err
 	}
-	return &Query{programs: pl.programs, root: root, rules: rules}, nil
+	return &Query{programs: pl.programs, root: root}, nil
 }
 
 // logQuery returns the parts of an expression that is a selector and its suffixes, or else nil.

@@ -19,7 +19,7 @@ type builder struct {
 }
 
 func (pl *planner) newBuilder() *builder {
-	b := &builder{planner: pl, p: &Program{rules: pl.rules, details: noSlot, slots: map[string]int{}}}
+	b := &builder{planner: pl, p: &Program{details: noSlot, slots: map[string]int{}}}
 	for _, name := range fixedNames {
 		b.slot(name)
 	}
@@ -97,7 +97,7 @@ func (b *builder) finish(g grouping) {
 	}
 	b.linkRenamed()
 	// Series lose the unwrapped label, unless the grouping asks for that label by name.
-	losesUnwrapped := b.unwrapped && (g.without || p.rules == Rules1)
+	losesUnwrapped := b.unwrapped && g.without
 	for slot, name := range p.names {
 		if g.keeps(name) && !(losesUnwrapped && slot == p.unwrap) {
 			p.kept = append(p.kept, slot)
@@ -109,7 +109,7 @@ func (b *builder) finish(g grouping) {
 	if b.parsesAll {
 		p.wanted = newWantedFields(p)
 	}
-	if slot, named := p.slots[detailsLabel]; named && p.rules >= Rules2 {
+	if slot, named := p.slots[detailsLabel]; named {
 		p.details = slot
 	}
 	p.showsEmpty = p.showsEmpty && !p.IsMetric()
@@ -146,8 +146,6 @@ func (b *builder) pipeline(selector *syntax.Selector, suffixes []*syntax.Suffix)
 			err = syntax.Errorf(s.Pos, "the log query has two ranges: remove one")
 		case b.unwrapped && (s.Stage == nil || s.Stage.Filter == nil):
 			err = syntax.Errorf(s.Pos, "only label filters may follow unwrap: move this stage before it")
-		case b.rules == Rules1 && b.newStage(s) != "":
-			err = notUpgraded(s.Pos, b.newStage(s))
 		case s.LineFilter != nil:
 			err = b.lineFilter(s.LineFilter)
 		default:

@@ -27,8 +27,6 @@ func (b *builder) timeRange(s *syntax.Suffix) error {
 	digits := s.Offset.Digits
 	offset, err := model.ParseDuration(digits.Value)
 	switch {
-	case b.rules < Rules2:
-		return syntax.Errorf(digits.Pos, "offset is not supported until all nodes are upgraded: move the query's start and end instead")
 	case err != nil:
 		return syntax.Errorf(digits.Pos, "the offset %s is invalid: write a duration "+units, syntax.Show(digits.Value))
 	case offset > math.MaxInt64-window:
@@ -53,11 +51,6 @@ func (b *builder) rangeFunction(c *syntax.Call, f *rangeFunction) (err error) {
 		return syntax.Errorf(c.Name.Pos, "%s needs a label to unwrap, as in %[1]s(%s)", name, example)
 	case !needsUnwrap && b.unwrapped:
 		return syntax.Errorf(c.Name.Pos, "%s with unwrap is not supported: use sum_over_time, or remove unwrap", name)
-	case b.rules < f.since:
-		if f.perSecond {
-			name += " with unwrap"
-		}
-		return syntax.Errorf(c.Name.Pos, "%s is not supported until all nodes are upgraded", name)
 	case f.quantile:
 		b.p.phi, err = phiOf(c, example)
 	}

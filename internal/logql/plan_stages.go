@@ -50,36 +50,6 @@ func (b *builder) stage(s *syntax.Stage) (err error) {
 	return err
 }
 
-// newStage names a step of the pipeline that Rules1 lacks, or returns "".
-func (b *builder) newStage(suffix *syntax.Suffix) string {
-	s := suffix.Stage
-	switch {
-	case s == nil && b.p.formatted:
-		return "a line filter after line_format"
-	case s == nil:
-		return ""
-	case s.Logfmt != nil:
-		return "the stage logfmt"
-	case s.Pattern != nil:
-		return "the stage pattern"
-	case s.Regexp != nil:
-		return "the stage regexp"
-	case s.LabelFormat != nil:
-		return "the stage label_format"
-	case s.Decolorize:
-		return "the stage decolorize"
-	case s.Converted != nil:
-		return "a function in unwrap"
-	case b.p.formatted && s.Drop == nil && s.Keep == nil:
-		return "a stage other than drop or keep after line_format"
-	}
-	return ""
-}
-
-func notUpgraded(at syntax.Position, construct string) error {
-	return syntax.Errorf(at, "%s is not supported until all nodes are upgraded", construct)
-}
-
 // parseAll notes a parser that extracts fields of any name.
 func (b *builder) parseAll() {
 	b.parsesAll, b.p.needsData, b.p.allFields = true, true, true
@@ -177,9 +147,6 @@ func (b *builder) quantity(n *syntax.Number) (float64, quantity.Unit, error) {
 	if value, ok := quantity.Number([]byte(text)); ok {
 		return value, quantity.Plain, nil
 	}
-	if b.rules == Rules1 {
-		return 0, 0, notUpgraded(n.Digits.Pos, "the unit in "+syntax.Show(text))
-	}
 	for _, unit := range []quantity.Unit{quantity.Seconds, quantity.Bytes} {
 		if value, ok := unit.Parse([]byte(text)); ok {
 			return value, unit, nil
@@ -192,9 +159,6 @@ func (b *builder) quantity(n *syntax.Number) (float64, quantity.Unit, error) {
 }
 
 // filter plans alternatives, each of which is a conjunction: "and" binds more tightly than "or".
-//
-// LogQL's documentation long said that "a or b and c" is read from left to right, although Loki does
-// not read it so. Rules1 therefore accepts only the chains for which both readings agree.
 func (b *builder) filter(f *syntax.Filter) (stage, error) {
 	first, err := b.condition(f.First)
 	if err != nil {
@@ -209,10 +173,6 @@ func (b *builder) filter(f *syntax.Filter) (stage, error) {
 			return nil, err
 		case joined.Word == "or":
 			alternatives, all = append(alternatives, all.simplest()), allOf{next}
-		case b.rules == Rules1 && joined.Word == "":
-			return nil, notUpgraded(joined.Pos, "a space in place of a comma")
-		case b.rules == Rules1 && len(alternatives) > 0:
-			return nil, notUpgraded(joined.Pos, "and after or, without parentheses,")
 		default:
 			all = append(all, next)
 		}

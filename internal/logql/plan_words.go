@@ -11,13 +11,12 @@ import (
 //
 // Replicas have different packs, and so skip different rows. They agree only if no row without the
 // words is a candidate. So each filter that gives words also chooses the candidates, and must depend
-// on the data cell alone. Line filters on the stored line always do both. A label filter does both
-// only under Rules2, since Rules1 fixes the candidates:
+// on the data cell alone. Line filters on the stored line always do both, and so may a label filter:
 //
 //	| json | user="bob" | took > 5 | line_format "{{.msg}}" | logfmt | op="put"
 //
 // Here the words are "bob", and a candidate passes | json | user="bob". Replicas must agree on which
-// label filters choose candidates, so a change to that needs new Rules.
+// label filters choose candidates, so a change to that needs a new version of the language.
 //
 // On labels, a value may also come from the stream's name, which a pack's text lacks. So there a label
 // filter gives words only after AssumeAbsent. The value then comes from the metadata or from a parser.
@@ -96,7 +95,7 @@ func (p *Program) planFields(absent []string) fieldPlan {
 		name := p.names[slot]
 		return !p.onLabels || (slices.Contains(absent, name) && !strings.HasSuffix(name, extractedSuffix))
 	}
-	if p.rules >= Rules2 && p.details == noSlot { // every failed filter fills __error_details__
+	if p.details == noSlot { // every failed filter fills __error_details__
 		f.add(p.stages)
 	}
 	return f

@@ -27,8 +27,7 @@ var fixedNames = [fixedSlots]string{"stream", "type", "detected_level", ErrorLab
 
 // Program is the part of a query that runs on each event of one scan. It is safe for concurrent use.
 type Program struct {
-	text  string
-	rules Rules
+	text string
 
 	// The selector; see selector.go.
 	tenant         string
@@ -38,7 +37,6 @@ type Program struct {
 	streamMatchers []matcher
 	typeMatchers   []matcher
 	levelMatchers  []matcher
-	matchesNothing bool // under Rules1, a matcher needs a label that no event has
 
 	// The line filters before the first stage that changes the line run first, and choose the candidates.
 	// Later line filters are stages.
@@ -139,10 +137,6 @@ func (p *Program) Size() int {
 	}
 	return size
 }
-
-// NeedsUnknownLabel reports whether the selector requires a label that no event has. Programs reach it
-// through the package coordinator, so it stays.
-func (p *Program) NeedsUnknownLabel() bool { return p.matchesNothing }
 
 // HasLineFormat reports whether the pipeline rewrites the line, by line_format or decolorize.
 func (p *Program) HasLineFormat() bool { return p.formatted }

@@ -89,7 +89,7 @@ func (p *Projection) needsForm(stream, typ []byte) bool {
 }
 
 func (p *Projection) namesLevel(typ []byte) bool {
-	p.scratch = p.program.rules.appendNamedLevel(p.scratch[:0], typ)
+	p.scratch = appendNamedLevel(p.scratch[:0], typ)
 	return len(p.scratch) > 0
 }
 

@@ -27,10 +27,10 @@ type pushedLabels struct {
 // setStream reads a name that the program's selector matches. The labels alias that name.
 func (l *pushedLabels) setStream(p *Program, name []byte) {
 	l.stream, _ = labelset.AppendLabels(l.stream[:0], name)
-	l.overflow = p.rules.OverflowOf(l.stream...)
+	l.overflow = labelset.OverflowOf(l.stream...)
 	l.byLine = l.overflow != nil && p.needsLine(l.stream)
 	l.statedLevel = labelset.Value(l.stream, fixedNames[levelSlot])
-	p.rules.renameLabels(l.stream, func(l rawLabel) bool { return isReserved(l.Name) })
+	renameLabels(l.stream, func(l rawLabel) bool { return isReserved(l.Name) })
 	l.bySlot = append(l.bySlot[:0], make([][]byte, fixedSlots)...)
 	l.complete = true
 	for _, name := range p.names[fixedSlots:] {
@@ -56,9 +56,7 @@ func (r *Runner) setPushedLabels(data []byte, all bool) {
 	}
 	r.walker.Flatten(object, nil, r.addMetadata)
 	slices.SortStableFunc(l.metadata, compareNames)
-	if r.program.rules >= Rules3 {
-		r.renameMetadata()
-	}
+	r.renameMetadata()
 }
 
 // addMetadata returns false at the limit on an event's labels.
@@ -72,9 +70,6 @@ func (r *Runner) addMetadata(name, value []byte) bool {
 	}
 	from := len(r.scratch)
 	r.scratch = append(r.scratch, name...)
-	if r.program.rules < Rules3 && find(r.pushed.stream, name) != nil {
-		r.scratch = append(r.scratch, extractedSuffix...)
-	}
 	label := rawLabel{Name: r.scratch[from:], Value: value}
 	r.pushed.metadata = append(r.pushed.metadata, label)
 	r.fillSlot(label)
@@ -109,7 +104,7 @@ func (r *Runner) isRedundant(l rawLabel) bool {
 	case labelset.OverflowLabel:
 		return r.pushed.overflow != nil
 	case "detected_level" + extractedSuffix:
-		return r.program.rules >= Rules3 && bytes.Equal(l.Value, r.pushed.statedLevel) && bytes.Equal(l.Value, r.values[levelSlot])
+		return bytes.Equal(l.Value, r.pushed.statedLevel) && bytes.Equal(l.Value, r.values[levelSlot])
 	}
 	return false
 }

@@ -5,7 +5,7 @@
 // adds events to Cells, which travel to the coordinator, are merged there, and go to Evaluate.
 //
 // Anything outside the subset is an error, and is never ignored. Times are Unix nanoseconds.
-// Replicas parse the text, so new syntax or a new meaning needs new Rules and a feature level.
+// Replicas parse the text, so new syntax or a new meaning needs a new versionPrefix and a feature level.
 package logql
 
 import (
@@ -48,38 +48,27 @@ func limitErrorf(format string, args ...any) error {
 type Query struct {
 	programs []*Program
 	root     node // nil for a log query
-	rules    Rules
 }
 
-// Parse reads a query under the newest rules, which a cluster may not have reached yet.
-func Parse(text string) (*Query, error) { return NewestRules.Parse(text) }
-
 // Parse reads a query. The error is an *Error.
-func (r Rules) Parse(text string) (*Query, error) { return r.ParseFor("", text) }
+func Parse(text string) (*Query, error) { return ParseFor("", text) }
 
-// ParseFor is Parse for a request that names a tenant. Rules1 knows no tenants.
-func (r Rules) ParseFor(tenant, text string) (*Query, error) {
+// ParseFor is Parse for a request that names a tenant.
+func ParseFor(tenant, text string) (*Query, error) {
 	tree, err := syntax.Parse(text)
 	if err != nil {
 		return nil, err
 	}
-	q, err := plan(text, tree, r, tenant)
-	if err != nil {
-		return nil, err
-	}
-	if err := r.checkKeywords(text); err != nil {
-		return nil, err
-	}
-	return q, nil
+	return plan(text, tree, tenant)
 }
 
 // Compile reads the result of Program.Encode.
 func Compile(encoded string) (*Program, error) {
-	rules, tenant, text, err := decode(encoded)
+	tenant, text, err := decode(encoded)
 	if err != nil {
 		return nil, err
 	}
-	q, err := rules.ParseFor(tenant, text)
+	q, err := ParseFor(tenant, text)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +91,7 @@ func ParseSelector(text string) (*Program, error) {
 	case len(first.Suffixes) > 0:
 		return nil, syntax.Errorf(first.Suffixes[0].Pos, message)
 	}
-	q, err := plan(text, tree, NewestRules, "")
+	q, err := plan(text, tree, "")
 	if err != nil {
 		return nil, err
 	}

@@ -126,10 +126,10 @@ func (r *Runner) fieldsMatch(data []byte) bool {
 // the type, and the event then matches by its data.
 func (r *Runner) recordLevelMatches(data []byte) bool {
 	p := r.program
-	if p.rules < Rules2 || p.onLabels || len(p.levelMatchers) == 0 {
+	if p.onLabels || len(p.levelMatchers) == 0 {
 		return false
 	}
-	r.scratch = p.rules.appendRecordLevel(r.scratch[:0], data)
+	r.scratch = appendRecordLevel(r.scratch[:0], data)
 	return len(r.scratch) > 0 && matchAll(p.levelMatchers, r.scratch)
 }
 

@@ -23,7 +23,7 @@ type testEvent struct {
 //	fields                     prints the JSON fields of each event
 //	detect                     prints all fields of each event that one selector matches
 //
-// query and plan take tenant=, old for Rules1, and rules2.
+// query and plan take tenant=.
 func TestScripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/scripts", func(t *testing.T, path string) {
 		var events []testEvent
@@ -71,14 +71,7 @@ func readEvents(t *testing.T, input string) (events []testEvent) {
 func runCommand(t *testing.T, d *datadriven.TestData, text string, events []testEvent) (lines []string) {
 	tenant := ""
 	d.MaybeScanArgs(t, "tenant", &tenant)
-	rules := NewestRules
-	if d.HasArg("old") {
-		rules = Rules1
-	}
-	if d.HasArg("rules2") {
-		rules = Rules2
-	}
-	q, err := rules.ParseFor(tenant, text)
+	q, err := ParseFor(tenant, text)
 	switch {
 	case err != nil:
 		return []string{err.Error()}
@@ -142,7 +135,7 @@ func evaluateSplit(t rapid.TB, q *Query, g Grid, events []testEvent, replicas in
 			cells.Reset()
 			for i := replica; i < len(events); i += replicas {
 				e := events[i]
-				if !remote.NeedsData() && (!remote.usesLevel || remote.rules.DetectedLevel(e.typ, nil) != "") {
+				if !remote.NeedsData() && (!remote.usesLevel || DetectedLevel(e.typ, nil) != "") {
 					e.data = nil
 				}
 				if r.Candidate(e.typ, e.data) {

@@ -12,8 +12,7 @@ import (
 //	{stream=~"shop/.*", type="ERROR"}    on names: any stream, with its events as they are stored
 //	{app="cart", stream="stdout"}        on labels: the tenant's label sets, as Loki shows them
 //
-// A selector is on labels if it requires a label that an ordinary event lacks. Under Rules1 such a
-// selector matches nothing, so no query with a result has changed its kind.
+// A selector is on labels if it requires a label that an ordinary event lacks.
 
 // labelMatcher tests a label in the name of a stream.
 type labelMatcher struct {
@@ -39,11 +38,7 @@ func (b *builder) selector(s *syntax.Selector) error {
 	needsLabel := slices.ContainsFunc(matchers, func(m labelMatcher) bool {
 		return !slices.Contains(fixedNames[:errorSlot], m.name) && !m.matches(nil)
 	})
-	if b.rules == Rules1 {
-		b.p.matchesNothing = needsLabel
-	} else {
-		b.p.setTenant(b.tenant, needsLabel)
-	}
+	b.p.setTenant(b.tenant, needsLabel)
 	for _, m := range matchers {
 		b.p.addMatcher(m)
 	}
@@ -85,9 +80,6 @@ func (p *Program) OnLabels() bool { return p.onLabels }
 // Streams returns the sorted names that the selector matches, which may be none.
 // If exact is nil, any name with the prefix may match.
 func (p *Program) Streams() (exact []string, prefix string) {
-	if p.matchesNothing {
-		return []string{}, ""
-	}
 	if p.onLabels {
 		return nil, p.labelsPrefix()
 	}
@@ -112,7 +104,7 @@ func (p *Program) labelsPrefix() string {
 			continue
 		}
 		if values := m.pattern.Exact(); len(values) == 1 && values[0] != "" {
-			if len(values[0]) > labelset.MaxFixedGroup && p.rules >= Rules3 {
+			if len(values[0]) > labelset.MaxFixedGroup {
 				break // such a namespace may be in an overflow, without a group
 			}
 			return labelset.GroupPrefix(p.tenant, values[0])
@@ -125,7 +117,7 @@ func (p *Program) labelsPrefix() string {
 func (p *Program) MatchesStream(name []byte) bool {
 	if !p.onLabels {
 		isForeign := p.tenantPrefix != "" && labelset.IsForeign(p.tenantPrefix, name)
-		return !isForeign && !p.matchesNothing && matchAll(p.streamMatchers, name)
+		return !isForeign && matchAll(p.streamMatchers, name)
 	}
 	if !hasPrefix(name, p.tenantPrefix) {
 		return false
@@ -137,7 +129,7 @@ func (p *Program) MatchesStream(name []byte) bool {
 	}
 	for i := range p.labelMatchers {
 		m := &p.labelMatchers[i]
-		if !m.matches(p.rules.streamLabel(labels, m.name)) && !m.needsLine(labels, p.rules.OverflowOf(labels...)) {
+		if !m.matches(streamLabel(labels, m.name)) && !m.needsLine(labels, labelset.OverflowOf(labels...)) {
 			return false
 		}
 	}

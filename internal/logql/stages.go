@@ -63,7 +63,7 @@ func (b *builder) numberFilter(slot int, operator string, n *syntax.Number) (sta
 		equal:   strings.Contains(operator, "="),
 		greater: strings.Contains(operator, ">"),
 	}
-	if b.rules >= Rules2 && unit == quantity.Plain {
+	if unit == quantity.Plain {
 		f.digits = largeInteger(n.Digits.Value, value)
 	}
 	return f, nil

@@ -8,7 +8,7 @@ import (
 // This file decides what a metric does with a text line: an event that a json stage could not parse.
 //
 // Programs often print a few such lines among their JSON, and one of them must not fail every chart.
-// So under Rules2 a text line fails a metric only if the result depends on the fields that the line lacks:
+// So a text line fails a metric only if the result depends on the fields that the line lacks:
 //
 //	sum(count_over_time({…} | json [1h]))                counts the line
 //	sum(sum_over_time({…} | json | unwrap took [1h]))    skips it, as any event without that label
@@ -29,9 +29,6 @@ var textLinesKey = appendKey(nil, "!text", []byte("1"))
 // textPolicy needs the finished program.
 func (b *builder) textPolicy(g grouping) textPolicy {
 	p := b.p
-	if p.rules == Rules1 {
-		return textPolicy{}
-	}
 	filtered := filteredSlots(p.stages)
 	asked := slices.Contains(filtered, errorSlot) || !g.without && g.keeps(fixedNames[errorSlot])
 	isField := func(slot int) bool { return slot >= fixedSlots }

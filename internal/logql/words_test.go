@@ -152,10 +152,10 @@ func TestMatchesAreCandidatesAndHaveTheWords(t *testing.T) {
 		h := hostile{Rand: rand.New(rand.NewPCG(seed, 58))}
 		first := h.IntN(len(hostileTexts))
 		h.texts = []string{hostileTexts[first], hostileTexts[(first+1+h.IntN(2))%len(hostileTexts)], h.of(hostileTexts...)}
-		query, rules := h.query(), []Rules{Rules1, Rules2, Rules3, Rules3}[h.IntN(4)]
-		q, err := rules.Parse(query)
+		query := h.query()
+		q, err := Parse(query)
 		if err != nil {
-			continue // Rules1 lacks many stages
+			continue
 		}
 		p := q.Programs()[0]
 		labeled := h.IntN(3) == 0 // the stream has the label a
@@ -184,7 +184,7 @@ func TestMatchesAreCandidatesAndHaveTheWords(t *testing.T) {
 				byFields++
 			}
 			if fault != "" {
-				t.Fatalf("seed %d: Rules%d: %s, with the words %s, on %s %q %s: %s", seed, rules+1, query, showWords(set), stream, typ, data, fault)
+				t.Fatalf("seed %d: %s, with the words %s, on %s %q %s: %s", seed, query, showWords(set), stream, typ, data, fault)
 			}
 		}
 	}
@@ -200,18 +200,6 @@ func pushedStream(t *testing.T, a string) []byte {
 		t.Fatal(err)
 	}
 	return []byte(name)
-}
-
-// Replicas of release 0.4 choose by the type alone, and all replicas must choose alike.
-func TestFieldsChooseNoCandidatesUnderRules1(t *testing.T) {
-	q, err := Rules1.Parse(`{type="paid"} | json | user="bob"`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := q.Programs()[0]
-	if p.WordSet() != nil || !p.NewRunner().Candidate([]byte("paid"), []byte(`{"user":"eve"}`)) {
-		t.Errorf("the field chooses the candidates, with the words %s", showWords(p.WordSet()))
-	}
 }
 
 func TestWordsHaveNoneInAnyCase(t *testing.T) {

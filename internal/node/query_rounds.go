@@ -5,7 +5,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/peer/transport"
 )
 
-// queryMethod carries the calls of a query's rounds. It needs schema.FeatureQueries.
+// queryMethod carries the calls of a query's rounds.
 var queryMethod = transport.Method[round.Call, round.Reply]{
 	Kind: 8, Name: "scan", Queues: true,
 	AppendRequest: round.AppendCall, DecodeRequest: round.DecodeCall,

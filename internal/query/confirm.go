@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/peer/round"
 )
 
@@ -36,7 +35,7 @@ func newMarksCache() *marksCache { return &marksCache{turn: make(chan struct{}, 
 func (s *scan) marksFor(ctx context.Context, t *task) *round.Marks {
 	streams, c := s.request.Streams, s.marks
 	few := len(streams.Prefixes) == 0 && len(streams.Names) <= fewStreams
-	if s.request.Program.Rules() < logql.Rules2 || few && t.From == nil {
+	if few && t.From == nil {
 		return nil
 	}
 	old, found := oldPart(t.Span, c.began)

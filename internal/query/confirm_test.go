@@ -125,8 +125,6 @@ func TestMarksAreAskedForOnlyWhereTheyHelp(t *testing.T) {
 		recent := c.logs(everything, 10)
 		recent.From = time.Now().Add(-time.Second).UnixNano()
 		c.allPages(recent)
-		c.setLevel(schema.FeatureQueries)
-		c.allPages(c.find(everything))
 		if seen.reports > 0 {
 			t.Errorf("%d reports", seen.reports)
 		}

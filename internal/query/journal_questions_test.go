@@ -8,8 +8,6 @@ import (
 	"math/rand/v2"
 	"regexp"
 	"strings"
-
-	"github.com/dunlindb/dunlin/internal/logql"
 )
 
 // This file has the journal's lines and questions. Like plain_test.go, it shares no code with package logql.
@@ -59,12 +57,12 @@ type parsedEvent struct {
 
 var logfmtPair = regexp.MustCompile(`(?:^| )(\w+)=("(?:[^"\\]|\\.)*"|\S*)`)
 
-func newParsedEvent(rules logql.Rules, ev Event) parsedEvent {
+func newParsedEvent(ev Event) parsedEvent {
 	e := parsedEvent{stored: ev, logfmt: map[string]string{}}
 	if bytes.HasPrefix(ev.Data, []byte("{")) || bytes.HasPrefix(ev.Data, []byte(`"`)) {
-		e.plainEvent = newPlainEvent(rules, ev)
+		e.plainEvent = newPlainEvent(ev)
 	} else {
-		e.plainEvent = newPlainEvent(rules, Event{Stream: ev.Stream, Type: ev.Type, Data: []byte(`"` + strings.ReplaceAll(string(ev.Data), `"`, `\"`) + `"`)})
+		e.plainEvent = newPlainEvent(Event{Stream: ev.Stream, Type: ev.Type, Data: []byte(`"` + strings.ReplaceAll(string(ev.Data), `"`, `\"`) + `"`)})
 	}
 	if strings.HasPrefix(e.line, "{") {
 		e.json = map[string]string{}
@@ -143,7 +141,7 @@ func fieldIs(name, value string) question {
 }
 
 // journalPipelines returns the questions that follow a selector. request is the id of some event.
-func journalPipelines(rules logql.Rules, request string) []question {
+func journalPipelines(request string) []question {
 	all := []question{
 		{"", anyEvent}, {"", anyEvent}, {"", anyEvent},
 		contains("deadlock"), contains("adloc"), contains("segfault"), contains("served"), contains("503"), contains(request), contains(request[3:9]),
@@ -156,9 +154,6 @@ func journalPipelines(rules logql.Rules, request string) []question {
 		{` | json | user="ada" or status="404"`, func(e *parsedEvent) bool { return e.json["user"] == "ada" || e.json["status"] == "404" }},
 		{` | json | type_extracted="inner"`, func(e *parsedEvent) bool { return e.json["type"] == "inner" }},
 		{` | json | __error__="" | type="login"`, func(e *parsedEvent) bool { return e.json != nil && e.typ == "login" }},
-	}
-	if rules == logql.Rules1 {
-		return all
 	}
 	return append(all,
 		question{` | logfmt | user="ada"`, func(e *parsedEvent) bool { return e.logfmt["user"] == "ada" }},

@@ -123,7 +123,7 @@ func (m *model) someTime() int64 {
 }
 
 func (m *model) check(query modelQuery) {
-	text, rules := query.text, RulesAt(m.View())
+	text := query.text
 	q := m.find(text)
 	q.Limit = pick(m.Rand, 25, 100, 5000)
 	q.Backward, q.Level = m.IntN(2) == 0, pick(m.Rand, quorum.Quorum, quorum.LocalQuorum, quorum.All)
@@ -132,7 +132,7 @@ func (m *model) check(query modelQuery) {
 	if m.IntN(2) == 0 {
 		q.From, q.To = min(a, b), max(a, b)
 	}
-	metric := must(rules.Parse("sum by (stream, type, detected_level) (bytes_over_time(" + text + "[9d]))"))
+	metric := must(logql.Parse("sum by (stream, type, detected_level) (bytes_over_time(" + text + "[9d]))"))
 	grid := logql.Grid{Start: min(a, b), End: max(a, b), Step: int64(48 * time.Hour)}
 	cells := logql.NewCells(metric.Programs()[0], grid)
 	adder := metric.Programs()[0].NewRunner()
@@ -140,9 +140,9 @@ func (m *model) check(query modelQuery) {
 	for _, ev := range m.visible(q.Readable) {
 		at := ev.ID.Time().UnixNano()
 		adder.Add(cells, ev.Stream, ev.Type, ev.Data, at)
-		plain := newPlainEvent(rules, ev)
+		plain := newPlainEvent(ev)
 		if entry, matches := adder.Entry(ev.Stream, ev.Type, ev.Data); matches != query.holds(plain) || matches && entry.Labels.Get("detected_level") != plain.level {
-			m.t.Fatalf("%s under Rules%d: %+v has the match %v and the labels %v", text, rules+1, plain, matches, entry.Labels)
+			m.t.Fatalf("%s: %+v has the match %v and the labels %v", text, plain, matches, entry.Labels)
 		}
 		if q.From <= at && at < q.To && query.holds(plain) {
 			want = append(want, ev)
@@ -188,7 +188,7 @@ func runModel(t *testing.T, seed uint64) {
 	for i := range 30 {
 		m.ids = append(m.ids, event.KeyID(m.origin.Add(-time.Duration(i/2)*25*time.Hour), []byte{byte(i)}))
 	}
-	for phase := range 5 {
+	for range 5 {
 		for range 250 {
 			m.mutate(1 + int(seed%2)*20)
 			if m.IntN(100) == 0 {
@@ -198,7 +198,6 @@ func runModel(t *testing.T, seed uint64) {
 		}
 		m.flush()
 		time.Sleep(pick(m.Rand, 0, 5*time.Second, 2*time.Minute))
-		m.setLevel([]schema.FeatureLevel{schema.FeatureQueryRules2, schema.FeatureQueries}[phase%2])
 		for _, query := range modelQueries {
 			m.check(query)
 		}

@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/dunlindb/dunlin/internal/logql"
 )
 
 // This file is the model's evaluator. It shares no code with package logql.
@@ -34,7 +32,7 @@ func unquoted(literal string) (text string) {
 	return text
 }
 
-func newPlainEvent(rules logql.Rules, ev Event) plainEvent {
+func newPlainEvent(ev Event) plainEvent {
 	data := string(ev.Data)
 	var fields struct {
 		N      int `json:"n"`
@@ -48,10 +46,8 @@ func newPlainEvent(rules logql.Rules, ev Event) plainEvent {
 		panic(err)
 	}
 	e.n, e.forms = fields.N, []string{e.line}
-	if rules >= logql.Rules2 {
-		e.forms = append(e.forms, other)
-		e.level = cmp.Or(e.level, plainLevels2[e.typ], plainNumbers[fields.Number])
-	}
+	e.forms = append(e.forms, other)
+	e.level = cmp.Or(e.level, plainLevels2[e.typ], plainNumbers[fields.Number])
 	return e
 }
 

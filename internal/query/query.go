@@ -6,29 +6,14 @@ import (
 	"sync/atomic"
 
 	"github.com/dunlindb/dunlin/coordinator"
-	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/round"
 	"github.com/dunlindb/dunlin/internal/process/panics"
 )
 
-// ErrNotUpgraded is the error of a query below schema.FeatureQueries, or with rules beyond RulesAt.
-var ErrNotUpgraded = errors.New("the cluster does not offer queries until all nodes are upgraded")
-
 // ErrTooMany is the error of a query that has exceeded Options.MaxExamined.
 var ErrTooMany = errors.New("the query has examined too many events")
-
-// RulesAt returns the version of the query language that all members support. A view may be nil.
-func RulesAt(view *schema.View) logql.Rules {
-	switch {
-	case view == nil, view.Features < schema.FeatureQueryRules2:
-		return logql.Rules1
-	case view.Features < schema.FeatureQueryRules3:
-		return logql.Rules2
-	}
-	return logql.Rules3
-}
 
 // Coordinator is the part of *coordinator.Coordinator that queries use.
 type Coordinator interface {
@@ -39,7 +24,7 @@ type Coordinator interface {
 
 // Engine runs queries. It is safe for concurrent use.
 //
-// Its errors are ErrNotUpgraded, those of logql.Query.Evaluate and coordinator.Read, the error of
+// Its errors are those of logql.Query.Evaluate and coordinator.Read, the error of
 // Options.Hold, and the error of a context that has ended.
 type Engine struct {
 	Coordinator Coordinator

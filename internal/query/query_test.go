@@ -15,7 +15,6 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/quorum"
@@ -292,21 +291,5 @@ func TestQueryEndsWithItsContext(t *testing.T) {
 			t.Errorf("%d events and error %v after %s", n, err, time.Since(start))
 		}
 		time.Sleep(time.Second)
-	})
-}
-
-func TestQueriesWaitForTheFeatureLevel(t *testing.T) {
-	inCluster(t, 3, 10, func(t *testing.T, c *cluster) {
-		for rules, needed := range map[logql.Rules]schema.FeatureLevel{logql.Rules1: schema.FeatureQueries, logql.Rules2: schema.FeatureQueryRules2, logql.Rules3: schema.FeatureQueryRules3} {
-			q := c.logs(everything, 1)
-			q.Program = must(rules.Parse(everything)).Programs()[0]
-			for level, want := range map[schema.FeatureLevel]error{needed - 1: ErrNotUpgraded, needed: nil} {
-				c.catalog.Features = level
-				c.view.Store(c.catalog.View())
-				if _, err := c.Logs(t.Context(), q); !errors.Is(err, want) {
-					t.Errorf("Rules%d at level %d: the error is %v, want %v", rules+1, level, err, want)
-				}
-			}
-		}
 	})
 }

@@ -78,9 +78,6 @@ func (e *Engine) plan(ctx context.Context, program *logql.Program, o Options, in
 	if view == nil {
 		return nil, coordinator.ErrNoCatalog
 	}
-	if view.Features < schema.FeatureQueries || program.Rules() > RulesAt(view) {
-		return nil, ErrNotUpgraded
-	}
 	o.Progress = cmp.Or(o.Progress, new(Progress))
 	s := &scan{Engine: e, Options: o, turn: make(chan struct{}, 1), sink: into, memory: reservation{hold: o.Hold}}
 	s.request = round.Request{Program: program, Streams: s.listed(ctx, view, program, round.Select(program, o.Readable))}

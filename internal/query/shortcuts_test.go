@@ -143,16 +143,15 @@ func (j *journal) check(node int) {
 		}
 		return nil
 	}
-	rules := RulesAt(j.View())
 	var events []parsedEvent
 	request := strings.Repeat("0", 12)
 	for i, ev := range j.shown(node) {
-		events = append(events, newParsedEvent(rules, ev))
+		events = append(events, newParsedEvent(ev))
 		if id := events[i].json["req"]; id != "" && j.IntN(i+1) < 3 {
 			request = id
 		}
 	}
-	for _, pipeline := range journalPipelines(rules, request) {
+	for _, pipeline := range journalPipelines(request) {
 		if testing.Short() && j.IntN(4) > 0 {
 			continue
 		}
@@ -270,7 +269,7 @@ func (j *journal) checkCount(o Options, asked question, by grouping, c chart, ev
 		}
 	}
 	o.Progress = new(Progress)
-	all, err := j.Metric(j.t.Context(), must(RulesAt(j.View()).Parse(text)), grid, o)
+	all, err := j.Metric(j.t.Context(), must(logql.Parse(text)), grid, o)
 	if mustFail && strings.Contains(fmt.Sprint(err), "JSONParserErr") {
 		return
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // This file bounds queries by time. A pushed line has every nanosecond, and other events have steps
-// of 100 ns. Replicas of any release take any two ids as a span, so a log query needs no new rules.
+// of 100 ns.
 
 // TimeOf returns the time by which a log query selects an event, and with which it shows the event.
 func TimeOf(stream []byte, id event.ID) time.Time { return round.TimeOf(stream, id) }

@@ -8,14 +8,12 @@ import (
 
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/logql"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // Packs and synopses know only the times in ids, and must still cut between two nanoseconds.
 func TestSealedLinesAreBoundedByTheirNanoseconds(t *testing.T) {
 	inCluster(t, 3, 20_000, func(t *testing.T, c *cluster) {
 		const lines, selector = 900, `{app=~".+"}`
-		c.setLevel(schema.FeatureQueryRules3)
 		first := idAt(0).Time().Truncate(time.Second).UnixNano()
 		for i := range int64(lines) {
 			id := event.LineID(time.Unix(0, first+i), uint32(i%100)<<25, 0)

@@ -190,7 +190,7 @@ func (a *API) selectErasure(w *answer, q erasureQuery) (survey.Selection, *logql
 	if err != nil {
 		return survey.Selection{}, nil, err
 	}
-	program, err := parseSecretQuery(engine.RulesAt(view), w.tenant.Name(), q.Query)
+	program, err := parseSecretQuery(w.tenant.Name(), q.Query)
 	if err != nil {
 		return survey.Selection{}, nil, err
 	}
@@ -213,8 +213,8 @@ func streamsOfErasure(program *logql.Program) *engine.Streams {
 	return &engine.Streams{Names: names}
 }
 
-func parseSecretQuery(rules logql.Rules, tenant, text string) (*logql.Program, error) {
-	query, err := rules.ParseFor(tenant, text)
+func parseSecretQuery(tenant, text string) (*logql.Program, error) {
+	query, err := logql.ParseFor(tenant, text)
 	if err != nil {
 		invalid := problem.BadInput("query", "is invalid. The reason could quote a secret: to see it, run an ordinary query with another text")
 		if syntax, ok := errors.AsType[*logql.Error](err); ok {

@@ -43,7 +43,7 @@ func (s erasureSampler) warnings(ctx context.Context, found bool) []apitypes.Era
 			return err == nil && len(events) == 0
 		}
 		result.HasPushed = func(label string) bool {
-			request := &loki.Request{Tenant: result.Tenant, Rules: s.program.Rules()}
+			request := &loki.Request{Tenant: result.Tenant}
 			call := describe.Call{Request: request, Options: options, Lister: s.api.env.Coordinator, Engine: s.api.env.Queries}
 			pushed, err := call.HasPushed(ctx, label)
 			return pushed || err != nil
@@ -64,7 +64,7 @@ func (s erasureSampler) options(ctx context.Context) (o engine.Options, ok bool)
 }
 
 func (s erasureSampler) newest(ctx context.Context, o engine.Options, selector string, limit int) ([]engine.Event, error) {
-	query, err := s.program.Rules().ParseFor(s.w.tenant.Name(), selector)
+	query, err := logql.ParseFor(s.w.tenant.Name(), selector)
 	if err != nil {
 		return nil, err
 	}

@@ -8,13 +8,12 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/tail"
-	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/query/loki"
 )
 
 // followedQuery reads the log query of a tail, and the streams that the caller may read.
 func (a *API) followedQuery(w *answer, r *http.Request, form url.Values) (*tail.Query, error) {
-	parsed, err := loki.Parse(loki.Range, form, w.tenant.Name(), a.env.Physical(), engine.RulesAt(a.env.View()))
+	parsed, err := loki.Parse(loki.Range, form, w.tenant.Name(), a.env.Physical())
 	if err != nil {
 		return nil, asInputError(err)
 	}

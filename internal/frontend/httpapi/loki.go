@@ -15,7 +15,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/peer/quorum"
-	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/query/loki"
 	"github.com/dunlindb/dunlin/internal/query/running"
 )
@@ -136,8 +135,6 @@ func lokiProblem(err error) apitypes.Problem {
 		return problem.Of(problem.BadInput("query", "has failed: "+err.Error()))
 	case errors.As(err, new(*logql.LimitError)):
 		return problem.Of(problem.BadInput("query", "has reached a limit: "+err.Error()))
-	case errors.Is(err, engine.ErrNotUpgraded):
-		return problem.Of(&problem.NotImplementedError{Detail: err.Error()})
 	case errors.Is(err, running.ErrCanceled):
 		return problem.New("canceled", http.StatusConflict, err.Error()) // clients would repeat the query after a 5xx
 	case errors.Is(err, errQueryTimeout):

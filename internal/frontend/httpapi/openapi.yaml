@@ -2521,7 +2521,7 @@ components:
       headers: *writeHeaders
       content: {application/json: {schema: {$ref: "#/components/schemas/Written"}}}
     QueryError:
-      description: Plain text, unless the request accepts `application/problem+json` or `application/x-ndjson`. 501 until all nodes are upgraded. 409 if an administrator has canceled the query.
+      description: Plain text, unless the request accepts `application/problem+json` or `application/x-ndjson`. 409 if an administrator has canceled the query.
       headers: {Retry-After: {$ref: "#/components/headers/retryAfter"}}
       content:
         text/plain: {schema: {type: string}}

@@ -129,7 +129,7 @@ func (s *search) prepare() error {
 		}
 	}
 	tenant := s.w.tenant.Name()
-	if s.Request, err = loki.Parse(s.route, form, tenant, s.api.env.Physical(), engine.RulesAt(s.api.env.View())); err != nil {
+	if s.Request, err = loki.Parse(s.route, form, tenant, s.api.env.Physical()); err != nil {
 		return err
 	}
 	s.form = form
@@ -151,7 +151,7 @@ func (s *search) prepare() error {
 func (s *search) run() (*searchResult, error) {
 	limiter := s.api.searches
 	if s.api.env.Queries == nil {
-		return nil, engine.ErrNotUpgraded
+		return nil, &problem.NotImplementedError{Detail: "this node runs no queries"}
 	}
 	ctx, cancel := context.WithCancelCause(s.r.Context())
 	defer cancel(nil)

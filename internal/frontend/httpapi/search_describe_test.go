@@ -14,7 +14,6 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/replica"
 )
 
@@ -153,23 +152,6 @@ func TestTeamThatOnlyPushesSeesOnlyItsLabels(t *testing.T) {
 		if strings.Join(labels, " ") != c.labels || strings.Join(streams, " ") != c.streams {
 			t.Errorf("with %s: labels %q and streams %q", c.ordinary, labels, streams)
 		}
-	}
-}
-
-// A replica of release 0.4 would refuse a filter, and so would this coordinator.
-func TestListsNeedNoFilterBelowItsFeatureLevel(t *testing.T) {
-	store, catalog := newFakeStore(t), threeNodes(t)
-	catalog.Features = schema.FeatureQueries
-	store.view = catalog.View()
-	f := start(t, store, nil)
-	f.want(f.do("POST /v1/events", lokiEvents, "Content-Type: "+ingest.MediaType), 200)
-	for selector, want := range map[string]int{"": 3, `{stream=~".*pay.*"}`: 2, `{app="cart"}`: 0} {
-		if got, _ := f.listed("label/stream/values", url.Values{"query": {selector}}); len(got) != want {
-			t.Errorf("%q has the streams %q", selector, got)
-		}
-	}
-	for _, route := range []string{"labels", "series", "detected_labels", "index/stats", "index/volume"} {
-		f.want(f.do("GET "+lokiPath+route+"?end=2026-03-14T07:00:00Z", ""), 200)
 	}
 }
 

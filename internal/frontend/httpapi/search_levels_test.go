@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // The records pass through /v1/logs, because queries rely on the form in which that route stores them.
@@ -23,36 +22,23 @@ func TestOTLPRecordsAreFoundByLevelAndText(t *testing.T) {
 		record(`"attributes":[{"key":"a","value":{"intValue":1}}],"eventName":"exception","severityNumber":"SEVERITY_NUMBER_ERROR2"`, "d"),
 		record(`"severityText":"ERROR","eventName":"exception"`, "e"),
 		record(`"severityNumber":9,"severityText":"Information"`, "f"))
-	for _, c := range []struct {
-		level              schema.FeatureLevel
-		errors, texts      int
-		values             []string
-		statusWithCapitals int
-	}{
-		{schema.FeatureQueries, 1, 0, []string{"error"}, 400},
-		{schema.FeatureQueryRules2, 5, 3, []string{"error", "info"}, 200},
+	f := start(t, newFakeStore(t), nil)
+	f.want(f.do("POST /v1/logs", logs, jsonType), 200)
+	search := func(query string) string {
+		return "GET /loki/api/v1/query_range?start=2026-03-14T06:00:00Z&end=2026-03-14T07:00:00Z&query=" + url.QueryEscape(query)
+	}
+	for query, want := range map[string]int{
+		`{stream="shop", detected_level="error"}`:                5,
+		`{stream="shop"} |= "C:\\Temp" or "Müller" or "\"ada\""`: 3,
 	} {
-		store, catalog := newFakeStore(t), threeNodes(t)
-		catalog.Features = c.level
-		store.view = catalog.View()
-		f := start(t, store, nil)
-		f.want(f.do("POST /v1/logs", logs, jsonType), 200)
-		search := func(query string) string {
-			return "GET /loki/api/v1/query_range?start=2026-03-14T06:00:00Z&end=2026-03-14T07:00:00Z&query=" + url.QueryEscape(query)
+		if r := f.do(search(query), "", "Accept: "+ingest.MediaType); r.StatusCode != 200 || strings.Count(r.body, `"id":`) != want {
+			t.Errorf("%s: want %d events, got %s", query, want, r.body)
 		}
-		for query, want := range map[string]int{
-			`{stream="shop", detected_level="error"}`:                c.errors,
-			`{stream="shop"} |= "C:\\Temp" or "Müller" or "\"ada\""`: c.texts,
-		} {
-			if r := f.do(search(query), "", "Accept: "+ingest.MediaType); r.StatusCode != 200 || strings.Count(r.body, `"id":`) != want {
-				t.Errorf("level %d: %s: want %d events, got %s", c.level, query, want, r.body)
-			}
-		}
-		f.want(f.do(search(`{stream="shop"} |= "a" OR "b"`), ""), c.statusWithCapitals)
-		var values struct{ Data []string }
-		r := f.do("GET /loki/api/v1/label/detected_level/values?end=2026-03-14T07:00:00Z", "")
-		if err := json.Unmarshal([]byte(r.body), &values); err != nil || !slices.Equal(values.Data, c.values) {
-			t.Errorf("level %d: the values of the label are %s, want %q", c.level, r.body, c.values)
-		}
+	}
+	f.want(f.do(search(`{stream="shop"} |= "a" OR "b"`), ""), 200)
+	var values struct{ Data []string }
+	r := f.do("GET /loki/api/v1/label/detected_level/values?end=2026-03-14T07:00:00Z", "")
+	if err := json.Unmarshal([]byte(r.body), &values); err != nil || !slices.Equal(values.Data, []string{"error", "info"}) {
+		t.Errorf("the values of the label are %s", r.body)
 	}
 }

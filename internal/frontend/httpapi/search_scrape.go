@@ -49,7 +49,7 @@ func (s *search) prepareScrape() (err error) {
 	if s.Timeout, err = scrape.Timeout(s.r.Header.Get(scrape.TimeoutHeader), s.form, s.Timeout); err != nil {
 		return err
 	}
-	if mistake := causes.Mistake(s.Texts[0], s.Rules, s.Tenant); mistake != "" {
+	if mistake := causes.Mistake(s.Texts[0], s.Tenant); mistake != "" {
 		return problem.BadInput("query", "has a mistake, which would make its alerts wrong. "+mistake)
 	}
 	if len(s.cutoff) > 0 {

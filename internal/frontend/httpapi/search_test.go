@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -181,11 +180,4 @@ func TestShortPageIsRefusedInLokisFormat(t *testing.T) {
 	f.want(f.do(request+"1", ""), 200)
 	f.want(f.do(request+"2", ""), 400)
 	f.want(f.do(request+"2", "", "Accept: application/x-ndjson"), 200)
-}
-
-func TestQueriesNeedTheirFeatureLevel(t *testing.T) {
-	_, c := startScripted(t, func(context.Context, engine.Options) error { return engine.ErrNotUpgraded })
-	if _, err := c.QueryMetric(t.Context(), "vector(1)", client.QueryOptions{}); !errors.Is(err, client.ErrNoQueries) {
-		t.Error(err)
-	}
 }

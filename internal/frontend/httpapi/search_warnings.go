@@ -47,7 +47,7 @@ func (s *search) warnings(ctx context.Context, events []engine.Event, series []l
 		warnings = s.rejectionWarnings(ctx)
 	}
 	for _, text := range s.Texts {
-		warnings = append(warnings, causes.Warnings(text, s.Rules, result)...)
+		warnings = append(warnings, causes.Warnings(text, result)...)
 	}
 	return warnings
 }
@@ -71,7 +71,7 @@ func (s *search) sample(ctx context.Context, selector string) []engine.Event {
 // newest returns the newest events of a selector in the query's times, with the caller's rights.
 // The query already has its result, so a read that fails or is slow costs only a warning.
 func (s *search) newest(ctx context.Context, selector string, limit int) (_ []engine.Event, known bool) {
-	query, err := s.Rules.ParseFor(s.Tenant, selector)
+	query, err := logql.ParseFor(s.Tenant, selector)
 	allowed := s.sampleTime()
 	if err != nil || allowed < causeSampleTimeMin {
 		return nil, false

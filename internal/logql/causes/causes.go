@@ -63,10 +63,10 @@ func (r *Result) lacks(label string) bool {
 	return !slices.ContainsFunc(r.Series, func(s logql.Series) bool { return s.Labels.Get(label) != "" })
 }
 
-// Warnings returns a few sentences on a query that the rules have accepted, or none.
-func Warnings(query string, rules logql.Rules, result Result) []string {
+// Warnings returns a few sentences on a query that logql has accepted, or none.
+func Warnings(query string, result Result) []string {
 	result.HasPushed = remembered(result.HasPushed)
-	r := review{rules: rules, result: &result, samples: map[string]*sample{}}
+	r := review{result: &result, samples: map[string]*sample{}}
 	for _, s := range r.check(query) {
 		r.checkSelectsAny(s)
 	}
@@ -75,8 +75,8 @@ func Warnings(query string, rules logql.Rules, result Result) []string {
 
 // Mistake returns the first of those warnings that the text of a query proves, or "". It does not depend
 // on events, so a query that has passed once always passes.
-func Mistake(query string, rules logql.Rules, tenant string) string {
-	r := review{rules: rules, result: &Result{Tenant: tenant}}
+func Mistake(query string, tenant string) string {
+	r := review{result: &Result{Tenant: tenant}}
 	r.check(query)
 	return r.mistake
 }
@@ -87,7 +87,7 @@ func (r *review) check(query string) []*scan {
 	if err != nil {
 		return nil
 	}
-	scans := scansOf(tree, func(selector string) *logql.Program { return programOnLabels(r.rules, r.result.Tenant, selector) })
+	scans := scansOf(tree, func(selector string) *logql.Program { return programOnLabels(r.result.Tenant, selector) })
 	for i, s := range scans {
 		s.empty, s.alone = !r.result.matched(i), len(scans) == 1
 		before := r.causes
@@ -116,7 +116,6 @@ func (r *review) checkSelectsAny(s *scan) {
 // review gathers the warnings on one query.
 type review struct {
 	quoting
-	rules    logql.Rules
 	result   *Result
 	samples  map[string]*sample // by selector
 	warnings []string

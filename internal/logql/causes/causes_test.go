@@ -17,7 +17,7 @@ import (
 // TestWarnings runs testdata/warnings.
 //
 //	events           sets the events: stream, type ("-": none) and data
-//	query [rules=1|2] [tenant=T]
+//	query [tenant=T]
 //	                 runs the query on each line, and prints the size of its result, its samples and its warnings
 func TestWarnings(t *testing.T) {
 	var events []Event
@@ -30,22 +30,18 @@ func TestWarnings(t *testing.T) {
 			}
 			return ""
 		}
-		rules := logql.NewestRules
-		if arg, given := d.Arg("rules"); given {
-			rules = map[string]logql.Rules{"1": logql.Rules1, "2": logql.Rules2}[arg.Vals[0]]
-		}
 		tenant := ""
 		d.MaybeScanArgs(t, "tenant", &tenant)
 		var out strings.Builder
 		for text := range strings.SplitSeq(d.Input, "\n") {
-			result, err := run(text, rules, tenant, events)
+			result, err := run(text, tenant, events)
 			if err != nil {
 				t.Fatalf("%s: %v", text, err)
 			}
 			fmt.Fprintf(&out, "%s -> %d\n", text, len(result.Events)+len(result.Series))
 			result.Sample = func(selector string) []Event {
 				fmt.Fprintln(&out, "    sample", selector)
-				sampled, _ := run(selector, rules, tenant, events)
+				sampled, _ := run(selector, tenant, events)
 				return sampled.Events
 			}
 			result.Tenant = tenant
@@ -55,7 +51,7 @@ func TestWarnings(t *testing.T) {
 					return ok && strings.HasPrefix(string(e.Stream), labelset.Prefix(tenant)) && (label == "" || labelset.Value(labels, label) != nil)
 				})
 			}
-			for _, warning := range Warnings(text, rules, result) {
+			for _, warning := range Warnings(text, result) {
 				fmt.Fprintln(&out, "   ", warning)
 			}
 		}
@@ -63,8 +59,8 @@ func TestWarnings(t *testing.T) {
 	})
 }
 
-func run(text string, rules logql.Rules, tenant string, events []Event) (result Result, err error) {
-	q, err := rules.ParseFor(tenant, text)
+func run(text string, tenant string, events []Event) (result Result, err error) {
+	q, err := logql.ParseFor(tenant, text)
 	if err != nil {
 		return result, err
 	}
@@ -93,7 +89,7 @@ func TestAnyQueryHasFewWarningsAndSamples(t *testing.T) {
 	events := []Event{{[]byte("a"), []byte("ERROR"), []byte(`{"n":1,"a":{"b":[2]},"type":"x"}`)}}
 	for seed := range uint64(300) {
 		text := querygen.Query(rand.New(rand.NewPCG(seed, 0)))
-		result, _ := run(text, logql.NewestRules, "", events) // a failed metric is an empty result
+		result, _ := run(text, "", events) // a failed metric is an empty result
 		samples := 0
 		result.Sample = func(selector string) []Event {
 			if _, err := logql.ParseSelector(selector); err != nil {
@@ -102,7 +98,7 @@ func TestAnyQueryHasFewWarningsAndSamples(t *testing.T) {
 			samples++
 			return events
 		}
-		if warnings := Warnings(text, logql.NewestRules, result); len(warnings) > maxWarnings || samples > maxSamples {
+		if warnings := Warnings(text, result); len(warnings) > maxWarnings || samples > maxSamples {
 			t.Errorf("%s: %d samples, %q", text, samples, warnings)
 		}
 	}
@@ -153,7 +149,7 @@ func TestMistakes(t *testing.T) {
 			if _, err := logql.Parse(query); err != nil {
 				t.Fatalf("%s: %v", query, err)
 			}
-			if got := Mistake(query, logql.NewestRules, ""); !strings.Contains(got, want) || (got == "") != (want == "") {
+			if got := Mistake(query, ""); !strings.Contains(got, want) || (got == "") != (want == "") {
 				t.Errorf("%s: %q, want %q", query, got, want)
 			}
 		}
@@ -162,7 +158,7 @@ func TestMistakes(t *testing.T) {
 		`sum by (app) (count_over_time({stream="a"} [5m]))`:                                      true,
 		`sum by (app) (count_over_time({stream="a"} [5m]) or count_over_time({app=~".+"} [5m]))`: false,
 	} {
-		if got := Mistake(query, logql.NewestRules, ""); (got != "") != isEvident {
+		if got := Mistake(query, ""); (got != "") != isEvident {
 			t.Errorf("%s: %q", query, got)
 		}
 	}

@@ -66,7 +66,7 @@ func remembered[T any](ask func(string) T) func(string) T {
 
 // reviewErasure keeps repeats, since two warnings may differ only in what they quote.
 func reviewErasure(program *logql.Program, result *Result, q quoting) *review {
-	r := &review{rules: program.Rules(), result: result, quoting: q, keepsRepeats: true, samples: map[string]*sample{}}
+	r := &review{result: result, quoting: q, keepsRepeats: true, samples: map[string]*sample{}}
 	scans := r.check(program.Text())
 	_, suffixes, err := partsOf(program)
 	if err != nil {

@@ -119,7 +119,7 @@ func TestErasureWarnings(t *testing.T) {
 		named + `|= "hunter3"`:                               "",
 	} {
 		selected := func(selector string) []Event {
-			result, _ := run(selector, logql.NewestRules, "", events)
+			result, _ := run(selector, "", events)
 			return result.Events
 		}
 		result := Result{Sample: selected, SelectsNothing: func(selector string) bool { return len(selected(selector)) == 0 }}
@@ -141,7 +141,7 @@ func TestErasureWarnsOfAnExclusionThatSparesNothing(t *testing.T) {
 		events = append(events, Event{Stream: []byte(stream), Data: []byte(`{"user":"ada"}`)}, Event{Stream: []byte(stream), Data: []byte(`{"user":"bob"}`)})
 	}
 	selected := func(query string) []Event {
-		result, _ := run(query, logql.NewestRules, "", events)
+		result, _ := run(query, "", events)
 		return result.Events
 	}
 	for query, says := range map[string]string{

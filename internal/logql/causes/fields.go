@@ -79,7 +79,7 @@ func (r *review) checkField(s *scan, u use) {
 	case events == nil || len(events.events) == 0:
 	case mayMeanField:
 		r.warn(events.shadowedField(u, s.empty))
-	case events.meansEventID(u) && r.rules >= logql.Rules2:
+	case events.meansEventID(u):
 		r.warn(fmt.Sprintf("After json, id is a field of the data. For the event's id, put | %s before json.", r.clip(textOf(u.comparison))))
 	case !events.has(u):
 		remedy := events.remedy(u, r.quoting)

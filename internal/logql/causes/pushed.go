@@ -19,8 +19,8 @@ import (
 const maxLabelChecks = 3
 
 // programOnLabels returns the program of a selector, or nil if the selector is on names.
-func programOnLabels(rules logql.Rules, tenant, selector string) *logql.Program {
-	q, err := rules.ParseFor(tenant, selector)
+func programOnLabels(tenant, selector string) *logql.Program {
+	q, err := logql.ParseFor(tenant, selector)
 	if err != nil || !q.OnLabels() {
 		return nil
 	}
@@ -50,7 +50,7 @@ func (r *review) checkPushedSelector(s *scan) {
 	for _, m := range s.matchers {
 		switch {
 		case m.Name.Value == "detected_level" && m.Operator.Value == "=":
-			r.checkPushedLevel(valueOf(m.String))
+			r.warnEvident(r.unknownLevel(valueOf(m.String)))
 		case m.Name.Value != "detected_level" && requires(m):
 			required = append(required, m)
 		}
@@ -62,9 +62,6 @@ func (r *review) checkPushedSelector(s *scan) {
 		r.warn(r.nothingPushed(r.result.Tenant, required))
 		return
 	}
-	if r.rules < logql.Rules3 && r.result.HasPushed(labelset.OverflowLabel) {
-		r.warn(unseenOverflow)
-	}
 	for _, m := range required[:min(len(required), maxLabelChecks)] {
 		if !r.result.HasPushed(m.Name.Value) {
 			r.warn(fmt.Sprintf("No pushed stream that you may read has the label %s. For structured metadata, write | %s after the selector, and for a field of the line, after | json or | logfmt.",
@@ -73,9 +70,6 @@ func (r *review) checkPushedSelector(s *scan) {
 		}
 	}
 }
-
-const unseenOverflow = `Until all nodes are upgraded, a selector misses the longest labels of a set that exceeds limits.key_bytes. ` +
-	`Filter on such a label after the selector, as in {service_name=~".+"} | sql="…".`
 
 func (q quoting) nothingPushed(tenant string, required []*syntax.Comparison) string {
 	switch {
@@ -93,20 +87,12 @@ func (q quoting) nothingPushed(tenant string, required []*syntax.Comparison) str
 
 var pushedLevels = []string{"trace", "debug", "info", "warn", "error", "critical", "fatal", "unknown"}
 
-func (r *review) checkPushedLevel(level string) {
-	if r.rules >= logql.Rules3 {
-		r.warnEvident(r.unknownLevel(level, r.rules))
-	} else { // older rules may keep a sender's own value
-		r.warn(r.unknownLevel(level, r.rules))
-	}
-}
-
-func (q quoting) unknownLevel(level string, rules logql.Rules) string {
+func (q quoting) unknownLevel(level string) string {
 	if level == "" || slices.Contains(pushedLevels, level) {
 		return ""
 	}
 	warning := fmt.Sprintf("The detected_level of a pushed line is one of %s.", strings.Join(pushedLevels, ", "))
-	if rules >= logql.Rules3 && logql.PushedLevel([]byte(level)) == "" {
+	if logql.PushedLevel([]byte(level)) == "" {
 		warning += fmt.Sprintf(" For a sender's own value, write | detected_level_extracted=%q after the selector.", q.clip(level))
 	}
 	return warning
@@ -144,7 +130,7 @@ func pushedFields(program *logql.Program, e Event) []logql.Field {
 	labels, _ := labelset.AppendLabels(nil, e.Stream)
 	for _, l := range labels {
 		name := string(l.Name)
-		if program.Rules() >= logql.Rules3 && (name == "detected_level" || name == logql.ErrorLabel) {
+		if name == "detected_level" || name == logql.ErrorLabel {
 			name += extractedSuffix
 		}
 		fields = append(fields, logql.Field{Name: name, Value: string(l.Value)})

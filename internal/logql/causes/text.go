@@ -3,10 +3,8 @@ package causes
 import (
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 
-	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/logql/syntax"
 )
 
@@ -20,10 +18,10 @@ func (r *review) checkSelector(s *scan) {
 	for _, m := range s.matchers {
 		switch {
 		case !isEventLabel(m.Name.Value):
-			r.warnEvident(r.unknownLabel(m, r.rules))
-		case m.Name.Value == "stream" && s.empty && r.rules >= logql.Rules2:
+			r.warnEvident(r.unknownLabel(m))
+		case m.Name.Value == "stream" && s.empty:
 			r.warn(r.containerOutput(m))
-		case m.Name.Value == "type" && s.empty && r.rules >= logql.Rules2:
+		case m.Name.Value == "type" && s.empty:
 			r.checkPushedType(s, m)
 		case m.Name.Value == "detected_level" && m.Operator.Value == "=" && s.empty:
 			r.checkSpelling(valueOf(m.String))
@@ -47,12 +45,9 @@ func (r *review) checkSpelling(level string) {
 	}
 }
 
-// unknownLabel is for a selector on names. From Rules2 on, such a matcher holds for every stream.
-func (q quoting) unknownLabel(m *syntax.Comparison, rules logql.Rules) string {
+// unknownLabel is for a selector on names. Such a matcher holds for every stream.
+func (q quoting) unknownLabel(m *syntax.Comparison) string {
 	label := q.clip(m.Name.Value)
-	if rules == logql.Rules1 {
-		return fmt.Sprintf("The label %s is empty in every event: until all nodes are upgraded, a selector knows only stream, type and detected_level. %s", label, q.ordinaryRemedy(m))
-	}
 	return fmt.Sprintf(`The label %s is empty in every event, because the selector requires no pushed label. For pushed lines, add one, such as service_name=~".+". %s`, label, q.ordinaryRemedy(m))
 }
 
@@ -112,7 +107,7 @@ func (q quoting) controlEscape(source, suspects string) string {
 
 func (r *review) checkUse(s *scan, u use) {
 	label := r.clip(u.label)
-	if u.label == "id" && u.origin != fromPushed && u.place == inFilter && r.rules >= logql.Rules2 && mayBeEventID(u.comparison) {
+	if u.label == "id" && u.origin != fromPushed && u.place == inFilter && mayBeEventID(u.comparison) {
 		return // without a field of that name, the filter is on the event's id
 	}
 	warnEmpty := r.warnEvident
@@ -135,9 +130,6 @@ func (r *review) checkUse(s *scan, u use) {
 		r.warn(r.starredPrefix(u.comparison)) // not evident: a field such as a route may well end in a star
 		r.checkLevelFilter(s, u.comparison)
 	}
-	if u.place == inFilter && u.comparison.Number != nil && r.rules == logql.Rules1 {
-		r.warn(r.inexactInteger(u.comparison))
-	}
 }
 
 // checkLevelFilter finds a label filter that requires a level which no event can have.
@@ -146,7 +138,7 @@ func (r *review) checkLevelFilter(s *scan, c *syntax.Comparison) {
 		return
 	}
 	if level := valueOf(c.String); s.onLabels != nil {
-		r.checkPushedLevel(level)
+		r.warnEvident(r.unknownLevel(level))
 	} else if level != strings.ToLower(level) {
 		r.checkSpelling(level)
 	}
@@ -159,14 +151,4 @@ func mayBeEventID(c *syntax.Comparison) bool {
 	}
 	value := valueOf(c.String)
 	return value == "" || strings.Contains(c.Operator.Value, "~") || timeUUID.MatchString(value)
-}
-
-// inexactInteger is for Rules1, which compare all numbers as floats.
-func (q quoting) inexactInteger(c *syntax.Comparison) string {
-	digits := c.Number.Digits.Value
-	if value, _ := strconv.ParseFloat(digits, 64); value < 1<<53 {
-		return ""
-	}
-	return fmt.Sprintf("Until all nodes are upgraded, %s is compared as a 64-bit float, which cannot tell it from its neighbours. For an exact match, write %s=%q.",
-		q.clip(digits), q.clip(c.Name.Value), q.clip(c.Number.Sign+digits))
 }

@@ -18,8 +18,6 @@ type Scanner struct {
 	// Malformed says that Next has skipped text that is no pair: =value, a"b=c, or a value
 	// without its closing quote.
 	Malformed bool
-	// RefusesEquals makes a=b=c malformed, as in release 0.5. Without it, the value is b=c.
-	RefusesEquals bool
 
 	line   []byte
 	at     int
@@ -83,7 +81,7 @@ func (s *Scanner) readPair(from int) (end int, ok bool) {
 			return s.readQuoted(from + 1)
 		}
 		end = skipWord(line, from)
-		for end < len(line) && line[end] == '=' && !s.RefusesEquals {
+		for end < len(line) && line[end] == '=' { // the value of a=b=c is b=c
 			end = skipWord(line, end+1)
 		}
 		s.value = line[from:end]

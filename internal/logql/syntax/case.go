@@ -45,14 +45,3 @@ func isKeyword(tokens []Token, i int) bool {
 func endsOperand(token string) bool {
 	return token != "" && strings.ContainsRune("\"`0123456789.)]}", rune(token[0]))
 }
-
-// FirstCapitalized returns the first keyword or function of a valid query that is not in lower case.
-func FirstCapitalized(text string) (t Token, found bool) {
-	tokens, _ := parser().Lex("", strings.NewReader(text)) // Parse has read the same text
-	for i, t := range tokens {
-		if isKeyword(tokens, i) && t.Value != strings.ToLower(t.Value) {
-			return t, true
-		}
-	}
-	return Token{}, false
-}

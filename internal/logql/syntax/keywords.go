@@ -20,19 +20,3 @@ func startsFilter(tokens []Token, i int) bool {
 	mayBeLineFilter := operator == "!~" || (operator == "!=" && isString)
 	return !mayBeLineFilter || !slices.Contains(bareStages, strings.ToLower(tokens[i].Value))
 }
-
-// FirstKeywordAsLabel returns the first label of a valid query that releases up to 0.5 take for a keyword.
-func FirstKeywordAsLabel(text string) (t Token, found bool) {
-	tokens, _ := parser().Lex("", strings.NewReader(text)) // Parse has read the same text
-	lowerKeywords(text, tokens)
-	for i, t := range tokens {
-		reserved := slices.Contains(keywords, strings.ToLower(t.Value))
-		if startsFilter(tokens, i) && (reserved || refusedStages[t.Value] != "") {
-			return t, true
-		}
-		if reserved && isLabel(valueAt(tokens, i-1), t.Value, valueAt(tokens, i+1)) {
-			return t, true
-		}
-	}
-	return Token{}, false
-}

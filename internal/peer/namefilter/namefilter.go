@@ -4,8 +4,6 @@
 // check that the stream has a visible event. So the replica checks only the names that a selector
 // matches, and that can add something to the result. For example, the values of the label app need
 // one stream of each app, however many pods there are.
-//
-// A filter needs schema.FeatureQueryRules2.
 package namefilter
 
 import (
@@ -120,7 +118,7 @@ func (p *Page) Wants(name []byte) bool {
 		p.labels = p.labels[:0] // the stream may not match, so it stands in for no other
 		return true
 	}
-	p.filter.Program.Rules().RenameListed(p.labels)
+	logql.RenameListed(p.labels)
 	for _, l := range p.labels {
 		if key, counts := p.keyOf(l); counts && !p.listed[string(key)] {
 			return true
@@ -142,7 +140,7 @@ func (p *Page) Listed() {
 
 // keyOf returns what a label adds to the result, if it adds anything.
 func (p *Page) keyOf(l labelset.RawLabel) (key []byte, counts bool) {
-	moved := p.filter.Program.Rules().OverflowOf(l) // the coordinator reads these labels from a line
+	moved := labelset.OverflowOf(l) // the coordinator reads these labels from a line
 	switch p.filter.Pick {
 	case Labels:
 		if moved != nil {

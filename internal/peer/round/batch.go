@@ -15,9 +15,9 @@ var _ columns.Visitor = (*Collector)(nil)
 // Plan implements columns.Visitor.
 func (c *Collector) Plan() columns.Plan {
 	plan := columns.Plan{
-		// The matches of a log query and the digest of Rules1 follow the order of the keys. A slow
+		// The matches of a log query follow the order of the keys. A slow
 		// program takes rows, because a scan reads the clock and its context only between two calls.
-		OnlyRows:   !c.program.IsMetric() || c.call.Role != Alone && c.program.Rules() == logql.Rules1 || c.program.IsSlow(),
+		OnlyRows:   !c.program.IsMetric() || c.program.IsSlow(),
 		AllStreams: c.program.AllStreams() && slices.Contains(c.call.Streams.Prefixes, ""),
 		Now:        c.call.Now,
 		RecentFrom: c.call.RecentFrom,

@@ -23,14 +23,11 @@ func TestBatchesEqualRows(t *testing.T) {
 	batches, withoutData, withoutTimes := 0, 0, 0
 	for seed := range seeds {
 		r := newRandom(seed)
-		text, rules := r.metric(), []logql.Rules{logql.Rules2, logql.Rules3, logql.Rules3}[seed%3]
+		text := r.metric()
 		if seed%4 == 0 {
 			text = querygen.Query(r.Rand)
 		}
-		if _, err := logql.Rules1.Parse(text); err == nil && seed%5 == 0 {
-			rules = logql.Rules1
-		}
-		q, err := rules.Parse(text)
+		q, err := logql.Parse(text)
 		if err != nil {
 			t.Fatalf("seed %d: %s: %v", seed, text, err)
 		}
@@ -127,7 +124,7 @@ func TestBatchesReadOnlyWhatTheResultNeeds(t *testing.T) {
 		{`avg_over_time(` + all + ` | json | drop __error__, __error_details__ | unwrap took [1s]) by ()`, "a", "a", object, "__error_details__", "times", "ids streams"},
 		{`sum(rate({stream="a", type="b"} | logfmt [1s]))`, "a", "a", object, "", "times types", "types"},
 	} {
-		p := b.program(logql.Rules2, "", c.query)
+		p := b.program("", c.query)
 		for role, want := range map[Role]string{Alone: c.alone, Follower: c.follower} {
 			batch := newBatch([]Event{newEvent(500, c.stream, c.typ, c.data), newEvent(2500, c.stream, c.typ, c.data)})
 			batch.lacks[c.lacks] = true
@@ -162,7 +159,7 @@ func TestDetailsSpareTimesAndData(t *testing.T) {
 		{query: `sum(rate({stream=~".+"}[1s]))`, step: -1, reads: "times"},
 	} {
 		b.grid = logql.Grid{Start: usual.Start + c.start, End: usual.End, Step: usual.Step + c.step}
-		p, app := b.program(logql.NewestRules, "", c.query), pushed("app", "a")
+		p, app := b.program("", c.query), pushed("app", "a")
 		batch := newBatch([]Event{newEvent(400, app, "", line), newEvent(2400, app, "", line), newEvent(2400, app, "", `"longer"`)})
 		batch.describe(b.shape)
 		collector := b.collector(p, Alone)
@@ -176,7 +173,7 @@ func TestDetailsSpareTimesAndData(t *testing.T) {
 
 func TestBatchInOneBucketNeedsNoTimes(t *testing.T) {
 	b := newBench(t)
-	p := b.program(logql.Rules2, "", `sum by (type) (count_over_time({stream="a"}[1s]))`)
+	p := b.program("", `sum by (type) (count_over_time({stream="a"}[1s]))`)
 	for last, want := range map[int]string{2000: "types", 2001: "times types"} {
 		batch := newBatch([]Event{newEvent(1001, "a", "a", ""), newEvent(last, "a", "b", "")})
 		if b.giveBatch(b.collector(p, Alone), batch); batch.read() != want {
@@ -187,7 +184,7 @@ func TestBatchInOneBucketNeedsNoTimes(t *testing.T) {
 
 func TestDamagedColumnFailsTheBatch(t *testing.T) {
 	b := newBench(t)
-	p := b.program(logql.Rules2, "", `count_over_time({stream="a"} | id!="" [1s])`)
+	p := b.program("", `count_over_time({stream="a"} | id!="" [1s])`)
 	for role, names := range map[Role]string{Alone: "data ids streams times types", Follower: "data ids streams types"} {
 		for name := range strings.FieldsSeq(names) {
 			batch := newBatch([]Event{newEvent(500, "a", "a", "1"), newEvent(2500, "a", "a", "1")})
@@ -209,7 +206,7 @@ func manyValues(from, count, values int) (events []Event) {
 
 func TestBatchWithManyCombinations(t *testing.T) {
 	b := newBench(t)
-	p := b.program(logql.Rules2, "", `sum by (a, b, c) (count_over_time({stream="a"} | json [1s]))`)
+	p := b.program("", `sum by (a, b, c) (count_over_time({stream="a"} | json [1s]))`)
 	// The numbers of 300 × 300 combinations exceed 16 bits, and these two would then be equal.
 	var events []Event
 	for i := range 300 {
@@ -227,7 +224,7 @@ func TestBatchWithManyCombinations(t *testing.T) {
 func TestBatchesReachTheLimitOnCells(t *testing.T) {
 	b := newBench(t)
 	b.grid.End, b.grid.Step = at(10_000).UnixNano(), 1e6
-	p := b.program(logql.Rules2, "", `sum by (type) (count_over_time({stream="a"}[1ms]))`)
+	p := b.program("", `sum by (type) (count_over_time({stream="a"}[1ms]))`)
 	c, events := b.collector(p, Alone), make([]Event, 10_000)
 	for ms := range events {
 		events[ms] = newEvent(ms, "a", "", "")
@@ -246,7 +243,7 @@ func TestBatchesReachTheLimitOnCells(t *testing.T) {
 
 func TestOutcomesServeLaterBatchesWithinALimit(t *testing.T) {
 	b := newBench(t)
-	c := b.collector(b.program(logql.Rules2, "", `sum(count_over_time({stream="a"} | json | a < 0 or b < 0 or c < 0 [1s]))`), Alone)
+	c := b.collector(b.program("", `sum(count_over_time({stream="a"} | json | a < 0 or b < 0 or c < 0 [1s]))`), Alone)
 	first, second := b.giveBatch(c, newBatch(manyValues(0, 200, 10))), b.giveBatch(c, newBatch(manyValues(0, 200, 10)))
 	if first < 50 || second > first/3 {
 		t.Errorf("the work is %d for 200 new combinations, and %d for known combinations", first, second)
@@ -265,7 +262,7 @@ func TestOutcomesServeLaterBatchesWithinALimit(t *testing.T) {
 func TestOneRoundHoldsAChart(t *testing.T) {
 	b := newBench(t)
 	b.grid.End, b.grid.Step = at(2000).UnixNano(), 1e6
-	c := b.collector(b.program(logql.Rules2, "", `sum by (type) (count_over_time({stream="a"}[1ms]))`), Alone)
+	c := b.collector(b.program("", `sum by (type) (count_over_time({stream="a"}[1ms]))`), Alone)
 	for series := 1; ; series++ {
 		var events []Event
 		for ms := range 2000 {
@@ -286,35 +283,30 @@ func TestPlan(t *testing.T) {
 	b := newBench(t)
 	many := strings.Repeat("[a-z]{100}", 8)
 	for _, c := range []struct {
-		rules                logql.Rules
 		role                 Role
 		tenant, query        string
 		onlyRows, allStreams bool
 	}{
-		{logql.Rules2, Leader, "", fmt.Sprintf(count, `{stream=~".+"}`), false, true},
-		{logql.Rules2, Alone, "", fmt.Sprintf(count, `{type="a"}`), false, true},
-		{logql.Rules2, Alone, "", `{stream=~".*", type="a"}`, true, true},
-		{logql.Rules1, Alone, "", fmt.Sprintf(count, `{stream=~".+"}`), false, true},
-		{logql.Rules1, Leader, "", fmt.Sprintf(count, `{stream=~".+"}`), true, true},
-		{logql.Rules1, Follower, "", fmt.Sprintf(count, `{stream=~".+"}`), true, true},
-		{logql.Rules1, Alone, "", fmt.Sprintf(count, `{stream=~".+", app="a"}`), false, false},
-		{logql.Rules2, Alone, "shop", fmt.Sprintf(count, `{stream=~".+"}`), false, false},
-		{logql.Rules2, Alone, "", fmt.Sprintf(count, `{app=~".+"}`), false, false},
-		{logql.Rules2, Alone, "", fmt.Sprintf(count, `{stream=~".+", stream!="a"}`), false, false},
-		{logql.Rules2, Alone, "", fmt.Sprintf(count, `{type="a", stream!~".+"}`), false, false},
-		{logql.Rules2, Alone, "", fmt.Sprintf(count, `{stream=~"a.*"}`), false, false},
-		{logql.Rules2, Alone, "", fmt.Sprintf(count, `{stream=~"`+many+`"}`), false, false},
-		{logql.Rules2, Alone, "", fmt.Sprintf(count, `{stream="a"} |~ "`+many+`"`), true, false},
+		{Leader, "", fmt.Sprintf(count, `{stream=~".+"}`), false, true},
+		{Alone, "", fmt.Sprintf(count, `{type="a"}`), false, true},
+		{Alone, "", `{stream=~".*", type="a"}`, true, true},
+		{Alone, "shop", fmt.Sprintf(count, `{stream=~".+"}`), false, false},
+		{Alone, "", fmt.Sprintf(count, `{app=~".+"}`), false, false},
+		{Alone, "", fmt.Sprintf(count, `{stream=~".+", stream!="a"}`), false, false},
+		{Alone, "", fmt.Sprintf(count, `{type="a", stream!~".+"}`), false, false},
+		{Alone, "", fmt.Sprintf(count, `{stream=~"a.*"}`), false, false},
+		{Alone, "", fmt.Sprintf(count, `{stream=~"`+many+`"}`), false, false},
+		{Alone, "", fmt.Sprintf(count, `{stream="a"} |~ "`+many+`"`), true, false},
 	} {
 		want := columns.Plan{OnlyRows: c.onlyRows, AllStreams: c.allStreams, RecentFrom: 100}
 		if c.role == Alone {
 			want.RecentFrom = math.MaxInt64
 		}
-		if got := b.collector(b.program(c.rules, c.tenant, c.query), c.role).Plan(); got != want {
-			t.Errorf("%s under rules %d in role %d: got %+v, want %+v", c.query, c.rules, c.role, got, want)
+		if got := b.collector(b.program(c.tenant, c.query), c.role).Plan(); got != want {
+			t.Errorf("%s in role %d: got %+v, want %+v", c.query, c.role, got, want)
 		}
 	}
-	c := b.collector(b.program(logql.Rules2, "", fmt.Sprintf(count, `{stream=~".+"}`)), Alone)
+	c := b.collector(b.program("", fmt.Sprintf(count, `{stream=~".+"}`)), Alone)
 	c.call.Streams = Select(c.program, &Streams{Prefixes: []string{"a"}})
 	if c.Plan().AllStreams {
 		t.Error("a user who may read one prefix gets all streams")

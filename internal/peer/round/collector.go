@@ -76,7 +76,7 @@ func NewCollector(call *Call, shape *record.Shape, limits Limits) (*Collector, e
 	} else {
 		c.projection = program.NewProjection()
 	}
-	c.digest.reset(call.Seed)
+	c.digest.seed = call.Seed
 	c.selective = !c.runner.Candidate(nil, nil)
 	if call.Role == Alone && program.Chooser() == logql.ByData {
 		c.selective = false // nothing is compared, and the program would repeat the test of each match
@@ -154,7 +154,7 @@ func (c *Collector) Row(key, fragment []byte, shadow int64) error {
 
 // Reply returns the reply, without End and statistics.
 func (c *Collector) Reply() Reply {
-	c.reply.Digest = c.digest.result(c.program.Rules())
+	c.reply.Digest = c.digest.sum
 	if c.cells != nil {
 		c.reply.Result = c.cells.Append(nil)
 	}

@@ -7,13 +7,12 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/dunlindb/dunlin/internal/format/columns"
-	"github.com/dunlindb/dunlin/internal/logql"
 )
 
 // This file digests the settled candidates.
 //
-// Under Rules1 the digest is a hash of their list. Under Rules2 it is a sum with a term for each
-// candidate, because one replica gets an event in a batch and another as a row, at different moments.
+// The digest is a sum with a term for each candidate, because one replica gets an event in a batch
+// and another as a row, at different moments.
 // A term covers the event's stream and id, and what logql.Projection leaves of its type and data.
 //
 // Equal terms on all replicas mean that the merged event has the leader's result:
@@ -26,10 +25,10 @@ import (
 //     marker is visible only by its cells, so its term covers those whole. No such row is in a batch:
 //     every write of an event has a marker, which expires with the cells.
 
-// digest is the state of either kind.
+// digest is the sum so far.
 type digest struct {
 	seed    uint64
-	hash    xxhash.Digest // under Rules1, of the list
+	hash    xxhash.Digest
 	sum     uint64
 	scratch []byte
 
@@ -57,18 +56,6 @@ const (
 	contentCost = 100 // without half a nanosecond for each byte of data
 )
 
-func (d *digest) reset(seed uint64) {
-	d.seed = seed
-	d.hash.ResetWithSeed(seed)
-}
-
-func (d *digest) result(rules logql.Rules) uint64 {
-	if rules == logql.Rules1 {
-		return d.hash.Sum64()
-	}
-	return d.sum
-}
-
 func (d *digest) hashOf(text []byte) uint64 {
 	d.hash.ResetWithSeed(d.seed)
 	_, _ = d.hash.Write(text) // a hash returns no error
@@ -95,11 +82,6 @@ func mix(h uint64) uint64 {
 // digestRow digests the candidate that Row has read.
 func (c *Collector) digestRow(key []byte) error {
 	d, ev := &c.digest, &c.event
-	if c.program.Rules() == logql.Rules1 {
-		d.scratch = appendListed(d.scratch[:0], key, ev)
-		_, _ = d.hash.Write(d.scratch)
-		return nil
-	}
 	if c.row.Liveness.IsZero() {
 		d.scratch = appendListed(d.scratch[:0], key, ev)
 		d.sum += d.hashOf(d.scratch)

@@ -2,12 +2,8 @@ package round
 
 import (
 	"bytes"
-	"slices"
 	"testing"
 
-	"github.com/cespare/xxhash/v2"
-
-	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
@@ -21,7 +17,7 @@ func TestEqualDigestsMeanThatTheMergeHasTheLeadersResult(t *testing.T) {
 	}
 	for seed := range programs {
 		r := newRandom(seed)
-		p := b.program(logql.Rules2, "", r.metric())
+		p := b.program("", r.metric())
 		stream := r.pick(someStreams...)
 		if p.OnLabels() {
 			stream = r.pick(someStreams[3:]...)
@@ -57,7 +53,7 @@ func TestEqualDigestsMeanThatTheMergeHasTheLeadersResult(t *testing.T) {
 // Each replica has two events out of few parts, so that many pairs of replicas differ by an exchange.
 func TestNoTwoChangesCancelInADigest(t *testing.T) {
 	b := newBench(t)
-	p := b.program(logql.Rules2, "", `sum by (type) (bytes_over_time({stream=~".+"}[1h]))`)
+	p := b.program("", `sum by (type) (bytes_over_time({stream=~".+"}[1h]))`)
 	var events []Event
 	for i := range 32 {
 		part := func(n int) string { return []string{"1", "2"}[i>>n&1] }
@@ -78,7 +74,7 @@ func TestNoTwoChangesCancelInADigest(t *testing.T) {
 		}
 	}
 	reseeded := b.collector(p, Follower)
-	reseeded.digest.reset(8)
+	reseeded.digest.seed = 8
 	if _, ok := seen[b.giveRows(reseeded, events[:2]...).Reply().Digest]; ok {
 		t.Error("the digest does not depend on the seed")
 	}
@@ -87,7 +83,7 @@ func TestNoTwoChangesCancelInADigest(t *testing.T) {
 // One replica shows only the type, and the other only the data. Each may have the other cell's tombstone.
 func TestRowWithoutMarkerIsDigestedWhole(t *testing.T) {
 	b := newBench(t)
-	p := b.program(logql.Rules2, "", `sum(count_over_time({stream="a"}[1h]))`)
+	p := b.program("", `sum(count_over_time({stream="a"}[1h]))`)
 	digest := func(e Event) uint64 {
 		c, row := b.collector(p, Follower), rowOf(e)
 		row.Liveness = record.Liveness{}
@@ -98,18 +94,5 @@ func TestRowWithoutMarkerIsDigestedWhole(t *testing.T) {
 	}
 	if digest(newEvent(500, "a", "a", "")) == digest(newEvent(500, "a", "", "1")) {
 		t.Error("the digests agree on a row that the merge may hide")
-	}
-}
-
-// A replica of release 0.4 may be the other side.
-func TestDigestOfRules1IsAHashOfTheList(t *testing.T) {
-	b := newBench(t)
-	p := b.program(logql.Rules1, "", `sum(count_over_time({stream="a"}[1h]))`)
-	first, second := newEvent(500, "a", "t", "12"), newEvent(600, "a", "", "3")
-	want := xxhash.NewWithSeed(7)
-	size := []byte{byte(len(b.key(first)))}
-	_, _ = want.Write(slices.Concat(size, b.key(first), []byte("\x01\x01\x01t\x0212"), size, b.key(second), []byte("\x00\x01\x00\x013")))
-	if got := b.giveRows(b.collector(p, Leader), first, second).Reply().Digest; got != want.Sum64() {
-		t.Errorf("got %x, want %x", got, want.Sum64())
 	}
 }

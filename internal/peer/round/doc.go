@@ -16,7 +16,7 @@
 // # Rounds without followers
 //
 // Anti-entropy gives each replica a baseline for each range and peer (ADR 61): the replica has all that
-// arrived at the peer before that mark. At Rules2 a query uses this for events older than a minute.
+// arrived at the peer before that mark. A query uses this for events older than a minute.
 //
 //  1. Once, the query asks a quorum of each range to Report a mark for the range. A baseline above
 //     that mark covers all that the replica has of these times, and all its partition headers.
@@ -36,5 +36,5 @@
 //     hid the winning cell would also hide the older cell beside it.
 //   - With equal digests, a candidate that is settled on one replica is settled on all. So no event
 //     is both in the leader's result and in a list.
-//   - A metric's digest under Rules2 covers only what the result depends on. digest.go says why that suffices.
+//   - A metric's digest covers only what the result depends on. digest.go says why that suffices.
 package round

@@ -17,10 +17,10 @@ import (
 var ErrMalformed = errors.New("a message of a query is malformed")
 
 // hasMarks is a flag beside Call.Backward and Reply.Crowded. It says that the fields about marks end
-// the message. Release 0.4 knows neither the flag nor these fields.
+// the message.
 const hasMarks = 2
 
-// hasAbsent is a further flag of a call. It says that AbsentLabels follow the keys. Release 0.5 refuses it.
+// hasAbsent is a further flag of a call. It says that AbsentLabels follow the keys.
 const hasAbsent = 4
 
 // AppendCall appends the fields of a call: first the numbers, then the strings, then the lists.

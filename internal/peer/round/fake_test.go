@@ -165,9 +165,9 @@ func newBench(t testing.TB) *bench {
 	return &bench{t, shape, logql.Grid{Start: at(0).UnixNano(), End: at(6000).UnixNano(), Step: 1e9}, nil}
 }
 
-func (b *bench) program(rules logql.Rules, tenant, text string) *logql.Program {
+func (b *bench) program(tenant, text string) *logql.Program {
 	b.Helper()
-	q, err := rules.ParseFor(tenant, text)
+	q, err := logql.ParseFor(tenant, text)
 	if err != nil {
 		b.Fatalf("%s: %v", text, err)
 	}

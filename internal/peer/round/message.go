@@ -100,7 +100,7 @@ const (
 	Leader               // a result and a digest of the settled candidates, and a list of the recent
 	Follower             // the same without the result
 	Fetch                // the stored rows of Call.Keys
-	Report               // the marks of the events up to the end of Call.Span; only at Rules2
+	Report               // the marks of the events up to the end of Call.Span
 )
 
 // Call is a coordinator's request to a replica.
@@ -119,7 +119,7 @@ type Call struct {
 	// Seed keys the digest, so that nobody can write events whose digests collide.
 	Seed uint64
 	Keys [][]byte
-	// Marks, for a leader, are those of a quorum of each range; only at Rules2.
+	// Marks, for a leader, are those of a quorum of each range.
 	Marks []ReplicaMarks
 	// AbsentLabels are for logql.Program.AssumeAbsent.
 	AbsentLabels []string

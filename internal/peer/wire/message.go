@@ -254,7 +254,7 @@ type ListRequest struct {
 	MaxRows int   // names
 	Now     int64 // unix seconds, the coordinator's
 	// Filter, unless it is empty, is an encoded filter of the names of streams. Only rows in Span then
-	// count, whose empty bounds are open. It needs schema.FeatureQueryRules2.
+	// count, whose empty bounds are open.
 	Filter []byte
 	Span   record.Span
 }

@@ -31,7 +31,7 @@ func TestTimes(t *testing.T) {
 		"2026-03-14T07:00:00 01:00":      six, // a + that was not escaped
 		"9999-01-01T00:00:00Z":           event.MaxTime.UnixNano(),
 	} {
-		q, err := Parse(Range, url.Values{"query": {allStreams}, "end": {text}}, "", now, logql.NewestRules)
+		q, err := Parse(Range, url.Values{"query": {allStreams}, "end": {text}}, "", now)
 		if err != nil || q.Page.To != want {
 			t.Errorf("%q: %d, %v; want %d", text, q.Page.To, err, want)
 		}
@@ -59,7 +59,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(uint8(Series), `match[]={}&match={type="a"}&end=2026-03-14`)
 	f.Fuzz(func(t *testing.T, route uint8, encoded string) {
 		form, _ := url.ParseQuery(encoded) // the pairs that are well-formed
-		q, err := Parse(Route(route)%(VolumeRange+1), form, "", now, logql.NewestRules)
+		q, err := Parse(Route(route)%(VolumeRange+1), form, "", now)
 		if err != nil {
 			return
 		}
@@ -73,21 +73,12 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// Until all members are upgraded, each gives Grafana the points and labels of release 0.4.
-func TestGrafanaFlagWaitsForRules2(t *testing.T) {
+func TestGrafanaGetsAlignedPointsAndOneLabel(t *testing.T) {
 	form := url.Values{"query": {"vector(1)"}, "start": {"61"}, "end": {"130"}, "step": {"60"}}
-	for rules, want := range map[logql.Rules]struct {
-		grid   logql.Grid
-		labels int
-	}{
-		logql.Rules1: {logql.Grid{Start: 61e9, End: 130e9, Step: 60e9}, 3},
-		logql.Rules2: {logql.Grid{Start: 60e9, End: 180e9, Step: 60e9}, 1},
-	} {
-		q, err := Parse(Range, form, "", now, rules)
-		q.ReadFlags("categorize-labels")
-		if err != nil || q.Grid != want.grid || len(q.LabelNames()) != want.labels {
-			t.Errorf("rules %d: %+v, %q, %v", rules+1, q.Grid, q.LabelNames(), err)
-		}
+	q, err := Parse(Range, form, "", now)
+	q.ReadFlags("categorize-labels")
+	if err != nil || q.Grid != (logql.Grid{Start: 60e9, End: 180e9, Step: 60e9}) || len(q.LabelNames()) != 1 {
+		t.Errorf("%+v, %q, %v", q.Grid, q.LabelNames(), err)
 	}
 }
 
@@ -97,7 +88,7 @@ func TestAClientCanKeepItsPointsOnLabels(t *testing.T) {
 		"0": {Start: 61e9, End: 130e9, Step: 60e9},
 	} {
 		form := url.Values{"query": {`rate({app="a"}[1m])`}, "start": {"61"}, "end": {"130"}, "step": {"60"}, "align": {align}}
-		q, err := Parse(Range, form, "", now, logql.NewestRules)
+		q, err := Parse(Range, form, "", now)
 		q.ReadFlags("")
 		if err != nil || q.Grid != want {
 			t.Errorf("align=%s: %+v, %v", align, q.Grid, err)
@@ -108,7 +99,7 @@ func TestAClientCanKeepItsPointsOnLabels(t *testing.T) {
 func TestLinesHaveParsedLabelsOnRequest(t *testing.T) {
 	events := []query.Event{{Stream: []byte("s"), Data: []byte(`{"a":1}`), Entry: logql.Entry{Parsed: logql.Labels{{Name: "a", Value: "1"}}}}}
 	for parsed, end := range map[string]string{"": `"data":{"a":1}}`, "1": `"data":{"a":1},"parsed":{"a":"1"}}`} {
-		q, err := Parse(Range, url.Values{"query": {allStreams + " | json"}, "parsed": {parsed}}, "", now, logql.NewestRules)
+		q, err := Parse(Range, url.Values{"query": {allStreams + " | json"}, "parsed": {parsed}}, "", now)
 		var text strings.Builder
 		w := bufio.NewWriter(&text)
 		q.WriteLines(w, events)

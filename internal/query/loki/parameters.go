@@ -14,7 +14,6 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/query"
 )
 
@@ -33,7 +32,6 @@ func (e *ParameterError) Error() string { return e.Name + " " + e.Reason }
 // parameters reads a form, and keeps the first error. An empty value counts as missing.
 type parameters struct {
 	form   url.Values
-	rules  logql.Rules
 	tenant string
 	err    error
 }

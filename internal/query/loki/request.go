@@ -60,7 +60,6 @@ type Request struct {
 	Parsed bool
 
 	Tenant      string
-	Rules       logql.Rules
 	Categorized bool     // see ReadFlags
 	Texts       []string // the query, or each selector
 	Unselected  bool     // the request has no selector, so Texts has one of all streams
@@ -80,14 +79,13 @@ type Request struct {
 
 // Parse reads the parameters of a route. The tenant is the value of labelset.Header.
 // The error is a *ParameterError.
-func Parse(route Route, form url.Values, tenant string, now time.Time, rules logql.Rules) (*Request, error) {
-	p := &parameters{form: form, rules: rules, tenant: tenant}
-	if err := labelset.CheckTenant(tenant); err != nil && rules >= logql.Rules2 {
+func Parse(route Route, form url.Values, tenant string, now time.Time) (*Request, error) {
+	p := &parameters{form: form, tenant: tenant}
+	if err := labelset.CheckTenant(tenant); err != nil {
 		p.refuse(labelset.Header, err.Error())
 	}
 	q := &Request{
 		Tenant:   tenant,
-		Rules:    rules,
 		Level:    p.text("r"),
 		Timeout:  p.duration("timeout", DefaultTimeout),
 		Progress: p.choice("progress", "0", "1") == "1",
@@ -114,21 +112,18 @@ func Parse(route Route, form url.Values, tenant string, now time.Time, rules log
 // FlagsHeader is the header of a request that ReadFlags reads.
 const FlagsHeader = "X-Loki-Response-Encoding-Flags"
 
-// ReadFlags applies the flag categorize-labels, which Grafana sends with its queries. From Rules2 on,
-// such a request gets the points and labels that Grafana expects of Loki. Other clients choose
-// their points themselves, and may depend on the labels of release 0.4. A query on labels
-// gets the points of Loki without the flag too.
+// ReadFlags applies the flag categorize-labels, which Grafana sends with its queries.
+// Such a request gets the points and labels that Grafana expects of Loki. Other clients choose
+// their points themselves. A query on labels gets the points of Loki without the flag too.
 func (q *Request) ReadFlags(header string) {
 	q.Categorized = strings.Contains(header, "categorize-labels")
-	if !q.OwnPoints && (q.followsGrafana() || q.OnLabels()) {
+	if !q.OwnPoints && (q.Categorized || q.OnLabels()) {
 		q.Grid = q.Grid.Aligned()
 	}
 }
 
 // OnLabels reports whether any selector of the request is on pushed labels.
 func (q *Request) OnLabels() bool { return slices.ContainsFunc(q.Programs, (*logql.Program).OnLabels) }
-
-func (q *Request) followsGrafana() bool { return q.Categorized && q.Rules >= logql.Rules2 }
 
 // EventTimes returns the times [from, to) of all events that the request can find.
 func (q *Request) EventTimes() (from, to int64) {
@@ -175,7 +170,7 @@ func (q *Request) readSample(p *parameters, route Route, now time.Time) {
 	q.Page = query.LogsRequest{Backward: true, Limit: query.MaxPageEvents}
 	q.Page.From, q.Page.To = p.eventTimes(now, 6*time.Hour)
 	// To find the labels of a line, Grafana gives the line's millisecond as both start and end.
-	if q.Page.From == q.Page.To && q.Rules >= logql.Rules2 {
+	if q.Page.From == q.Page.To {
 		q.Page.To += int64(time.Millisecond)
 	}
 	if route == Fields || route == FieldValues {
@@ -213,7 +208,7 @@ func (p *parameters) query(name, text string) *logql.Query {
 		p.refuse(name, `is missing: give LogQL, such as {stream=~"shop/.*"} |= "timeout"`)
 		return nil
 	}
-	parsed, err := p.rules.ParseFor(p.tenant, text)
+	parsed, err := logql.ParseFor(p.tenant, text)
 	if err != nil {
 		p.refuseBecause(err, name, "has an error at "+err.Error())
 		return nil
@@ -247,7 +242,7 @@ func (p *parameters) grid(now time.Time) logql.Grid {
 	start, end := p.span(now, time.Hour)
 	step := p.duration("step", max((end.Sub(start)/defaultPoints).Truncate(time.Second), time.Second))
 	grid := logql.Grid{Start: p.nanoseconds("start", start), End: p.nanoseconds("end", end), Step: int64(step)}
-	if err := grid.ValidateRequest(p.rules); err != nil {
+	if err := grid.ValidateRequest(); err != nil {
 		p.refuse("step", "does not suit the range: "+err.Error())
 	}
 	return grid

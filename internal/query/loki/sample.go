@@ -18,7 +18,7 @@ import (
 // For Grafana, that is only the event's stream. Its "show context" selects by each of these labels
 // of a line, and the context of an error would otherwise have only errors.
 func (q *Request) LabelNames() []string {
-	if q.followsGrafana() {
+	if q.Categorized {
 		return []string{"stream"}
 	}
 	return []string{"detected_level", "stream", "type"}
@@ -39,7 +39,7 @@ func (q *Request) splitLabels(labels logql.Labels) (identifying, metadata logql.
 
 func (q *Request) labelsOf(e *query.Event) logql.Labels {
 	all := logql.Labels{
-		{Name: "detected_level", Value: q.Rules.DetectedLevel(e.Type, e.Data)},
+		{Name: "detected_level", Value: logql.DetectedLevel(e.Type, e.Data)},
 		{Name: "stream", Value: string(e.Stream)},
 		{Name: "type", Value: string(e.Type)},
 	}
@@ -96,7 +96,7 @@ type Field struct {
 // Like Loki, it counts the level of a pushed line among the metadata.
 func (q *Request) fieldsOf(e *query.Event) []logql.Field {
 	i := slices.IndexFunc(q.Programs, func(p *logql.Program) bool { return p.MatchesStream(e.Stream) })
-	if i < 0 || q.Rules == logql.Rules1 { // Rules1 has no logfmt
+	if i < 0 {
 		return logql.Fields(e.Data)
 	}
 	fields := q.Programs[i].Fields(e.Stream, e.Data)
@@ -184,6 +184,6 @@ func (q *Request) ownLabel(e *query.Event, name string) string {
 		return q.labelsOf(e).Get(name)
 	}
 	labels, _ := labelset.AppendLabels(nil, e.Stream)
-	q.Rules.RenameListed(labels)
+	logql.RenameListed(labels)
 	return string(labelset.Value(labels, name))
 }

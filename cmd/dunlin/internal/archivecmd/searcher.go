@@ -48,7 +48,7 @@ func (s *Searcher) options(o *client.QueryOptions) archive.Options {
 }
 
 func parse(ctx context.Context, text string, o *client.QueryOptions) (*logql.Query, error) {
-	q, err := logql.NewestRules.ParseFor(o.Tenant, text)
+	q, err := logql.ParseFor(o.Tenant, text)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func parse(ctx context.Context, text string, o *client.QueryOptions) (*logql.Que
 // warn gives those of a node's warnings that need no second search.
 func warn(text string, o *client.QueryOptions, result causes.Result) {
 	result.Tenant = o.Tenant
-	for _, warning := range causes.Warnings(text, logql.NewestRules, result) {
+	for _, warning := range causes.Warnings(text, result) {
 		o.Warning(warning)
 	}
 }
@@ -162,7 +162,7 @@ func (s *Searcher) QueryMetric(ctx context.Context, text string, o client.QueryO
 	if o.Step == 0 {
 		grid.Start = grid.End
 	}
-	if err := grid.ValidateRequest(logql.NewestRules); err != nil {
+	if err := grid.ValidateRequest(); err != nil {
 		return nil, err
 	}
 	var matched []bool

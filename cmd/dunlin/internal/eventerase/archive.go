@@ -43,7 +43,7 @@ type ArchiveErasure struct {
 
 // Run carries out the erasure. With a result, the error of Result.Incomplete may still be due.
 func (e *ArchiveErasure) Run(ctx context.Context) (*Result, error) {
-	query, err := logql.NewestRules.ParseFor(e.Tenant, e.Query)
+	query, err := logql.ParseFor(e.Tenant, e.Query)
 	if err != nil {
 		return nil, errors.New("the query is invalid") // CheckQuery has the reason, which may quote it
 	}
@@ -167,7 +167,7 @@ func (e *ArchiveErasure) sampleWarnings(ctx context.Context, program *logql.Prog
 }
 
 func (e *ArchiveErasure) newest(ctx context.Context, selector string, limit int) (sample []causes.Event, _ error) {
-	query, err := logql.NewestRules.ParseFor(e.Tenant, selector)
+	query, err := logql.ParseFor(e.Tenant, selector)
 	if err != nil {
 		return nil, err
 	}

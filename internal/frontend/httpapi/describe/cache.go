@@ -40,7 +40,7 @@ func (c *Call) cacheKey(now time.Time) cacheKey {
 		delete(form, name)
 	}
 	hash := sha256.New()
-	fmt.Fprintln(hash, c.Route, c.Rules, c.Categorized, c.Options.Level, c.Options.Table.ID)
+	fmt.Fprintln(hash, c.Route, c.Categorized, c.Options.Level, c.Options.Table.ID)
 	fmt.Fprintf(hash, "%q %q %q\n", c.Tenant, c.Name, form.Encode())
 	if readable := c.Options.Readable; readable != nil {
 		fmt.Fprintf(hash, "%q %q\n", readable.Names, readable.Prefixes)

@@ -121,7 +121,7 @@ func (c *Call) warn(format string, args ...any) {
 
 // parse reads a query that this package has built around the request's selector.
 func (c *Call) parse(ctx context.Context, text string) (*logql.Query, error) {
-	q, err := c.Rules.ParseFor(c.Tenant, text)
+	q, err := logql.ParseFor(c.Tenant, text)
 	if err != nil {
 		return nil, &loki.ParameterError{Name: "query", Reason: "cannot be used on this route: " + err.Error()}
 	}

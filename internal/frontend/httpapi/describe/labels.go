@@ -28,12 +28,9 @@ const (
 	noLabelSets = `{stream=~".+", stream!~"loki/[^/]+/[^/]+/\\{.+\\}"}`
 )
 
-// hasSelector is false if the request describes all that its user may read.
-func (c *Call) hasSelector() bool { return !c.Unselected || c.Rules == logql.Rules1 }
-
 // onLabels returns the selectors of label sets.
 func (c *Call) onLabels(ctx context.Context) ([]*logql.Program, error) {
-	if c.hasSelector() {
+	if !c.Unselected {
 		return slices.DeleteFunc(slices.Clone(c.Programs), func(p *logql.Program) bool { return !p.OnLabels() }), nil
 	}
 	program, err := c.selector(ctx, c.ofTenant())
@@ -42,7 +39,7 @@ func (c *Call) onLabels(ctx context.Context) ([]*logql.Program, error) {
 
 // onNames returns the selectors whose streams have the labels stream, type and detected_level.
 func (c *Call) onNames(ctx context.Context) ([]*logql.Program, error) {
-	if c.hasSelector() {
+	if !c.Unselected {
 		return slices.DeleteFunc(slices.Clone(c.Programs), (*logql.Program).OnLabels), nil
 	}
 	if offered, err := c.offersOrdinary(ctx); !offered || err != nil {
@@ -149,7 +146,7 @@ func (c *Call) ordinaryValues(ctx context.Context) ([]string, error) {
 	switch {
 	case c.Name == "stream":
 		return c.streamNames(ctx)
-	case c.Name != "type" && c.Name != "detected_level" && !c.hasSelector():
+	case c.Name != "type" && c.Name != "detected_level" && c.Unselected:
 		return nil, nil // a sample would cost a scan, and find nothing
 	}
 	events, err := c.newestEvents(ctx)
@@ -160,7 +157,7 @@ func (c *Call) ordinaryValues(ctx context.Context) ([]string, error) {
 func (c *Call) streamNames(ctx context.Context) ([]string, error) {
 	programs, err := c.onNames(ctx)
 	pick := namefilter.Streams
-	if !c.hasSelector() && len(programs) > 0 {
+	if c.Unselected && len(programs) > 0 {
 		programs, pick = c.Programs, namefilter.Ordinary // that is cheaper than a regular expression
 	}
 	names := c.newSet()

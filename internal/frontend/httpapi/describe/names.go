@@ -30,10 +30,7 @@ type visitor func(name []byte) (more bool, err error)
 
 // list visits streams. With a pick of labels, it may visit several streams for one value.
 func (c *Call) list(ctx context.Context, l listing, visit visitor) error {
-	request := coordinator.ListRequest{Table: c.Options.Table, Level: &c.Options.Level, MaxRows: pageNames}
-	if c.Rules >= logql.Rules2 {
-		request.Filter = l.Encode()
-	}
+	request := coordinator.ListRequest{Table: c.Options.Table, Level: &c.Options.Level, MaxRows: pageNames, Filter: l.Encode()}
 	if l.first {
 		request.MaxRows = 1
 	}
@@ -54,14 +51,8 @@ func (c *Call) list(ctx context.Context, l listing, visit visitor) error {
 			return err
 		}
 	}
-	selected := func(name []byte) (bool, error) {
-		if !l.Program.MatchesStream(name) { // a replica of release 0.4 gets no filter
-			return true, nil
-		}
-		return visit(name)
-	}
 	for _, prefix := range streams.Prefixes {
-		if more, err := c.listPrefix(ctx, request, prefix, selected); !more || err != nil {
+		if more, err := c.listPrefix(ctx, request, prefix, visit); !more || err != nil {
 			return err
 		}
 	}
@@ -119,7 +110,7 @@ func (c *Call) ofTenant() string {
 }
 
 // HasPushed reports whether the user may read a label set of the tenant that has a label, or any
-// label set for "". It ignores the times, and so usually ends at the first name. It needs Rules2.
+// label set for "". It ignores the times, and so usually ends at the first name.
 func (c *Call) HasPushed(ctx context.Context, label string) (bool, error) {
 	if label == "" {
 		return c.exists(ctx, c.ofTenant(), namefilter.LabelSets)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/internal/format/labelset"
+	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/peer/namefilter"
 	"github.com/dunlindb/dunlin/internal/query"
 )
@@ -19,9 +20,9 @@ const maxOverflows = 1000
 // sentLabels takes the labels in the name of a listed stream, and may overwrite them. It returns the
 // labels that the sender has sent, as far as the filter needs them, or nil if the stream is not selected.
 func (c *Call) sentLabels(ctx context.Context, f namefilter.Filter, name []byte, inName []labelset.RawLabel) ([]labelset.RawLabel, error) {
-	overflow := c.Rules.OverflowOf(inName...)
+	overflow := labelset.OverflowOf(inName...)
 	if overflow == nil {
-		c.Rules.RenameListed(inName)
+		logql.RenameListed(inName)
 		return inName, nil
 	}
 	all := inName
@@ -37,7 +38,7 @@ func (c *Call) sentLabels(ctx context.Context, f namefilter.Filter, name []byte,
 	}
 	all = slices.DeleteFunc(all, func(l labelset.RawLabel) bool { return string(l.Name) == labelset.OverflowLabel })
 	slices.SortFunc(all, func(a, b labelset.RawLabel) int { return bytes.Compare(a.Name, b.Name) })
-	c.Rules.RenameListed(all)
+	logql.RenameListed(all)
 	return all, nil
 }
 

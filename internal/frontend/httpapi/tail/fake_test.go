@@ -24,7 +24,6 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/consumers/cursor"
-	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/bounds"
@@ -325,7 +324,7 @@ func (l *listener) listen(t *Tailer, d time.Duration) error {
 	q.Holder = bounds.NewHolder(r, nil)
 	defer q.Holder.Close()
 	if l.logql != "" {
-		parsed, err := loki.Parse(loki.Range, url.Values{"query": {l.logql}}, "", time.Now(), logql.NewestRules)
+		parsed, err := loki.Parse(loki.Range, url.Values{"query": {l.logql}}, "", time.Now())
 		if err != nil {
 			return err
 		}

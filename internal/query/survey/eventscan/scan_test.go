@@ -82,7 +82,7 @@ func TestScanTellsMatchesFromOldVersions(t *testing.T) {
 		"another text after an expiry": {fragments: [][]byte{expired, restricted(20, `"void"`), restricted(later, `"kept"`)}, written: 20, obsolete: 1},
 		"a match after an expiry":      {fragments: [][]byte{expired, restricted(later, `"hunter2"`)}, written: later},
 	} {
-		scanner, err := New(t.Context(), oneRow{c.fragments, c.shadow}, `@2 {stream="s"} |= "hunter2"`, event.MinTime, event.MaxTime)
+		scanner, err := New(t.Context(), oneRow{c.fragments, c.shadow}, `@3 {stream="s"} |= "hunter2"`, event.MinTime, event.MaxTime)
 		if err != nil {
 			t.Fatal(err)
 		}

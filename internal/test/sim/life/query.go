@@ -215,8 +215,7 @@ func (w *world) decodeMatches(got *response, order func(a, b client.Event) int) 
 			var line string
 			var extra struct{ StructuredMetadata struct{ ID, Type string } }
 			w.decode(got, entry, &[]any{new(string), &line, &extra})
-			typ := cmp.Or(extra.StructuredMetadata.Type, group.Stream.Type) // the latter below schema.FeatureQueryRules2
-			events = append(events, client.Event{Stream: group.Stream.Stream, Type: typ, ID: extra.StructuredMetadata.ID, Data: []byte(line)})
+			events = append(events, client.Event{Stream: group.Stream.Stream, Type: extra.StructuredMetadata.Type, ID: extra.StructuredMetadata.ID, Data: []byte(line)})
 		}
 	}
 	slices.SortFunc(events, order)

@@ -51,11 +51,6 @@ func TestTextLinesInMetrics(t *testing.T) {
 		if got := merged.TextLines(); got != c.reported {
 			t.Errorf("%s: %d text lines, want %d", text, got, c.reported)
 		}
-
-		old, _ := Rules1.Parse(text)
-		if got := summarize(evaluateSplit(t, old, grid, events, 2)); got != fails && !strings.Contains(text, `__error__=""`) {
-			t.Errorf("%s: got %s under Rules1", text, got)
-		}
 	}
 }
 
@@ -72,16 +67,14 @@ func summarize(series []Series, err error) string {
 
 func TestGroupingByTheUnwrappedLabel(t *testing.T) {
 	events := readEvents(t, `1 a - {"n":2}`+"\n"+`2 a - {"n":2}`+"\n"+`3 a - {"n":5}`)
-	for text, want := range map[string][2]string{
-		`sum by (n) (sum_over_time({stream="a"} | json | unwrap n [1m]))`:           {`{} 9`, `{n="2"} 4; {n="5"} 5`},
-		`avg_over_time({stream="a"} | json | unwrap n [1m]) by (n)`:                 {`{} 3`, `{n="2"} 2; {n="5"} 5`},
-		`sum without (stream) (sum_over_time({stream="a"} | json | unwrap n [1m]))`: {`{} 9`, `{} 9`},
+	for text, want := range map[string]string{
+		`sum by (n) (sum_over_time({stream="a"} | json | unwrap n [1m]))`:           `{n="2"} 4; {n="5"} 5`,
+		`avg_over_time({stream="a"} | json | unwrap n [1m]) by (n)`:                 `{n="2"} 2; {n="5"} 5`,
+		`sum without (stream) (sum_over_time({stream="a"} | json | unwrap n [1m]))`: `{} 9`,
 	} {
-		for _, rules := range []Rules{Rules1, Rules2} {
-			q, _ := rules.Parse(text)
-			if got := summarize(evaluateSplit(t, q, Grid{Start: 60e9, End: 60e9}, events, 2)); got != want[rules] {
-				t.Errorf("%s, rules %d: got %s, want %s", text, rules+1, got, want[rules])
-			}
+		q, _ := Parse(text)
+		if got := summarize(evaluateSplit(t, q, Grid{Start: 60e9, End: 60e9}, events, 2)); got != want {
+			t.Errorf("%s: got %s, want %s", text, got, want)
 		}
 	}
 }
@@ -89,30 +82,28 @@ func TestGroupingByTheUnwrappedLabel(t *testing.T) {
 func TestFilterOnTheEventID(t *testing.T) {
 	const own = "00010203-0405-0607-0809-0a0b0c0d0e0f"
 	id := [16]byte{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15}
-	for pipeline, want := range map[string][2]bool{ // by rules
-		`| id="OWN"`:                         {false, true},
-		`| id!="OWN"`:                        {true, false},
-		`| id=~"00010203-.*" or n=1`:         {false, true},
-		`| id="field"`:                       {false, false},
-		`| json n | id="OWN"`:                {false, true},
-		`| id="OWN" | json | id="field"`:     {false, true},
-		`| json | id="field"`:                {true, true},
-		`| json | id="OWN"`:                  {false, false},
-		`| json id | id="field"`:             {true, true},
-		`| json id="absent" | id=""`:         {true, true},
-		`| json n | json | id!="OWN", n = 2`: {true, true},
+	for pipeline, want := range map[string]bool{
+		`| id="OWN"`:                         true,
+		`| id!="OWN"`:                        false,
+		`| id=~"00010203-.*" or n=1`:         true,
+		`| id="field"`:                       false,
+		`| json n | id="OWN"`:                true,
+		`| id="OWN" | json | id="field"`:     true,
+		`| json | id="field"`:                true,
+		`| json | id="OWN"`:                  false,
+		`| json id | id="field"`:             true,
+		`| json id="absent" | id=""`:         true,
+		`| json n | json | id!="OWN", n = 2`: true,
 	} {
-		for _, rules := range []Rules{Rules1, Rules2} {
-			q, err := rules.Parse(`{stream="a"}` + strings.ReplaceAll(pipeline, "OWN", own))
-			if err != nil {
-				t.Fatal(err)
-			}
-			r := q.Programs()[0].NewRunner()
-			r.Identify(id)
-			entry, got := r.Entry([]byte("a"), nil, []byte(`{"id":"field","n":2}`))
-			if got != want[rules] || entry.Parsed.Get("id") == own {
-				t.Errorf("%s, rules %d: got %v, %v", pipeline, rules+1, got, entry.Parsed)
-			}
+		q, err := Parse(`{stream="a"}` + strings.ReplaceAll(pipeline, "OWN", own))
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := q.Programs()[0].NewRunner()
+		r.Identify(id)
+		entry, got := r.Entry([]byte("a"), nil, []byte(`{"id":"field","n":2}`))
+		if got != want || entry.Parsed.Get("id") == own {
+			t.Errorf("%s: got %v, %v", pipeline, got, entry.Parsed)
 		}
 	}
 }
@@ -133,10 +124,6 @@ func TestLargeIntegersCompareExactly(t *testing.T) {
 			t.Fatalf("%s %s %d: got %v", data, operator, literal, got)
 		}
 	})
-	old, _ := Rules1.Parse(`{stream="a"} | json | n = 676996931091701602`)
-	if !old.Programs()[0].NewRunner().Matches([]byte("a"), nil, []byte(`{"n":676996931091701603}`)) {
-		t.Error("Rules1 must compare floats, as replicas of release 0.4 do")
-	}
 }
 
 func TestAlignedGrid(t *testing.T) {
@@ -147,16 +134,30 @@ func TestAlignedGrid(t *testing.T) {
 		g := Grid{start, start + steps*step + rapid.Int64Range(0, step-1).Draw(t, "rest"), step}
 		a := g.Aligned()
 		encloses := a.Start <= g.Start && g.Start-a.Start < step && a.End >= g.End && a.End-g.End < step
-		if err := errors.Join(g.ValidateRequest(Rules2), a.Validate()); err != nil || !encloses || a.Start%step != 0 || a.End%step != 0 {
+		if err := errors.Join(g.ValidateRequest(), a.Validate()); err != nil || !encloses || a.Start%step != 0 || a.End%step != 0 {
 			t.Fatalf("%+v became %+v, %v", g, a, err)
-		}
-		if refused := g.ValidateRequest(Rules1) != nil; refused != (steps == 11_000) {
-			t.Fatalf("%+v under Rules1: refused is %v", g, refused)
 		}
 	})
 	for _, g := range []Grid{{math.MaxInt64 - 5, math.MaxInt64, 10}, {math.MinInt64, math.MinInt64 + 5, 10}} {
 		if g.Aligned() != g {
 			t.Errorf("%+v became %+v", g, g.Aligned())
+		}
+	}
+}
+
+// Nodes of two releases exchange programs, and none may run a program of another version.
+func TestEncodedProgram(t *testing.T) {
+	const text = `{app="cart"} |= "a b"`
+	q, err := ParseFor("shop/1", text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := q.Programs()[0].Encode(); got != "@3shop%2F1 "+text {
+		t.Errorf("got %s", got)
+	}
+	for _, prefix := range []string{"", "@2 ", "@4 "} {
+		if _, err := Compile(prefix + text); err == nil || !strings.Contains(err.Error(), "another version") {
+			t.Errorf("with the prefix %q, the error is %v", prefix, err)
 		}
 	}
 }
