@@ -38,25 +38,30 @@ type Replica interface {
 	Apply(from ring.NodeID, g wire.Group, deadline time.Time, sink wire.Sink, tag uint32)
 }
 
-// Marks is what the replica knows of its leaves: *replica.Replica.
+// Marks is what the replica knows of its leaves: *replica.Leaves.
 type Marks interface {
 	Hashes
-	// LeafRange counts changes of a range's leaves, and its dirty leaves.
-	LeafRange(id token.RangeID) (changes uint64, dirty int)
-	// Leaves lists a range's leaves that have rows, in order.
-	Leaves(ctx context.Context, id token.RangeID) ([]record.LeafState, error)
-	// RotateLeaves begins a new period of settling.
-	RotateLeaves(ctx context.Context) error
+	// Activity counts changes of a range's leaves, and its dirty leaves.
+	Activity(id token.RangeID) (changes uint64, dirty int)
+	// InRange lists a range's leaves that have rows, in order.
+	InRange(ctx context.Context, id token.RangeID) ([]record.LeafState, error)
+	// Parts cuts a damaged gap by the leaves that have rows in it.
+	Parts(ctx context.Context, g storage.Gap) ([]storage.Gap, error)
+	// MayHaveGarbage reports whether a leaf may have anything for tombstone GC, when data that had
+	// expired by a Unix second counts.
+	MayHaveGarbage(l record.Leaf, expired int64) bool
+	// Rotate begins a new period of settling.
+	Rotate(ctx context.Context) error
 }
 
 // Hashes is where hashes of leaves are recorded.
 type Hashes interface {
-	// CutLeaf begins a hash; KeepLeaves records it, unless the leaf was written since.
-	CutLeaf(ctx context.Context, l record.Leaf) (ticket uint64, err error)
-	KeepLeaves(ctx context.Context, cuts []record.LeafCut) (kept int, err error)
-	// CopyLeaves begins to copy leaves of one range: rows of groups with the ticket as Copy
-	// do not keep KeepLeaves from recording them, but only if they had no rows.
-	CopyLeaves(ctx context.Context, leaves []record.Leaf) (ticket uint64, err error)
+	// BeginHash begins a hash; RecordHashes records it, unless the leaf was written since.
+	BeginHash(ctx context.Context, l record.Leaf) (ticket uint64, err error)
+	RecordHashes(ctx context.Context, cuts []record.LeafCut) (kept int, err error)
+	// BeginCopy begins to copy leaves of one range: rows of groups with the ticket as Copy
+	// do not keep RecordHashes from recording them, but only if they had no rows.
+	BeginCopy(ctx context.Context, leaves []record.Leaf) (ticket uint64, err error)
 }
 
 // Purger drops what may go of this node's rows: *replica.Replica.

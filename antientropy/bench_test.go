@@ -28,19 +28,19 @@ func BenchmarkCleanRound(b *testing.B) {
 	leaves := 0
 	for _, n := range c.nodes {
 		for id := range token.RangeID(token.Ranges) {
-			states, err := n.Leaves(b.Context(), id)
+			states, err := n.Leaves.InRange(b.Context(), id)
 			if err != nil {
 				b.Fatal(err)
 			}
 			var cuts []record.LeafCut
 			for _, l := range states {
-				ticket, err := n.CutLeaf(b.Context(), l.Leaf)
+				ticket, err := n.Leaves.BeginHash(b.Context(), l.Leaf)
 				if err != nil {
 					b.Fatal(err)
 				}
 				cuts = append(cuts, record.LeafCut{Leaf: l.Leaf, Ticket: ticket, LeafContent: content})
 			}
-			if _, err := n.KeepLeaves(b.Context(), cuts); err != nil {
+			if _, err := n.Leaves.RecordHashes(b.Context(), cuts); err != nil {
 				b.Fatal(err)
 			}
 			leaves += len(cuts)

@@ -54,7 +54,7 @@ func (a *AntiEntropy) worthALook(ctx context.Context, v *schema.View, id token.R
 	if a.isCopied(id) {
 		return false, nil // what is dirty now will be known when the copy ends
 	}
-	_, dirty := a.env.Marks.LeafRange(id)
+	_, dirty := a.env.Marks.Activity(id)
 	if dirty == 0 {
 		h.awaited[id] = false
 		return a.purgeable(ctx, v, id)
@@ -71,7 +71,7 @@ func (a *AntiEntropy) worthALook(ctx context.Context, v *schema.View, id token.R
 // findDueLeaves adds to hashing.todo, which is empty.
 func (a *AntiEntropy) findDueLeaves(ctx context.Context, v *schema.View, id token.RangeID) error {
 	h := &a.hashing
-	leaves, err := a.env.Marks.Leaves(ctx, id)
+	leaves, err := a.env.Marks.InRange(ctx, id)
 	if err != nil {
 		return err
 	}

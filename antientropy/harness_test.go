@@ -103,7 +103,7 @@ func (c *cluster) open(tb testing.TB, n *node) {
 	clock := hlc.New(time.Now, 0, time.Hour)
 	clock.Raise(hlc.FromTime(time.Now().Add(1e6 * time.Hour)))
 	n.ae, err = New(c.cfg, Env{
-		Self: n.id, Replica: n.Replica, Marks: n.Replica, Purger: n.Replica, Gaps: unfilled{n.Replica}, Past: n.Replica, Tallies: lagging{n.Replica, &n.behind},
+		Self: n.id, Replica: n.Replica, Marks: n.Leaves, Purger: n.Replica, Gaps: unfilled{n.Replica}, Past: n.Replica, Tallies: lagging{n.Replica, &n.behind},
 		WantedBaselines: n.Replica.WantedBaselines,
 		ReceivePacks:    func(v *schema.View) (Reception, error) { return n.Replica.ReceivePacks(v) },
 		Hints:           &n.hints, Engine: n.engine, Clock: trusted{clock},
@@ -292,7 +292,7 @@ func (n *node) walk(tb testing.TB, ids []token.RangeID, visit func(key, fragment
 	tb.Helper()
 	w := tree.NewWalker(n.engine)
 	for _, id := range ids {
-		leaves, err := n.Leaves(tb.Context(), id)
+		leaves, err := n.Leaves.InRange(tb.Context(), id)
 		if err != nil {
 			tb.Fatal(err)
 		}
@@ -313,7 +313,7 @@ func (n *node) checkClean(tb testing.TB) (clean int) {
 	tb.Helper()
 	w := tree.NewWalker(n.engine)
 	for id := range token.RangeID(token.Ranges) {
-		leaves, err := n.Leaves(tb.Context(), id)
+		leaves, err := n.Leaves.InRange(tb.Context(), id)
 		if err != nil {
 			tb.Fatal(err)
 		}

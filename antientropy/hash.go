@@ -73,7 +73,7 @@ func (a *AntiEntropy) tend(ctx context.Context) (idle time.Duration, err error) 
 	case !now.Before(h.rotate):
 		h.rotate = now.Add(a.cfg.Settle)
 		a.refresh(v)
-		return 0, errors.Join(a.env.Marks.RotateLeaves(ctx), a.saveRests(v))
+		return 0, errors.Join(a.env.Marks.Rotate(ctx), a.saveRests(v))
 	}
 	h.full = a.env.Engine.DiskShortfall() > 0
 	worked, err := a.hash(ctx, v)
@@ -112,7 +112,7 @@ func (a *AntiEntropy) hash(ctx context.Context, v *schema.View) (worked bool, er
 		if !h.full && a.env.Engine.IsSealing(leaf) {
 			return true, nil // the next pass finds the seal's sum, and need not hash the rows a second time
 		}
-		ticket, err := a.env.Marks.CutLeaf(ctx, leaf)
+		ticket, err := a.env.Marks.BeginHash(ctx, leaf)
 		if err != nil {
 			return true, err
 		}
@@ -165,7 +165,7 @@ func (a *AntiEntropy) nextInterruption() time.Time {
 // partition headers, and on a full disk those whose rows these headers may shadow.
 func (a *AntiEntropy) urgentLeaves(ctx context.Context, v *schema.View) (due []record.Leaf, err error) {
 	for id := range token.RangeID(token.Ranges) {
-		leaves, err := a.env.Marks.Leaves(ctx, id)
+		leaves, err := a.env.Marks.InRange(ctx, id)
 		if err != nil {
 			return nil, err
 		}
@@ -299,14 +299,14 @@ func (a *AntiEntropy) keepCopies(ctx context.Context, c copies) error {
 	for l, content := range c.leaves {
 		cuts = append(cuts, record.LeafCut{Leaf: l, LeafContent: *content, Ticket: c.ticket})
 	}
-	_, err := a.env.Marks.KeepLeaves(ctx, cuts)
+	_, err := a.env.Marks.RecordHashes(ctx, cuts)
 	return err
 }
 
 // keep records what was hashed.
 func (a *AntiEntropy) keep(ctx context.Context) error {
 	h := &a.hashing
-	_, err := a.env.Marks.KeepLeaves(ctx, h.hashed)
+	_, err := a.env.Marks.RecordHashes(ctx, h.hashed)
 	if err == nil || len(h.hashed) >= 4*keepAt {
 		h.hashed = nil // else once more, when the committers have room
 	}

@@ -253,7 +253,7 @@ func (h *headStart) chooseSources(ctx context.Context) (map[ring.NodeID]map[stri
 // hasOldRows reports whether a range has more here than what clients have just written. It was then
 // streamed before, such as for the change that a recovery has replaced, and packs would be duplicates.
 func (h *headStart) hasOldRows(ctx context.Context, t overlap.Range) (bool, error) {
-	leaves, err := h.a.env.Marks.Leaves(ctx, t.ID)
+	leaves, err := h.a.env.Marks.InRange(ctx, t.ID)
 	old := func(l record.LeafState) bool {
 		return l.Space == record.SpaceWindows && !l.Recent && overlap.Covers(h.view, t, l.Leaf)
 	}

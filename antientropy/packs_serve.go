@@ -101,5 +101,5 @@ func (a *AntiEntropy) sendsPacks(v *schema.View, to ring.NodeID, l record.Leaf) 
 		return false
 	}
 	expired := max(time.Now().Unix(), a.purge.Horizon(l.Range), v.Ring.Change().Fence.Seconds())
-	return !a.env.Tallies.MayHaveGarbage(l, expired)
+	return !a.env.Marks.MayHaveGarbage(l, expired)
 }

@@ -33,7 +33,7 @@ func TestMembersThatHang(t *testing.T) {
 		c.nodes[0].apply(t, kit.Rows.Entry("p1", 1, time.Now().UnixMicro(), "only here"))
 		c.run(t, time.Minute)
 		for _, n := range c.nodes {
-			if leaves, err := n.Leaves(t.Context(), rangeOf("p1")); err != nil || len(leaves) == 0 {
+			if leaves, err := n.Leaves.InRange(t.Context(), rangeOf("p1")); err != nil || len(leaves) == 0 {
 				t.Errorf("node %d lacks the row after a minute: %v, %v", n.number, leaves, err)
 			}
 		}

@@ -21,8 +21,6 @@ type Gaps interface {
 	Gaps() []storage.Gap
 	// Locate finds how far damage goes that was met, or whether known damage is still there.
 	Locate(ctx context.Context, g storage.Gap) error
-	// Parts cuts a damaged gap by the leaves that have rows in it.
-	Parts(ctx context.Context, g storage.Gap) ([]storage.Gap, error)
 	// Drop removes its unreadable blocks, unless they can be read by now.
 	Drop(ctx context.Context, g storage.Gap) (dropped bool, err error)
 	// Advance takes many gaps to their next stage in one write.

@@ -49,11 +49,11 @@ func TestReceptionEndsHashesAndEpochs(t *testing.T) {
 			return readings[0]
 		}
 		before := read()
-		ticket, err := j.gains.CutLeaf(t.Context(), leaf)
+		ticket, err := j.gains.Leaves.BeginHash(t.Context(), leaf)
 		if err = errors.Join(err, run.Install(t.Context())); err != nil {
 			t.Fatal(err)
 		}
-		if kept, err := j.gains.KeepLeaves(t.Context(), []record.LeafCut{{Leaf: leaf, Ticket: ticket}}); kept > 0 || err != nil {
+		if kept, err := j.gains.Leaves.RecordHashes(t.Context(), []record.LeafCut{{Leaf: leaf, Ticket: ticket}}); kept > 0 || err != nil {
 			t.Errorf("the hash of the empty leaf was kept: %v", err)
 		}
 		if after := read(); after.Epoch == before.Epoch || after.Complete {

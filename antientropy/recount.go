@@ -95,7 +95,7 @@ func (rs *recounts) isMiscounted(l record.Leaf) bool {
 func (a *AntiEntropy) beginRecount(ctx context.Context, r *recount, horizon int64) {
 	l := r.Leaf
 	state := func() *record.LeafState {
-		leaves, _ := a.env.Marks.Leaves(ctx, l.Range) // without them there is no recount
+		leaves, _ := a.env.Marks.InRange(ctx, l.Range) // without them there is no recount
 		if s := findLeaf(leaves, l); s != nil && s.Clean && s.Summed && s.Oldest > horizon {
 			return s
 		}
@@ -104,7 +104,7 @@ func (a *AntiEntropy) beginRecount(ctx context.Context, r *recount, horizon int6
 	if state() == nil { // the cut of a dirty leaf would spoil that of hashing
 		return
 	}
-	ticket, err := a.env.Marks.CutLeaf(ctx, l)
+	ticket, err := a.env.Marks.BeginHash(ctx, l)
 	s := state() // a write may have come before the cut
 	if err != nil || s == nil {
 		return
@@ -155,7 +155,7 @@ func (a *AntiEntropy) readAndRecount(ctx context.Context, urgent bool, p message
 
 // keepRecount records the hash, unless the leaf was written meanwhile. A failure only costs another read.
 func (a *AntiEntropy) keepRecount(ctx context.Context, r *recount) error {
-	if kept, _ := a.env.Marks.KeepLeaves(ctx, []record.LeafCut{r.LeafCut}); kept > 0 {
+	if kept, _ := a.env.Marks.RecordHashes(ctx, []record.LeafCut{r.LeafCut}); kept > 0 {
 		a.recounts.judge(&r.LeafCut, &r.summed)
 		a.metrics.recounted.Inc()
 	}

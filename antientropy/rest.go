@@ -133,7 +133,7 @@ func (a *AntiEntropy) worthReading(v *schema.View, l *record.LeafState) bool {
 func (a *AntiEntropy) mayHaveGarbage(v *schema.View, l *record.LeafState) bool {
 	expired := max(a.purge.Expired(), a.purge.Horizon(l.Range))
 	droppedSince := int(a.hashing.rests[l.Leaf].dropped) != len(droppedColumns(v, l.Leaf))
-	return l.Clean || droppedSince || a.env.Tallies.MayHaveGarbage(l.Leaf, expired)
+	return l.Clean || droppedSince || a.env.Marks.MayHaveGarbage(l.Leaf, expired)
 }
 
 // leftToSeal reports whether a leaf waits for the seal of its rows. That seal stores their sum, so a

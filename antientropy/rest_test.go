@@ -163,7 +163,7 @@ func TestFullDiskFreesDeletedPartition(t *testing.T) {
 			n.apply(t, rows...)
 			c.run(t, 40*time.Second)
 			id := rangeOf(steadyPartition)
-			if _, dirty := n.LeafRange(id); dirty > 0 {
+			if _, dirty := n.Leaves.Activity(id); dirty > 0 {
 				t.Fatal("the leaf was not hashed")
 			}
 

@@ -230,7 +230,7 @@ func (a *AntiEntropy) serveLeaves(ctx context.Context, from ring.NodeID, body []
 	if answer.Horizon > m.Horizon {
 		return answer.Encode(), nil
 	}
-	leaves, err := a.env.Marks.Leaves(ctx, m.ID)
+	leaves, err := a.env.Marks.InRange(ctx, m.ID)
 	if err != nil {
 		return nil, err
 	}

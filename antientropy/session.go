@@ -222,7 +222,7 @@ func (s *session) copy(ctx context.Context, missing []message.Part) (err error) 
 		leaves[i] = missing[i].Leaf
 		s.copies.leaves[leaves[i]] = &record.LeafContent{Oldest: record.Never, Expires: record.Never}
 	}
-	if s.copies.ticket, err = s.a.env.Marks.CopyLeaves(ctx, leaves); err != nil {
+	if s.copies.ticket, err = s.a.env.Marks.BeginCopy(ctx, leaves); err != nil {
 		return err
 	}
 	before := s.partly
@@ -257,7 +257,7 @@ func (s *session) differences(ctx context.Context) (heads, rows []difference, er
 	if err != nil {
 		return nil, nil, err
 	}
-	ours, err := s.a.env.Marks.Leaves(ctx, s.subject.ID)
+	ours, err := s.a.env.Marks.InRange(ctx, s.subject.ID)
 	if err != nil {
 		return nil, nil, err
 	}

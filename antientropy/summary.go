@@ -45,14 +45,14 @@ type tableSummary struct {
 
 // summary returns what is known of a range, as of a moment after the call.
 func (a *AntiEntropy) summary(ctx context.Context, v *schema.View, id token.RangeID) (*summary, error) {
-	changes, _ := a.env.Marks.LeafRange(id)
+	changes, _ := a.env.Marks.Activity(id)
 	a.mu.Lock()
 	known := a.summaries[id]
 	a.mu.Unlock()
 	if known != nil && known.view == v && known.changes == changes {
 		return known, nil
 	}
-	leaves, err := a.env.Marks.Leaves(ctx, id)
+	leaves, err := a.env.Marks.InRange(ctx, id)
 	if err != nil {
 		return nil, err
 	}

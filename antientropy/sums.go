@@ -10,7 +10,6 @@ import (
 	"github.com/dunlindb/dunlin/antientropy/internal/message"
 	"github.com/dunlindb/dunlin/antientropy/internal/overlap"
 	"github.com/dunlindb/dunlin/antientropy/internal/verify"
-	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/tally"
 	"github.com/dunlindb/dunlin/ring"
@@ -25,9 +24,6 @@ type Tallies interface {
 	AdvanceBaselines(ctx context.Context, peer ring.NodeID, q *tally.Query, all []tally.Advance) error
 	// SaveBaselines makes them outlast a restart.
 	SaveBaselines(ctx context.Context) error
-	// MayHaveGarbage reports whether a leaf may have anything for tombstone GC, when data that had
-	// expired by a Unix second counts.
-	MayHaveGarbage(l record.Leaf, expired int64) bool
 }
 
 // saveRounds is after how many rounds baselines are saved. A restart reads what arrived since.

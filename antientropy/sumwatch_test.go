@@ -40,12 +40,12 @@ func (n *node) watchSums() {
 		w.rows = map[record.Digest]record.LeafContent{}
 		w.kept = map[record.Digest]bool{}
 	}
-	w.Marks, w.node, w.atCut = n.Replica, n, map[leafTicket]record.LeafContent{}
+	w.Marks, w.node, w.atCut = n.Leaves, n, map[leafTicket]record.LeafContent{}
 	n.ae.env.Marks = w
 }
 
-func (w *sumWatch) CutLeaf(ctx context.Context, l record.Leaf) (uint64, error) {
-	ticket, err := w.Marks.CutLeaf(ctx, l)
+func (w *sumWatch) BeginHash(ctx context.Context, l record.Leaf) (uint64, error) {
+	ticket, err := w.Marks.BeginHash(ctx, l)
 	if err != nil {
 		return 0, err
 	}
@@ -56,8 +56,8 @@ func (w *sumWatch) CutLeaf(ctx context.Context, l record.Leaf) (uint64, error) {
 	return ticket, err
 }
 
-// KeepLeaves notes the hashes first, since a crash or a cancellation may hide that they were recorded.
-func (w *sumWatch) KeepLeaves(ctx context.Context, cuts []record.LeafCut) (int, error) {
+// RecordHashes notes the hashes first, since a crash or a cancellation may hide that they were recorded.
+func (w *sumWatch) RecordHashes(ctx context.Context, cuts []record.LeafCut) (int, error) {
 	w.mu.Lock()
 	for _, cut := range cuts {
 		if cut.Summed && !w.kept[cut.Sum] {
@@ -66,7 +66,7 @@ func (w *sumWatch) KeepLeaves(ctx context.Context, cuts []record.LeafCut) (int, 
 	}
 	w.mu.Unlock()
 
-	kept, err := w.Marks.KeepLeaves(ctx, cuts)
+	kept, err := w.Marks.RecordHashes(ctx, cuts)
 	if kept < len(cuts) {
 		return kept, err // a refused hash may include writes that followed its cut
 	}

@@ -119,7 +119,7 @@ func visitAll([]byte, []byte, record.Digest, bool) bool { return true }
 // beginSweep chooses the heads that are swept together, and finds the leaves of their rows.
 func (a *AntiEntropy) beginSweep(ctx context.Context) error {
 	s, c := &a.hashing.sweep, a.hashing.current
-	leaves, err := a.env.Marks.Leaves(ctx, c.Range)
+	leaves, err := a.env.Marks.InRange(ctx, c.Range)
 	if err != nil {
 		return err
 	}

@@ -17,10 +17,10 @@ func (r *replicas) storeHashed(t *testing.T, sum byte, nodes ...int) {
 	for _, node := range nodes {
 		r.store(t, node, kit.Rows.Entry("p", 1, int64(sum), "v"))
 		replica := r.by[r.nodes[node].id]
-		ticket, err := replica.CutLeaf(t.Context(), leaf)
+		ticket, err := replica.Leaves.BeginHash(t.Context(), leaf)
 		if err == nil {
 			cut := record.LeafCut{Leaf: leaf, Ticket: ticket, LeafContent: record.LeafContent{Sum: record.Digest{sum}, Keys: 1}}
-			_, err = replica.KeepLeaves(t.Context(), []record.LeafCut{cut})
+			_, err = replica.Leaves.RecordHashes(t.Context(), []record.LeafCut{cut})
 		}
 		if err != nil {
 			t.Fatal(err)

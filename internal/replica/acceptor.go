@@ -203,9 +203,9 @@ func (r *Replica) Unfinished(ctx context.Context, age time.Duration) ([]cas.Unfi
 	return r.pending.Unfinished(ctx, age)
 }
 
-func (c *committer) hasPaxosState() bool { return len(c.marks.sets[record.SpacePaxos]) > 0 }
+func (c *committer) hasPaxosState() bool { return len(c.leaves.sets[record.SpacePaxos]) > 0 }
 
-// paxosLeaves lists the leaves that have acceptor state.
-func (r *Replica) paxosLeaves(ctx context.Context) ([]record.Leaf, error) {
-	return r.knownLeaves(ctx, func(m *marks) iter.Seq[*leafSet] { return maps.Values(m.sets[record.SpacePaxos]) })
+// withPaxosState lists the leaves that have acceptor state.
+func (ls *Leaves) withPaxosState(ctx context.Context) ([]record.Leaf, error) {
+	return ls.known(ctx, func(m *leafTracker) iter.Seq[*leafSet] { return maps.Values(m.sets[record.SpacePaxos]) })
 }

@@ -80,9 +80,9 @@ func (r *Replica) switchTo(ctx context.Context, v *schema.View) error {
 		c := &r.committers[i]
 		err := r.engine.Rewrite(ctx, i, func(b *storage.Batch) error {
 			c.tallies.adopt(b, r.views.committers[i].view, v)
-			c.tallies.noteEmpty(c.marks)
+			c.tallies.noteEmpty(c.leaves)
 			c.indexes.Adopt(r.engine, b, v)
-			c.marks.tellsGarbage = v.Features >= schema.FeatureSustainedIngest
+			c.leaves.tellsGarbage = v.Features >= schema.FeatureSustainedIngest
 			r.views.committers[i] = committerView{v, hasCutoffs}
 			return nil
 		})
@@ -132,14 +132,14 @@ func (r *Replica) removeTables(ctx context.Context, v *schema.View) error {
 	for c := range r.committers {
 		var changed []token.RangeID
 		err := r.engine.Rewrite(ctx, c, func(b *storage.Batch) error {
-			m := r.committers[c].marks
+			m := r.committers[c].leaves
 			for _, table := range m.forget(b, v) {
 				dropped[table] = true
 			}
 			changed = m.takeChanged()
 			return nil
 		})
-		r.leaves.settled(changed)
+		r.Leaves.ranges.settled(changed)
 		if err != nil {
 			return err
 		}

@@ -22,7 +22,7 @@ func (r *Replica) WithRowsBefore(ctx context.Context, t *schema.TableView, parti
 	var slice storage.Slice
 	for _, partition := range partitions {
 		tok := token.Of(partition)
-		leaves := &r.leaves[tok.Range()]
+		leaves := &r.Leaves.ranges[tok.Range()]
 		q := storage.SliceRequest{
 			Shape: &t.Shape, Token: tok, Partition: partition, End: end, Floor: t.Floor, Counts: true, Index: r.directory,
 			MaxRows: 1, MaxBytes: r.cfg.MaxBytes, MaxLooked: r.cfg.MaxLooked, Windows: &leaves.windows, Heads: &leaves.heads,

@@ -191,8 +191,8 @@ func (p *part) Stage(b *storage.Batch) {
 	if a.guard != nil && !a.guard(b) {
 		return
 	}
-	if c.marks.broken.Swap(false) {
-		c.marks.repeat(b)
+	if c.leaves.failed.Swap(false) {
+		c.leaves.rewriteDirty(b)
 	}
 	// A finished proposal counts on rows that a new or repaired replica has only by anti-entropy, so they
 	// must be as durable as votes. Paxos state that comes after them takes them along.
@@ -221,7 +221,7 @@ func (p *part) Stage(b *storage.Batch) {
 			p.retired++
 			continue
 		}
-		c.marks.write(b, view, key, value, a.group.Copy)
+		c.leaves.write(b, view, key, value, a.group.Copy)
 		if name := c.names.Need(key); name != nil {
 			b.Set(name, nil)
 			a.r.metrics.entries.Inc()
@@ -240,7 +240,7 @@ func (p *part) Stage(b *storage.Batch) {
 		p.bytes += len(key) + len(value)
 	}
 	c.storeBound(b, view)
-	p.changed = c.marks.takeChanged()
+	p.changed = c.leaves.takeChanged()
 }
 
 // check is plan for the part's rows, by the committer's view, which is a newer one.
@@ -269,7 +269,7 @@ func retired(v *schema.View, key []byte) bool {
 // Done hears that the batch with the part is synced, or why it is not.
 func (p *part) Done(err error) {
 	a, m := p.a, p.a.r.metrics
-	a.r.leaves.settled(p.changed)
+	a.r.Leaves.ranges.settled(p.changed)
 	switch {
 	case err == nil:
 		m.appliedRows.Add(float64(p.rows))
@@ -290,7 +290,7 @@ func (p *part) Done(err error) {
 	default:
 		a.r.committers[p.committer].bounds.Lose()
 		if p.rows > 0 {
-			a.r.committers[p.committer].marks.broken.Store(true)
+			a.r.committers[p.committer].leaves.failed.Store(true)
 			a.r.committers[p.committer].tallies.restart()
 			a.r.directory.Lose()
 		}

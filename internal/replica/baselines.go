@@ -150,7 +150,7 @@ func (r *Replica) SaveBaselines(ctx context.Context) error {
 			}
 			fingerprint := placementFingerprint(r.views.committers[i].view)
 			for id, all := range c.tallies.baselines {
-				if r.leaves[id].dirty.Load() > 0 {
+				if r.Leaves.ranges[id].dirty.Load() > 0 {
 					b.Set(baselineKey(id), encodeBaselines(fingerprint, all))
 				}
 			}

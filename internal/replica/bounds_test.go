@@ -56,7 +56,7 @@ func TestWindowsOfOthersCostNothing(t *testing.T) {
 	f = newFixture(t, fs, 2, nil)
 	check("started again")
 
-	states, err := f.Leaves(t.Context(), token.Of([]byte("odd")).Range())
+	states, err := f.Leaves.InRange(t.Context(), token.Of([]byte("odd")).Range())
 	if err != nil || len(states) != windows {
 		t.Fatalf("%d leaves, %v", len(states), err)
 	}
@@ -168,7 +168,7 @@ func TestReadsSeeEveryAcknowledgedWindow(t *testing.T) {
 			leaf := record.Leaf{Range: id, Table: kit.Days.ID, Space: record.SpaceWindows, Window: uint32(n % 100)}
 			cuts, err := f.disownLeaves(t.Context(), deferrable, id, []record.Leaf{leaf}, nil)
 			if err == nil {
-				_, err = f.KeepLeaves(t.Context(), cuts)
+				_, err = f.Leaves.RecordHashes(t.Context(), cuts)
 			}
 			if err != nil {
 				t.Error(err)

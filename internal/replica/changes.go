@@ -83,7 +83,7 @@ func (r *Replica) closeTo(ctx context.Context, after, to hlc.Timestamp) error {
 	next := r.past.Load().Read(after, to)
 	for i := range r.committers {
 		raise := func() { r.committers[i].past = next }
-		err := r.stage(ctx, i, func(*storage.Batch, *marks) { raise() })
+		err := r.Leaves.stage(ctx, i, func(*storage.Batch, *leafTracker) { raise() })
 		// The watermark is only in memory, so neither tails nor a start need room in the queue or on the disk.
 		if errors.Is(err, storage.ErrOverloaded) || errors.As(err, new(*storage.DiskFullError)) {
 			err = r.engine.Between(ctx, i, func() error { raise(); return nil })
@@ -174,7 +174,7 @@ func (r *Replica) changes(ctx context.Context, from ring.NodeID, q *wire.Changes
 		Shape: &t.Shape, Ranges: q.Ranges, Partition: q.Partition, Prefix: q.Prefix, After: int64(q.After), To: int64(a.Mark), From: q.From,
 		Appended: t.AppendOnly, MaxRows: wire.AtMost(q.MaxRows, r.cfg.MaxRows), MaxBytes: wire.AtMost(q.MaxBytes, r.cfg.MaxBytes),
 		MaxLooked: r.cfg.MaxLooked, Now: q.Now, Floor: t.Floor, Index: r.directory,
-		HasHeads: func(id token.RangeID) bool { return r.leaves[id].heads.Any(t.ID) },
+		HasHeads: func(id token.RangeID) bool { return r.Leaves.ranges[id].heads.Any(t.ID) },
 		Restricted: func(timestamp int64) {
 			entry = binary.BigEndian.AppendUint64(entry[:0], uint64(timestamp))
 			digester.AddEnd(entry)

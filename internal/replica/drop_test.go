@@ -29,7 +29,7 @@ func (f *fixture) storedOf(t *testing.T, table uint32) (keys, leaves int) {
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
 	}
-	all, err := f.AllLeaves(t.Context())
+	all, err := f.Leaves.All(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -49,10 +49,10 @@ func (r *Replica) Advance(done []storage.Gap) error { return r.quarantine.Advanc
 func (r *Replica) Filled(g storage.Gap) error { return r.quarantine.Filled(g) }
 
 // Parts cuts a gap by the leaves that have rows in it. The parts are in the order of their keys.
-func (r *Replica) Parts(ctx context.Context, g storage.Gap) (parts []storage.Gap, err error) {
-	for c := range r.committers {
-		err := r.engine.Between(ctx, c, func() error {
-			for _, s := range r.committers[c].marks.list {
+func (ls *Leaves) Parts(ctx context.Context, g storage.Gap) (parts []storage.Gap, err error) {
+	for c := range ls.committers {
+		err := ls.engine.Between(ctx, c, func() error {
+			for _, s := range ls.committers[c].list {
 				parts = s.appendParts(parts, g)
 			}
 			return nil
@@ -98,11 +98,11 @@ func (s *leafSet) appendParts(parts []storage.Gap, g storage.Gap) []storage.Gap 
 // hasLeafOf is false for a row of a leaf that has no rows here, such as one of a range that has moved
 // away. The row shows only because its removal was in a damaged block, and no comparison would cover
 // it. All committers stand still.
-func (r *Replica) hasLeafOf(key []byte) bool {
+func (ls *Leaves) hasLeafOf(key []byte) bool {
 	l, isRow := record.LeafOf(key)
 	if !isRow {
 		return true
 	}
-	s := r.committers[r.engine.CommitterOf(l.Range)].marks.sets[l.Space][setKey(l)]
+	s := ls.committers[ls.engine.CommitterOf(l.Range)].sets[l.Space][setKey(l)]
 	return s != nil && s.known.has(l.Range)
 }

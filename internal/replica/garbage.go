@@ -22,7 +22,7 @@ const (
 
 // garbageFrom returns the Unix second from which a fragment may have any: 0 for a tombstone, and
 // record.Never for plain data. Partition headers mostly have some, and are not decoded.
-func (m *marks) garbageFrom(space record.Space, fragment []byte) int64 {
+func (m *leafTracker) garbageFrom(space record.Space, fragment []byte) int64 {
 	if space == record.SpaceHeads || len(fragment) > inspectedMax || record.DecodeRow(fragment, &m.row) != nil {
 		return 0
 	}
@@ -50,12 +50,12 @@ func garbageInRow(row *record.Row) int64 {
 }
 
 // inspect notes what a fragment of the batch at hand brings to a leaf.
-func (m *marks) inspect(b *storage.Batch, s *leafSet, r token.RangeID, fragment []byte) {
-	m.bring(b, s, r, m.garbageFrom(s.Space, fragment))
+func (m *leafTracker) inspect(b *storage.Batch, s *leafSet, r token.RangeID, fragment []byte) {
+	m.noteGarbage(b, s, r, m.garbageFrom(s.Space, fragment))
 }
 
-// bring notes that a leaf gets rows that may have garbage from a Unix second on.
-func (m *marks) bring(b *storage.Batch, s *leafSet, r token.RangeID, from int64) {
+// noteGarbage notes that a leaf gets rows that may have garbage from a Unix second on.
+func (m *leafTracker) noteGarbage(b *storage.Batch, s *leafSet, r token.RangeID, from int64) {
 	switch {
 	case from == record.Never:
 	case s.newExpiring.has(r) && from >= s.firstExpiry.Load():
@@ -71,7 +71,7 @@ func (m *marks) bring(b *storage.Batch, s *leafSet, r token.RangeID, from int64)
 func isFuture(seconds int64) bool { return seconds > time.Now().Unix() }
 
 // addGarbage notes that a leaf gets some with the batch at hand.
-func (m *marks) addGarbage(b *storage.Batch, s *leafSet, r token.RangeID) {
+func (m *leafTracker) addGarbage(b *storage.Batch, s *leafSet, r token.RangeID) {
 	s.newGarbage.put(r)
 	if s.garbage.has(r) {
 		return
@@ -84,7 +84,7 @@ func (m *marks) addGarbage(b *storage.Batch, s *leafSet, r token.RangeID) {
 
 // addExpiring notes that a leaf has data that expires at a second. The records of all dirty,
 // expiring leaves have the set's first expiry.
-func (m *marks) addExpiring(b *storage.Batch, s *leafSet, r token.RangeID, expiry int64) {
+func (m *leafTracker) addExpiring(b *storage.Batch, s *leafSet, r token.RangeID, expiry int64) {
 	known := s.expiring.has(r)
 	if !s.expireAt(r, expiry) {
 		if !known && s.dirty.has(r) {
@@ -111,8 +111,8 @@ func (s *leafSet) expireAt(r token.RangeID, expiry int64) (lowered bool) {
 // garbageIn returns the second from which a hashed leaf has any.
 func garbageIn(c *record.LeafContent) int64 { return min(c.Oldest, c.Expires) }
 
-// scanned replaces what is known of a leaf by what a hash has found, and what has come since its cut.
-func (m *marks) scanned(b *storage.Batch, s *leafSet, cut *record.LeafCut) {
+// replaceGarbage replaces what is known of a leaf by what a hash has found, and what has come since its cut.
+func (m *leafTracker) replaceGarbage(b *storage.Batch, s *leafSet, cut *record.LeafCut) {
 	r, from := cut.Range, garbageIn(&cut.LeafContent)
 	hadGarbage, wasExpiring := s.garbage.has(r), s.expiring.has(r)
 	if from != record.Never && isFuture(from) {
@@ -166,10 +166,10 @@ func garbageInDirty(value []byte) int64 {
 
 // MayHaveGarbage reports whether a leaf may have tombstones, shadowed rows, or data that had
 // expired by a Unix second.
-func (r *Replica) MayHaveGarbage(l record.Leaf, expired int64) bool {
+func (ls *Leaves) MayHaveGarbage(l record.Leaf, expired int64) bool {
 	id := l.Range
 	l.Range = 0
-	found, ok := r.committers[r.engine.CommitterOf(id)].marks.shown.Load(l)
+	found, ok := ls.committers[ls.engine.CommitterOf(id)].shared.Load(l)
 	if !ok {
 		return true
 	}

@@ -161,7 +161,7 @@ func (inc *increment) add(b *storage.Batch) error {
 func (inc *increment) readHead(b *storage.Batch) (*record.Head, error) {
 	p, head := &inc.partition, new(record.Head)
 	key := (&record.Shape{Table: p.Table}).AppendHeadKey(nil, p.Token, p.Partition)
-	if !inc.r.leaves[p.Token.Range()].heads.Has(p.Table, uint32(record.PartOf(p.Token))) && !inc.inGap(key) {
+	if !inc.r.Leaves.ranges[p.Token.Range()].heads.Has(p.Table, uint32(record.PartOf(p.Token))) && !inc.inGap(key) {
 		return head, nil
 	}
 	value, err := inc.read(b, key)

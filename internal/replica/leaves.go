@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
+	"slices"
 	"sync/atomic"
 
 	"github.com/dunlindb/dunlin/internal/format/varint"
@@ -79,27 +81,44 @@ func outdated(v *schema.View, s *record.LeafState) bool {
 	return t != nil && uint64(len(t.Dropped)) != s.Dropped
 }
 
-// LeafRange tells of a range, at the cost of two loads, how often the records of
+// Leaves knows which Merkle leaves have rows, which of them are dirty, and the hashes of the others.
+// Its methods are safe for concurrent use.
+type Leaves struct {
+	engine     *storage.Engine
+	views      *views
+	ranges     *rangeLeaves
+	committers []*leafTracker // an element belongs to the committer's goroutine
+}
+
+func newLeaves(engine *storage.Engine, views *views) *Leaves {
+	ls := &Leaves{engine: engine, views: views, ranges: &rangeLeaves{}}
+	for range engine.Committers() {
+		ls.committers = append(ls.committers, newLeafTracker(ls.ranges))
+	}
+	return ls
+}
+
+// Activity tells of a range, at the cost of two loads, how often the records of
 // its leaves have changed since the start, and how many leaves are dirty. A write
 // that was acknowledged before is in both.
-func (r *Replica) LeafRange(id token.RangeID) (changes uint64, dirty int) {
-	m := &r.leaves[id]
+func (ls *Leaves) Activity(id token.RangeID) (changes uint64, dirty int) {
+	m := &ls.ranges[id]
 	changes = m.changes.Load()
 	return changes, int(m.dirty.Load())
 }
 
-// Leaves lists the leaves of a range that have rows, in order, as of one moment. The
+// InRange lists the leaves of a range that have rows, in order, as of one moment. The
 // committers do not wait for it.
-func (r *Replica) Leaves(_ context.Context, id token.RangeID) (states []record.LeafState, err error) {
+func (ls *Leaves) InRange(_ context.Context, id token.RangeID) (states []record.LeafState, err error) {
 	lower, upper := appendLeafKey(nil, record.Leaf{Range: id}), []byte(leafPrefixEnd)
 	if id+1 < token.Ranges {
 		upper = appendLeafKey(nil, record.Leaf{Range: id + 1})
 	}
-	cursor, err := r.engine.Cursor(lower, upper)
+	cursor, err := ls.engine.Cursor(lower, upper)
 	if err != nil {
 		return nil, fmt.Errorf("replica: list leaves of range %d: %w", id, err)
 	}
-	marks := r.committers[r.engine.CommitterOf(id)].marks
+	tracker := ls.committers[ls.engine.CommitterOf(id)]
 	for ok := cursor.Seek(lower); ok; ok = cursor.Next() {
 		leaf, err := record.ParseLeaf(cursor.Key()[len(leafPrefix):])
 		if err != nil {
@@ -109,8 +128,8 @@ func (r *Replica) Leaves(_ context.Context, id token.RangeID) (states []record.L
 		if err != nil {
 			return nil, errors.Join(err, cursor.Close())
 		}
-		s := record.LeafState{Leaf: leaf, Recent: marks.wasWritten(leaf)}
-		if s.LeafContent, s.Clean = parseCleanRecord(value); s.Clean && outdated(r.views.adopted.Load(), &s) {
+		s := record.LeafState{Leaf: leaf, Recent: tracker.wasWritten(leaf)}
+		if s.LeafContent, s.Clean = parseCleanRecord(value); s.Clean && outdated(ls.views.adopted.Load(), &s) {
 			s.Oldest = 0 // it looks different at any horizon, and so is purged and hashed again
 		}
 		states = append(states, s)
@@ -118,50 +137,50 @@ func (r *Replica) Leaves(_ context.Context, id token.RangeID) (states []record.L
 	return states, errors.Join(cursor.Err(), cursor.Close())
 }
 
-// CutLeaf begins a hash of a leaf. Whoever reads the leaf after it sees all that
-// was written before; what is written later makes KeepLeaves refuse the ticket.
-func (r *Replica) CutLeaf(ctx context.Context, l record.Leaf) (ticket uint64, err error) {
-	c := r.engine.CommitterOf(l.Range)
-	err = r.engine.Between(ctx, c, func() error {
-		ticket = r.committers[c].marks.cut(l)
+// BeginHash begins a hash of a leaf. Whoever reads the leaf after it sees all that
+// was written before; what is written later makes RecordHashes refuse the ticket.
+func (ls *Leaves) BeginHash(ctx context.Context, l record.Leaf) (ticket uint64, err error) {
+	c := ls.engine.CommitterOf(l.Range)
+	err = ls.engine.Between(ctx, c, func() error {
+		ticket = ls.committers[c].beginHash(l)
 		return nil
 	})
 	return ticket, err
 }
 
-// CopyLeaves begins to copy leaves of one range, but for those that have rows: what groups
+// BeginCopy begins to copy leaves of one range, but for those that have rows: what groups
 // with the ticket as Copy bring does not count as written since.
-func (r *Replica) CopyLeaves(ctx context.Context, leaves []record.Leaf) (ticket uint64, err error) {
-	c := r.engine.CommitterOf(leaves[0].Range)
-	err = r.engine.Between(ctx, c, func() error {
-		ticket = r.committers[c].marks.copy(leaves)
+func (ls *Leaves) BeginCopy(ctx context.Context, leaves []record.Leaf) (ticket uint64, err error) {
+	c := ls.engine.CommitterOf(leaves[0].Range)
+	err = ls.engine.Between(ctx, c, func() error {
+		ticket = ls.committers[c].beginCopy(leaves)
 		return nil
 	})
 	return ticket, err
 }
 
-// KeepLeaves records leaves as clean that were read whole since their cuts, except
+// RecordHashes records leaves as clean that were read whole since BeginHash, except
 // those that were written since, and returns how many it recorded.
-func (r *Replica) KeepLeaves(ctx context.Context, cuts []record.LeafCut) (kept int, err error) {
-	return r.keepLeaves(ctx, deferrable, cuts)
+func (ls *Leaves) RecordHashes(ctx context.Context, cuts []record.LeafCut) (kept int, err error) {
+	return ls.recordHashes(ctx, deferrable, cuts)
 }
 
-// keepLeaves is KeepLeaves with a chosen urgency.
-func (r *Replica) keepLeaves(ctx context.Context, u urgency, cuts []record.LeafCut) (kept int, err error) {
+// recordHashes is RecordHashes with a chosen urgency.
+func (ls *Leaves) recordHashes(ctx context.Context, u urgency, cuts []record.LeafCut) (kept int, err error) {
 	var total atomic.Int64
-	for c := range r.committers {
+	for c := range ls.committers {
 		var own []record.LeafCut
 		for i := range cuts {
-			if r.engine.CommitterOf(cuts[i].Range) == c {
+			if ls.engine.CommitterOf(cuts[i].Range) == c {
 				own = append(own, cuts[i])
 			}
 		}
 		if len(own) == 0 {
 			continue
 		}
-		err = errors.Join(err, r.stageAs(ctx, u, c, func(b *storage.Batch, m *marks) {
+		err = errors.Join(err, ls.stageAs(ctx, u, c, func(b *storage.Batch, m *leafTracker) {
 			for i := range own {
-				if m.keep(b, &own[i]) {
+				if m.recordHash(b, &own[i]) {
 					total.Add(1)
 				}
 			}
@@ -170,12 +189,12 @@ func (r *Replica) keepLeaves(ctx context.Context, u urgency, cuts []record.LeafC
 	return int(total.Load()), err
 }
 
-// RotateLeaves begins a new period of settling: LeafState.Recent is true of what
+// Rotate begins a new period of settling: LeafState.Recent is true of what
 // was written since the call before the last.
-func (r *Replica) RotateLeaves(ctx context.Context) error {
-	for c := range r.committers {
-		err := r.engine.Between(ctx, c, func() error {
-			r.committers[c].marks.rotate()
+func (ls *Leaves) Rotate(ctx context.Context) error {
+	for c := range ls.committers {
+		err := ls.engine.Between(ctx, c, func() error {
+			ls.committers[c].rotate()
 			return nil
 		})
 		if err != nil {
@@ -185,7 +204,7 @@ func (r *Replica) RotateLeaves(ctx context.Context) error {
 	return nil
 }
 
-// urgency says whether a full disk or overload may refuse a change of marks.
+// urgency says whether a full disk or overload may refuse a change of leaves.
 type urgency int
 
 const (
@@ -193,52 +212,52 @@ const (
 	essential                 // the adoption of a view waits for it, and so does the start of the node
 )
 
-// markItem stages changes of a committer's marks. It is a storage.Item.
-type markItem struct {
-	marks   *marks
-	run     func(*storage.Batch, *marks)
+// leafItem stages changes of a committer's leaves. It is a storage.Item.
+type leafItem struct {
+	tracker *leafTracker
+	run     func(*storage.Batch, *leafTracker)
 	urgency urgency
 	changed []token.RangeID
 	done    chan error
 }
 
 // Bytes is about the size of a few records.
-func (i *markItem) Bytes() int { return 1 << 10 }
+func (i *leafItem) Bytes() int { return 1 << 10 }
 
-// Reclaims lets marks be written on a disk that refuses even deletes: deleted rows are dropped when
-// their leaf is hashed, which needs a mark.
-func (i *markItem) Reclaims() {}
+// Reclaims lets the leaves' records be written on a disk that refuses even deletes: deleted rows are dropped when
+// their leaf is hashed, which needs a record.
+func (i *leafItem) Reclaims() {}
 
 // Essential reports whether the item is written however full the disk and the queue are.
-func (i *markItem) Essential() bool { return i.urgency == essential }
+func (i *leafItem) Essential() bool { return i.urgency == essential }
 
 // Stage runs on the committer's goroutine.
-func (i *markItem) Stage(b *storage.Batch) {
-	if i.marks.broken.Swap(false) {
-		i.marks.repeat(b)
+func (i *leafItem) Stage(b *storage.Batch) {
+	if i.tracker.failed.Swap(false) {
+		i.tracker.rewriteDirty(b)
 	}
-	i.run(b, i.marks)
-	i.changed = i.marks.takeChanged()
+	i.run(b, i.tracker)
+	i.changed = i.tracker.takeChanged()
 }
 
 // Done hears that the records are on disk.
-func (i *markItem) Done(err error) {
+func (i *leafItem) Done(err error) {
 	if err != nil {
-		i.marks.broken.Store(true)
+		i.tracker.failed.Store(true)
 	}
-	i.marks.ranges.settled(i.changed)
+	i.tracker.ranges.settled(i.changed)
 	i.done <- err
 }
 
-// stage changes a committer's marks and waits until that is on disk.
-func (r *Replica) stage(ctx context.Context, committer int, run func(*storage.Batch, *marks)) error {
-	return r.stageAs(ctx, deferrable, committer, run)
+// stage changes a committer's leaves and waits until that is on disk.
+func (ls *Leaves) stage(ctx context.Context, committer int, run func(*storage.Batch, *leafTracker)) error {
+	return ls.stageAs(ctx, deferrable, committer, run)
 }
 
 // stageAs is stage with a chosen urgency.
-func (r *Replica) stageAs(ctx context.Context, u urgency, committer int, run func(*storage.Batch, *marks)) error {
-	item := &markItem{marks: r.committers[committer].marks, run: run, urgency: u, done: make(chan error, 1)}
-	if err := r.engine.Submit(committer, item); err != nil {
+func (ls *Leaves) stageAs(ctx context.Context, u urgency, committer int, run func(*storage.Batch, *leafTracker)) error {
+	item := &leafItem{tracker: ls.committers[committer], run: run, urgency: u, done: make(chan error, 1)}
+	if err := ls.engine.Submit(committer, item); err != nil {
 		return err
 	}
 	select {
@@ -249,15 +268,15 @@ func (r *Replica) stageAs(ctx context.Context, u urgency, committer int, run fun
 	}
 }
 
-// loadLeaves reads the records of all leaves. In a store that was written without
+// load reads the records of all leaves. In a store that was written without
 // them, it looks for the leaves and marks each dirty. Nothing is applied yet.
-func (r *Replica) loadLeaves(ctx context.Context) error {
-	whole, err := r.readLeaves()
+func (ls *Leaves) load(ctx context.Context) error {
+	whole, err := ls.readRecords()
 	if err != nil {
 		return err
 	}
 	end := []byte(leafComplete + "\x00")
-	cursor, err := r.engine.Cursor([]byte(leafComplete), end)
+	cursor, err := ls.engine.Cursor([]byte(leafComplete), end)
 	if err != nil {
 		return err
 	}
@@ -265,15 +284,15 @@ func (r *Replica) loadLeaves(ctx context.Context) error {
 	if err := errors.Join(cursor.Err(), cursor.Close()); err != nil || found && whole {
 		return err
 	}
-	if err := r.discoverLeaves(ctx); err != nil {
+	if err := ls.discover(ctx); err != nil {
 		return err
 	}
-	return r.stage(ctx, 0, func(b *storage.Batch, _ *marks) { b.Set([]byte(leafComplete), []byte{leafVersion}) })
+	return ls.stage(ctx, 0, func(b *storage.Batch, _ *leafTracker) { b.Set([]byte(leafComplete), []byte{leafVersion}) })
 }
 
-// readLeaves reads the records; whole is false if there are some of another version.
-func (r *Replica) readLeaves() (whole bool, err error) {
-	cursor, err := r.engine.Cursor([]byte(leafPrefix), []byte(leafPrefixEnd))
+// readRecords reads the records; whole is false if there are some of another version.
+func (ls *Leaves) readRecords() (whole bool, err error) {
+	cursor, err := ls.engine.Cursor([]byte(leafPrefix), []byte(leafPrefixEnd))
 	if err != nil {
 		return false, err
 	}
@@ -289,27 +308,27 @@ func (r *Replica) readLeaves() (whole bool, err error) {
 			return false, errors.Join(err, cursor.Close())
 		}
 		content, clean := parseCleanRecord(value)
-		m := r.committers[r.engine.CommitterOf(leaf.Range)].marks
+		m := ls.committers[ls.engine.CommitterOf(leaf.Range)]
 		s := m.set(leaf)
-		m.know(s, leaf.Range)
+		m.markKnown(s, leaf.Range)
 		lower, _ := leaf.Bounds()
-		r.engine.NoteWindow(lower)
+		ls.engine.NoteWindow(lower)
 		if clean {
 			s.loaded(leaf.Range, garbageIn(&content))
 			continue
 		}
 		s.loaded(leaf.Range, garbageInDirty(value))
 		s.dirty.put(leaf.Range)
-		r.leaves[leaf.Range].dirty.Add(1)
+		ls.ranges[leaf.Range].dirty.Add(1)
 	}
 	return whole, errors.Join(cursor.Err(), cursor.Close())
 }
 
-// discoverLeaves seeks from leaf to leaf through all rows.
-func (r *Replica) discoverLeaves(ctx context.Context) error {
-	found := make([][]record.Leaf, len(r.committers))
+// discover seeks from leaf to leaf through all rows.
+func (ls *Leaves) discover(ctx context.Context) error {
+	found := make([][]record.Leaf, len(ls.committers))
 	first := record.AppendSpacePrefix(nil, 1, record.SpaceHeads)
-	cursor, err := r.engine.Cursor(first, nil)
+	cursor, err := ls.engine.Cursor(first, nil)
 	if err != nil {
 		return err
 	}
@@ -319,7 +338,7 @@ func (r *Replica) discoverLeaves(ctx context.Context) error {
 			ok = cursor.Next()
 			continue
 		}
-		c := r.engine.CommitterOf(leaf.Range)
+		c := ls.engine.CommitterOf(leaf.Range)
 		found[c] = append(found[c], leaf)
 		_, upper := leaf.Bounds()
 		ok = cursor.Seek(upper)
@@ -328,10 +347,10 @@ func (r *Replica) discoverLeaves(ctx context.Context) error {
 		return err
 	}
 	for c, leaves := range found {
-		err := r.stage(ctx, c, func(b *storage.Batch, m *marks) {
+		err := ls.stage(ctx, c, func(b *storage.Batch, m *leafTracker) {
 			for _, l := range leaves {
 				m.addGarbage(b, m.set(l), l.Range)
-				m.touch(b, m.set(l), l.Range)
+				m.markWritten(b, m.set(l), l.Range)
 			}
 		})
 		if err != nil {
@@ -339,4 +358,29 @@ func (r *Replica) discoverLeaves(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// All lists every leaf that has rows.
+func (ls *Leaves) All(ctx context.Context) (all []record.Leaf, err error) {
+	return ls.known(ctx, func(m *leafTracker) iter.Seq[*leafSet] { return slices.Values(m.list) })
+}
+
+// known lists the leaves that have rows, in the sets that are chosen of each committer's tracker.
+func (ls *Leaves) known(ctx context.Context, sets func(*leafTracker) iter.Seq[*leafSet]) (all []record.Leaf, err error) {
+	for c := range ls.committers {
+		err := ls.engine.Between(ctx, c, func() error {
+			for s := range sets(ls.committers[c]) {
+				for id := range token.RangeID(token.Ranges) {
+					if s.known.has(id) {
+						all = append(all, s.leaf(id))
+					}
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
 }

@@ -258,7 +258,7 @@ func (l *lister) look(tok token.Token) (live bool, err error) {
 	if l.looks++; l.looks%looksBetween == 0 && l.ctx.Err() != nil {
 		return false, l.ctx.Err()
 	}
-	if !l.r.leaves[tok.Range()].windows.Has(l.t.ID, l.entry.Window) {
+	if !l.r.Leaves.ranges[tok.Range()].windows.Has(l.t.ID, l.entry.Window) {
 		l.r.directory.NoteStale() // no partition of the range has rows there
 		return false, nil
 	}
@@ -307,7 +307,7 @@ func (l *lister) request(tok token.Token, windows *storage.Windows, most int) *s
 	return &storage.SliceRequest{
 		Shape: &l.t.Shape, Token: tok, Partition: l.a.Through, Reverse: !l.t.Shape.Clustering[0].Desc,
 		MaxRows: most, MaxBytes: l.r.cfg.MaxBytes, MaxLooked: l.r.cfg.MaxLooked, Now: l.q.Now, Floor: l.t.Floor,
-		Windows: windows, Heads: &l.r.leaves[tok.Range()].heads,
+		Windows: windows, Heads: &l.r.Leaves.ranges[tok.Range()].heads,
 	}
 }
 

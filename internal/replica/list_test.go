@@ -263,7 +263,7 @@ func TestListWithoutADirectory(t *testing.T) {
 	lower, upper := names.AllBounds()
 	lose := func(complete bool) {
 		t.Helper()
-		err := f.stage(t.Context(), 0, func(b *storage.Batch, _ *marks) {
+		err := f.Leaves.stage(t.Context(), 0, func(b *storage.Batch, _ *leafTracker) {
 			b.DeleteRange(lower, upper)
 			if !complete {
 				b.Delete([]byte(names.Complete))

@@ -40,7 +40,7 @@ func (r *Replica) loadLostLog() error {
 
 // doubtEverything may run again after a crash. All that it changes is on disk when it returns.
 func (r *Replica) doubtEverything(ctx context.Context, logs []string) error {
-	switch err := r.discoverLeaves(ctx); {
+	switch err := r.Leaves.discover(ctx); {
 	case errors.Is(err, storage.ErrCorrupt): // a damaged block must not close the way out
 		r.env.Logger.Error("cannot look for rows that have lost their Merkle leaf", "error", err)
 	case err != nil:
@@ -49,7 +49,7 @@ func (r *Replica) doubtEverything(ctx context.Context, logs []string) error {
 	if err := r.forgetDerived(ctx); err != nil {
 		return err
 	}
-	leaves, err := r.AllLeaves(ctx)
+	leaves, err := r.Leaves.All(ctx)
 	if err != nil {
 		return err
 	}
@@ -74,14 +74,14 @@ var allKeys = storage.Span{Upper: []byte{0xff}}
 // forgetDerived durably takes back what the replica has recorded about its rows.
 func (r *Replica) forgetDerived(ctx context.Context) error {
 	for c := range r.committers {
-		err := r.stageAs(ctx, essential, c, func(b *storage.Batch, m *marks) {
+		err := r.Leaves.stageAs(ctx, essential, c, func(b *storage.Batch, m *leafTracker) {
 			for id := range token.RangeID(token.Ranges) {
 				if r.engine.CommitterOf(id) != c {
 					continue
 				}
 				r.committers[c].tallies.forget(b, id)
 				r.shardIDs.forget(id)
-				m.distrust(b, id)
+				m.markAllWritten(b, id)
 			}
 			b.Delete([]byte(names.Complete))
 		})
@@ -96,12 +96,12 @@ func (r *Replica) forgetDerived(ctx context.Context) error {
 	return r.engine.Sync()
 }
 
-// distrust has all leaves of a range hashed again.
-func (m *marks) distrust(b *storage.Batch, id token.RangeID) {
+// markAllWritten has all leaves of a range hashed again.
+func (m *leafTracker) markAllWritten(b *storage.Batch, id token.RangeID) {
 	for _, s := range m.list {
 		if s.known.has(id) {
 			m.addGarbage(b, s, id)
-			m.touch(b, s, id)
+			m.markWritten(b, s, id)
 		}
 	}
 }

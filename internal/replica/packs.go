@@ -206,8 +206,8 @@ func (x *Reception) mark(ctx context.Context, pending bool) (err error) {
 		c := &x.r.committers[i]
 		var changed []token.RangeID
 		failed := x.r.engine.Rewrite(ctx, i, func(b *storage.Batch) error {
-			if c.marks.broken.Swap(false) {
-				c.marks.repeat(b)
+			if c.leaves.failed.Swap(false) {
+				c.leaves.rewriteDirty(b)
 			}
 			c.bounds.NoteUnseen(x.newest)
 			c.storeBound(b, x.r.views.committers[i].view)
@@ -220,14 +220,14 @@ func (x *Reception) mark(ctx context.Context, pending bool) (err error) {
 					ended.Add(l.Range)
 					c.tallies.forget(b, l.Range)
 				}
-				c.marks.arrive(b, l, pending)
+				c.leaves.markReceived(b, l, pending)
 			}
-			changed = c.marks.takeChanged()
+			changed = c.leaves.takeChanged()
 			return nil
 		})
-		x.r.leaves.settled(changed)
+		x.r.Leaves.ranges.settled(changed)
 		if failed != nil {
-			c.marks.broken.Store(true)
+			c.leaves.failed.Store(true)
 			c.bounds.Lose()
 		}
 		err = cmp.Or(err, failed)
@@ -235,12 +235,12 @@ func (x *Reception) mark(ctx context.Context, pending bool) (err error) {
 	return err
 }
 
-// arrive marks a leaf that gets rows by packs. The leaf does not count as recently written: no such
+// markReceived marks a leaf that gets rows by packs. The leaf does not count as recently written: no such
 // rows are on their way to other replicas.
-func (m *marks) arrive(b *storage.Batch, l arrivingLeaf, pending bool) {
+func (m *leafTracker) markReceived(b *storage.Batch, l arrivingLeaf, pending bool) {
 	s := m.set(l.Leaf)
-	m.bring(b, s, l.Range, l.garbageFrom)
-	m.soil(b, s, l.Range)
+	m.noteGarbage(b, s, l.Range, l.garbageFrom)
+	m.markDirty(b, s, l.Range)
 	delete(m.cuts, l.Leaf)
 	if pending {
 		m.arriving[l.Leaf] = struct{}{}

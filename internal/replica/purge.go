@@ -60,7 +60,7 @@ func (r *Replica) Fence() hlc.Timestamp { return hlc.Timestamp(r.fence.Load()) }
 // is committed when it returns: a session that begins then counts on it.
 func (r *Replica) setFence(ctx context.Context, u urgency, to hlc.Timestamp) error {
 	for i := range r.committers {
-		err := r.stageAs(ctx, u, i, func(*storage.Batch, *marks) { r.committers[i].fence = to })
+		err := r.Leaves.stageAs(ctx, u, i, func(*storage.Batch, *leafTracker) { r.committers[i].fence = to })
 		if err != nil {
 			return err
 		}

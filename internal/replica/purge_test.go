@@ -400,16 +400,16 @@ func TestPurgeLeavesMarksAlone(t *testing.T) {
 		t.Error("a hash was not kept")
 	}
 	for range 2 {
-		if err := f.RotateLeaves(t.Context()); err != nil {
+		if err := f.Leaves.Rotate(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
-	changes, _ := f.LeafRange(rows.Range)
+	changes, _ := f.Leaves.Activity(rows.Range)
 	purge(2)
 	if done := f.purgeHead(t, "p", form); done.Keys != 1 {
 		t.Errorf("purged %+v of the head", done)
 	}
-	if now, dirty := f.LeafRange(rows.Range); now != changes || dirty != 0 {
+	if now, dirty := f.Leaves.Activity(rows.Range); now != changes || dirty != 0 {
 		t.Errorf("%d changes of leaves, %d are dirty", now-changes, dirty)
 	}
 	for leaf, s := range f.leafStates(t, rows.Range) {

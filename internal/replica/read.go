@@ -51,7 +51,7 @@ func (r *Replica) read(ctx context.Context, from ring.NodeID, q *wire.ReadReques
 	if !ok {
 		b = new(sliceBuffer)
 	}
-	s, leaves := &b.slice, &r.leaves[tok.Range()]
+	s, leaves := &b.slice, &r.Leaves.ranges[tok.Range()]
 	request := &b.request
 	*request = storage.SliceRequest{
 		Shape: &t.Shape, Token: tok, Partition: q.Partition, Start: q.Start, End: q.End, Spans: q.Spans, Reverse: q.Reverse,

@@ -101,6 +101,8 @@ func (e *Env) validate() error {
 // Replica applies groups to this node's store and reads from it. Apply, Read
 // and List have the signatures of transport.Handler.
 type Replica struct {
+	Leaves *Leaves
+
 	cfg     Config
 	env     Env
 	engine  *storage.Engine
@@ -125,7 +127,6 @@ type Replica struct {
 	views views
 	// An element of committers belongs to the committer's goroutine.
 	committers []committer
-	leaves     *rangeMarks
 	directory  *directory.Directory
 	indexes    *index.Store
 	removed    map[uint32]uint32 // by table: windows below are gone; belongs to Adopt
@@ -149,7 +150,7 @@ type Replica struct {
 type committer struct {
 	fence   hlc.Timestamp
 	past    late.Past
-	marks   *marks
+	leaves  *leafTracker // its part of Replica.Leaves
 	tallies *tallies
 	bounds  *order.Bounds
 	names   *names.Writer
@@ -170,9 +171,9 @@ func New(cfg Config, env Env) (*Replica, error) {
 		closing:    newContextMutex(),
 		queries:    newQueryShare(cfg.QueryCPUPercent, cmp.Or(env.CPUQuota, float64(runtime.GOMAXPROCS(0)))),
 		committers: make([]committer, env.Engine.Committers()),
-		leaves:     &rangeMarks{},
 		removed:    map[uint32]uint32{},
 	}
+	r.Leaves = newLeaves(r.engine, &r.views)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	var err error
 	if r.metrics, err = newMetrics(env.Registerer, r.pending.Oldest, r.queries.collector()); err != nil {
@@ -182,7 +183,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 		return nil, fmt.Errorf("replica: register metrics: %w", err)
 	}
 	for i := range r.committers {
-		r.committers[i].marks = newMarks(r.leaves)
+		r.committers[i].leaves = r.Leaves.committers[i]
 		r.committers[i].tallies = newTallies(env.Engine, i)
 		r.committers[i].hot = hot.NewOneOf(len(r.committers), hotMost)
 		r.committers[i].names = names.NewWriter(cfg.NameSlots / len(r.committers))
@@ -194,12 +195,12 @@ func New(cfg Config, env Env) (*Replica, error) {
 		return nil, err
 	}
 	r.connectParts()
-	if err := r.loadLeaves(r.ctx); err != nil {
+	if err := r.Leaves.load(r.ctx); err != nil {
 		return nil, fmt.Errorf("replica: load what is known of leaves: %w", err)
 	}
 	hasPaxosState := slices.ContainsFunc(r.committers, func(c committer) bool { return c.hasPaxosState() })
-	r.pending.Open(pending.Env{Engine: r.engine, Gaps: r.quarantine, Leaves: r.paxosLeaves}, hasPaxosState)
-	newStore := !slices.ContainsFunc(r.committers, func(c committer) bool { return len(c.marks.list) > 0 })
+	r.pending.Open(pending.Env{Engine: r.engine, Gaps: r.quarantine, Leaves: r.Leaves.withPaxosState}, hasPaxosState)
+	newStore := !slices.ContainsFunc(r.committers, func(c committer) bool { return len(c.leaves.list) > 0 })
 	err = errors.Join(r.loadFence(), r.quarantine.Load(), r.abstentions.Load(r.engine, r.metrics.abstaining), r.directory.Load(r.ctx, newStore))
 	if err != nil {
 		return nil, fmt.Errorf("replica: load the fence, the quarantine and the directory: %w", err)
@@ -229,7 +230,7 @@ func (r *Replica) connectParts() {
 	}
 	r.quarantine = quarantine.New(quarantine.Env{
 		Engine: r.engine, Logger: r.env.Logger, Ranges: r.metrics.quarantined,
-		Parts: r.Parts, Leaves: r.Leaves, HasLeafOf: r.hasLeafOf,
+		Parts: r.Leaves.Parts, Leaves: r.Leaves.InRange, HasLeafOf: r.Leaves.hasLeafOf,
 		Narrow:  func(d *storage.Damage) { r.directory.Narrow(d) },
 		Abstain: r.abstentions.Add, InvalidateIndexes: r.invalidateIndexes,
 		Disown: func(ctx context.Context, id token.RangeID, leaves []record.Leaf) error {
@@ -245,7 +246,7 @@ func (r *Replica) connectParts() {
 		Engine: r.engine, Gaps: r.quarantine, Writers: writers, Logger: r.env.Logger, Dropped: r.metrics.staleEntries,
 		TakesPacks: func(l record.Leaf) bool { return r.takes(r.views.adopted.Load(), l) },
 		Stage: func(ctx context.Context, committer int, run func(*storage.Batch)) error {
-			return r.stage(ctx, committer, func(b *storage.Batch, _ *marks) { run(b) })
+			return r.Leaves.stage(ctx, committer, func(b *storage.Batch, _ *leafTracker) { run(b) })
 		},
 	})
 }
@@ -255,7 +256,7 @@ func (r *Replica) adoptFirst() error {
 	if r.env.View == nil || r.env.View() == nil {
 		return nil
 	}
-	if err := r.checkTableIDs(r.env.View()); err != nil {
+	if err := r.Leaves.checkTableIDs(r.env.View()); err != nil {
 		return err
 	}
 	// This has no deadline: emptying a thousand ranges takes long on a slow disk, and a failure ends the start.

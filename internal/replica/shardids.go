@@ -103,7 +103,7 @@ func (r *Replica) saveShardIDs() error {
 		}
 	}
 	mark := []byte(rand.Text())
-	err := r.stage(ctx, 0, func(b *storage.Batch, _ *marks) {
+	err := r.Leaves.stage(ctx, 0, func(b *storage.Batch, _ *leafTracker) {
 		b.Set([]byte(stopMarkKey), mark)
 		b.Sync()
 	})

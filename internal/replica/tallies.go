@@ -124,7 +124,7 @@ func reopensWindows(before, v *schema.View) bool {
 }
 
 // noteEmpty marks the ranges without a leaf as complete: whatever they get will be counted.
-func (t *tallies) noteEmpty(m *marks) {
+func (t *tallies) noteEmpty(m *leafTracker) {
 	for word := range t.complete {
 		var known uint64
 		for _, set := range m.list {

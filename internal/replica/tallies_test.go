@@ -122,10 +122,10 @@ func TestGarbageIsKnown(t *testing.T) {
 			f.mustApply(t, group(garbage))
 		}
 		f.mustApply(t, group(entry("p", 3)))
-		before := f.MayHaveGarbage(rowsLeaf("p"), 6)
+		before := f.Leaves.MayHaveGarbage(rowsLeaf("p"), 6)
 		f.stop(t)
 		f = newFixture(t, fs, 1, nil)
-		if after := f.MayHaveGarbage(rowsLeaf("p"), 6); before != (garbage != nil) || after != before {
+		if after := f.Leaves.MayHaveGarbage(rowsLeaf("p"), 6); before != (garbage != nil) || after != before {
 			t.Errorf("%s: %v, and after a restart %v", name, before, after)
 		}
 		f.stop(t)
@@ -145,7 +145,7 @@ func TestExpiryIsKnown(t *testing.T) {
 	expect := func(expiry int64) {
 		t.Helper()
 		for restarts := range 2 {
-			if f.MayHaveGarbage(leaf, expiry-expiryStep) || !f.MayHaveGarbage(leaf, expiry) {
+			if f.Leaves.MayHaveGarbage(leaf, expiry-expiryStep) || !f.Leaves.MayHaveGarbage(leaf, expiry) {
 				t.Errorf("after %d restarts, garbage does not begin in %d s", restarts, expiry-now)
 			}
 			f.stop(t)
@@ -153,13 +153,13 @@ func TestExpiryIsKnown(t *testing.T) {
 		}
 	}
 	hash := func(oldest int64, meanwhile func()) {
-		ticket, err := f.CutLeaf(t.Context(), leaf)
+		ticket, err := f.Leaves.BeginHash(t.Context(), leaf)
 		if err != nil {
 			t.Fatal(err)
 		}
 		meanwhile()
 		content := record.LeafContent{Keys: 1, Oldest: oldest, Expires: record.Never}
-		if _, err := f.KeepLeaves(t.Context(), []record.LeafCut{{Leaf: leaf, LeafContent: content, Ticket: ticket}}); err != nil {
+		if _, err := f.Leaves.RecordHashes(t.Context(), []record.LeafCut{{Leaf: leaf, LeafContent: content, Ticket: ticket}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"iter"
 	"slices"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
@@ -242,7 +241,7 @@ func (r *Replica) empty(ctx context.Context, u urgency, v *schema.View, id token
 	if err := r.engine.Between(ctx, r.engine.CommitterOf(id), func() error { return nil }); err != nil {
 		return false, err
 	}
-	states, err := r.Leaves(ctx, id)
+	states, err := r.Leaves.InRange(ctx, id)
 	if err != nil {
 		return false, err
 	}
@@ -260,7 +259,7 @@ func (r *Replica) empty(ctx context.Context, u urgency, v *schema.View, id token
 		return true, err
 	}
 	// The emptied leaves leave the list, so a takeover that ran out of time continues with the next range.
-	_, err = r.keepLeaves(ctx, u, cuts)
+	_, err = r.Leaves.recordHashes(ctx, u, cuts)
 	return true, err
 }
 
@@ -270,16 +269,16 @@ func (r *Replica) empty(ctx context.Context, u urgency, v *schema.View, id token
 func (r *Replica) disownLeaves(ctx context.Context, u urgency, id token.RangeID, leaves []record.Leaf, also func(*storage.Batch, record.Leaf)) (cuts []record.LeafCut, err error) {
 	staged := make([]record.LeafCut, len(leaves)) // a caller that gives up does not see it
 	c := r.engine.CommitterOf(id)
-	err = r.stageAs(ctx, u, c, func(b *storage.Batch, m *marks) {
+	err = r.Leaves.stageAs(ctx, u, c, func(b *storage.Batch, m *leafTracker) {
 		r.committers[c].tallies.forget(b, id)
 		r.shardIDs.forget(id)
 		for i, l := range leaves {
 			m.addGarbage(b, m.set(l), l.Range)
-			m.touch(b, m.set(l), l.Range)
+			m.markWritten(b, m.set(l), l.Range)
 			if also != nil {
 				also(b, l)
 			}
-			staged[i] = record.LeafCut{Leaf: l, Ticket: m.cut(l)}
+			staged[i] = record.LeafCut{Leaf: l, Ticket: m.beginHash(l)}
 		}
 	})
 	if err != nil {
@@ -321,31 +320,6 @@ func (r *Replica) emptyUnheld(ctx context.Context, v *schema.View, placement int
 		return false, nil
 	}
 	return r.empty(ctx, deferrable, v, id, func(t *schema.TableView) bool { return t.Placement == placement })
-}
-
-// AllLeaves lists every leaf that has rows.
-func (r *Replica) AllLeaves(ctx context.Context) (all []record.Leaf, err error) {
-	return r.knownLeaves(ctx, func(m *marks) iter.Seq[*leafSet] { return slices.Values(m.list) })
-}
-
-// knownLeaves lists the leaves that have rows, in the sets that are chosen of each committer's marks.
-func (r *Replica) knownLeaves(ctx context.Context, sets func(*marks) iter.Seq[*leafSet]) (all []record.Leaf, err error) {
-	for c := range r.committers {
-		err := r.engine.Between(ctx, c, func() error {
-			for s := range sets(r.committers[c].marks) {
-				for id := range token.RangeID(token.Ranges) {
-					if s.known.has(id) {
-						all = append(all, s.leaf(id))
-					}
-				}
-			}
-			return nil
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return all, nil
 }
 
 // FrozenFence is this node's fence once no RaiseFence can raise it any more, because

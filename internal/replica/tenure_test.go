@@ -170,7 +170,7 @@ func TestTakeOverWithoutRoom(t *testing.T) {
 		if rows := f.count(t, kit.Rows.ID, "p"); rows != 0 {
 			t.Errorf("%d rows of the earlier tenure are left", rows)
 		}
-		if leaves, err := f.AllLeaves(t.Context()); len(leaves) > 0 || err != nil {
+		if leaves, err := f.Leaves.All(t.Context()); len(leaves) > 0 || err != nil {
 			t.Errorf("a repeated takeover would empty these leaves again: %v, %v", leaves, err)
 		}
 		if err := f.RaiseFence(t.Context(), 7); err == nil {
@@ -207,14 +207,14 @@ func TestTakeOverSurvivesAPowerLoss(t *testing.T) {
 func TestEssentialMarksPassAFullQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := start(t, 1, func(_ *Config, store *storage.Config) { store.QueueItems = 1 })
-		slow := func(*storage.Batch, *marks) { time.Sleep(time.Second) }
+		slow := func(*storage.Batch, *leafTracker) { time.Sleep(time.Second) }
 		synctest.Wait()
-		go func() { _ = f.stage(t.Context(), 0, slow) }()
+		go func() { _ = f.Leaves.stage(t.Context(), 0, slow) }()
 		synctest.Wait()
-		if err := f.stageAs(t.Context(), deferrable, 0, slow); !errors.Is(err, storage.ErrOverloaded) {
+		if err := f.Leaves.stageAs(t.Context(), deferrable, 0, slow); !errors.Is(err, storage.ErrOverloaded) {
 			t.Errorf("a deferrable change: %v", err)
 		}
-		if err := f.stageAs(t.Context(), essential, 0, slow); err != nil {
+		if err := f.Leaves.stageAs(t.Context(), essential, 0, slow); err != nil {
 			t.Errorf("an essential change: %v", err)
 		}
 	})

@@ -96,7 +96,7 @@ func TestTailsSkipEmptyWindows(t *testing.T) {
 
 func TestReadsDistrustAnIncompleteIndex(t *testing.T) {
 	f := startYear(t)
-	if err := f.stage(t.Context(), 0, func(b *storage.Batch, _ *marks) { b.DeleteRange(names.AllBounds()) }); err != nil {
+	if err := f.Leaves.stage(t.Context(), 0, func(b *storage.Batch, _ *leafTracker) { b.DeleteRange(names.AllBounds()) }); err != nil {
 		t.Fatal(err)
 	}
 	check := func(when string) {
@@ -111,7 +111,7 @@ func TestReadsDistrustAnIncompleteIndex(t *testing.T) {
 	}
 	check("during a rebuild")
 	f.directory.Lose()
-	if err := f.stage(t.Context(), 0, func(b *storage.Batch, _ *marks) { b.Set([]byte(names.Complete), []byte(names.Verified)) }); err != nil {
+	if err := f.Leaves.stage(t.Context(), 0, func(b *storage.Batch, _ *leafTracker) { b.Set([]byte(names.Complete), []byte(names.Verified)) }); err != nil {
 		t.Fatal(err)
 	}
 	f.reloadNames(t)
@@ -140,7 +140,7 @@ func (f *fixture) reloadNames(t *testing.T) {
 // loseEntries leaves an index that lacks all entries, and that release 0.5 has called complete.
 func (f *fixture) loseEntries(t *testing.T) {
 	t.Helper()
-	err := f.stage(t.Context(), 0, func(b *storage.Batch, _ *marks) {
+	err := f.Leaves.stage(t.Context(), 0, func(b *storage.Batch, _ *leafTracker) {
 		b.DeleteRange(names.AllBounds())
 		b.Set([]byte(names.Complete), nil)
 	})

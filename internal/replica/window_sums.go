@@ -79,7 +79,7 @@ func (r *Replica) sumWindow(records *storage.Cursor, t *schema.TableView, id tok
 	if r.InQuarantine(id) || t.Windowed() && window < t.Floor {
 		return unknown, nil
 	}
-	if t.Windowed() && !r.leaves[id].windows.Has(t.ID, window) {
+	if t.Windowed() && !r.Leaves.ranges[id].windows.Has(t.ID, window) {
 		return wire.WindowSum{}, nil // a seek for each range in each window of a year would be 370,000 seeks
 	}
 	first := record.Leaf{Range: id, Table: t.ID, Space: t.Shape.Space(), Window: window}

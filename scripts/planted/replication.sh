@@ -108,7 +108,7 @@ plant 'verifying: sums verify a range whose roots differ' \
 
 plant 'marks: a leaf of a window stays clean after a write' \
   --test ./antientropy TestCrashes \
-  --edit internal/replica/marks.go '/^func (m \*marks) soil/,/^}/s/if s.dirty.has(r) {/if s.dirty.has(r) || s.known.has(r) \&\& s.Space == record.SpaceWindows {/'
+  --edit internal/replica/leaf_tracker.go '/^func (m \*marks) soil/,/^}/s/if s.dirty.has(r) {/if s.dirty.has(r) || s.known.has(r) \&\& s.Space == record.SpaceWindows {/'
 
 plant 'head start: a deleted row travels' \
   --test ./antientropy TestHeadStartLeavesOutWhatTombstonesShadow \

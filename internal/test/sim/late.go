@@ -33,7 +33,7 @@ func (c *Cluster) readForRepair(i int) (all []repair) {
 		return nil
 	}
 	born, v := hlc.FromTime(c.machines[i].clock.Now()), h.View()
-	leaves, err := h.Replica().AllLeaves(context.Background())
+	leaves, err := h.Replica().Leaves.All(context.Background())
 	if err != nil {
 		return nil // it is crashing
 	}

@@ -320,7 +320,7 @@ func progressOf(n *node.Node) string {
 func (c *Cluster) unclean(h *node.Node) string {
 	v := h.View()
 	me, member := v.Ring.Index(h.Self())
-	leaves, err := h.Replica().AllLeaves(context.Background())
+	leaves, err := h.Replica().Leaves.All(context.Background())
 	if err != nil {
 		return err.Error()
 	}

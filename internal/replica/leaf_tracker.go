@@ -12,18 +12,18 @@ import (
 	"github.com/dunlindb/dunlin/storage"
 )
 
-// marks knows which leaves of a committer's ranges were written since they were
+// leafTracker knows which leaves of a committer's ranges were written since they were
 // hashed. It belongs to the committer's goroutine. A leaf that has rows has a
 // record in the store, below all tables: its content while it is clean, else that
 // it is dirty. The record turns dirty in the batch of the first row that is
 // written after a hash, so no crash can leave a clean record of other rows. Rows
 // after that one find a bit in memory and cost a look at it.
-type marks struct {
-	ranges *rangeMarks                                // of the whole replica
+type leafTracker struct {
+	ranges *rangeLeaves                               // of the whole replica
 	sets   [record.SpacePaxos + 1]map[uint64]*leafSet // by setKey
 	tables map[uint32][]*leafSet                      // the same, by table
 	list   []*leafSet                                 // the same, in the order in which they came up
-	shown  sync.Map                                   // the same, for any goroutine
+	shared sync.Map                                   // the same, for any goroutine
 
 	prefix []byte                 // what the keys at hand begin with
 	parts  uint8                  // of a part's bits those that tell their leaves apart
@@ -32,7 +32,7 @@ type marks struct {
 	changed []token.RangeID        // whose records the batch at hand changes
 	cuts    map[record.Leaf]uint64 // leaves not written since they were cut
 	ticket  uint64                 // of the last cut
-	broken  *atomic.Bool           // a batch with marks was not committed
+	failed  *atomic.Bool           // a batch with marks was not committed
 	key     []byte                 // scratch
 	head    record.Head            // scratch
 	row     record.Row             // scratch
@@ -44,16 +44,16 @@ type marks struct {
 
 // leafSet is the leaves of all ranges that are otherwise alike: a bit for each range.
 type leafSet struct {
-	record.Leaf          // of range 0
-	known       leafBits // there is a record
-	dirty       leafBits // which says dirty
-	hot         seenBits // written in this period, and since the last cut
-	recent      seenBits // written in this period before that, or in the last
-	hides       leafBits // of heads: deletions have come since the start, by no copy
-	garbage     seenBits // it may have some
-	newGarbage  leafBits // some may have come since the last cut
-	expiring    seenBits // it may have data with a TTL
-	newExpiring leafBits // some has come since the last cut
+	record.Leaf            // of range 0
+	known       leafBits   // there is a record
+	dirty       leafBits   // which says dirty
+	hot         atomicBits // written in this period, and since the last cut
+	recent      atomicBits // written in this period before that, or in the last
+	hides       leafBits   // of heads: deletions have come since the start, by no copy
+	garbage     atomicBits // it may have some
+	newGarbage  leafBits   // some may have come since the last cut
+	expiring    atomicBits // it may have data with a TTL
+	newExpiring leafBits   // some has come since the last cut
 
 	firstExpiry atomic.Int64 // nothing in the expiring leaves expires before this Unix second
 }
@@ -65,15 +65,15 @@ func (b *leafBits) has(r token.RangeID) bool { return b[r/64]&(1<<(r%64)) != 0 }
 func (b *leafBits) put(r token.RangeID)      { b[r/64] |= 1 << (r % 64) }
 func (b *leafBits) drop(r token.RangeID)     { b[r/64] &^= 1 << (r % 64) }
 
-// seenBits is leafBits that other goroutines read.
-type seenBits [token.Ranges / 64]atomic.Uint64
+// atomicBits is leafBits that other goroutines read.
+type atomicBits [token.Ranges / 64]atomic.Uint64
 
-func (b *seenBits) has(r token.RangeID) bool { return b[r/64].Load()&(1<<(r%64)) != 0 }
-func (b *seenBits) put(r token.RangeID)      { b[r/64].Or(1 << (r % 64)) }
-func (b *seenBits) drop(r token.RangeID)     { b[r/64].And(^uint64(1 << (r % 64))) }
+func (b *atomicBits) has(r token.RangeID) bool { return b[r/64].Load()&(1<<(r%64)) != 0 }
+func (b *atomicBits) put(r token.RangeID)      { b[r/64].Or(1 << (r % 64)) }
+func (b *atomicBits) drop(r token.RangeID)     { b[r/64].And(^uint64(1 << (r % 64))) }
 
-// rangeMarks is what others may read of all committers' marks, without a lock.
-type rangeMarks [token.Ranges]struct {
+// rangeLeaves is what others may read of all committers' trackers, without a lock.
+type rangeLeaves [token.Ranges]struct {
 	changes atomic.Uint64   // counts batches' changes of the range's records, once these can be read
 	dirty   atomic.Int64    // leaves
 	windows storage.Windows // of leaves with a record
@@ -81,7 +81,7 @@ type rangeMarks [token.Ranges]struct {
 }
 
 // settled counts that changes of some ranges' records can be read, or will never be.
-func (m *rangeMarks) settled(changed []token.RangeID) {
+func (m *rangeLeaves) settled(changed []token.RangeID) {
 	for _, r := range changed {
 		m[r].changes.Add(1)
 	}
@@ -90,8 +90,8 @@ func (m *rangeMarks) settled(changed []token.RangeID) {
 // cutsMax bounds the cuts that were never kept; beyond it all are forgotten.
 const cutsMax = 4096
 
-func newMarks(ranges *rangeMarks) *marks {
-	m := &marks{ranges: ranges, tables: map[uint32][]*leafSet{}, cuts: map[record.Leaf]uint64{}, broken: &atomic.Bool{}}
+func newLeafTracker(ranges *rangeLeaves) *leafTracker {
+	m := &leafTracker{ranges: ranges, tables: map[uint32][]*leafSet{}, cuts: map[record.Leaf]uint64{}, failed: &atomic.Bool{}}
 	m.arriving = map[record.Leaf]struct{}{}
 	for space := range m.sets {
 		m.sets[space] = map[uint64]*leafSet{}
@@ -103,7 +103,7 @@ func newMarks(ranges *rangeMarks) *marks {
 func setKey(l record.Leaf) uint64 { return uint64(l.Table)<<32 | uint64(l.Window) | uint64(l.Part) }
 
 // set finds or makes the set of a leaf.
-func (m *marks) set(l record.Leaf) *leafSet {
+func (m *leafTracker) set(l record.Leaf) *leafSet {
 	s := m.sets[l.Space][setKey(l)]
 	if s == nil {
 		l.Range = 0
@@ -112,17 +112,17 @@ func (m *marks) set(l record.Leaf) *leafSet {
 		m.sets[l.Space][setKey(l)] = s
 		m.tables[l.Table] = append(m.tables[l.Table], s)
 		m.list = append(m.list, s)
-		m.shown.Store(l, s)
+		m.shared.Store(l, s)
 	}
 	return s
 }
 
 // wasWritten reports whether a leaf was written in this period or the last. Any goroutine
 // may ask.
-func (m *marks) wasWritten(l record.Leaf) bool {
+func (m *leafTracker) wasWritten(l record.Leaf) bool {
 	r := l.Range
 	l.Range = 0
-	found, ok := m.shown.Load(l)
+	found, ok := m.shared.Load(l)
 	if !ok {
 		return false
 	}
@@ -130,8 +130,8 @@ func (m *marks) wasWritten(l record.Leaf) bool {
 	return s.hot.has(r) || s.recent.has(r)
 }
 
-// know notes that there is a record of a set's leaf.
-func (m *marks) know(s *leafSet, r token.RangeID) {
+// markKnown notes that there is a record of a set's leaf.
+func (m *leafTracker) markKnown(s *leafSet, r token.RangeID) {
 	if s.known.has(r) {
 		return
 	}
@@ -144,8 +144,8 @@ func (m *marks) know(s *leafSet, r token.RangeID) {
 	}
 }
 
-// unknow notes that there is none any more.
-func (m *marks) unknow(s *leafSet, r token.RangeID) {
+// markUnknown notes that there is none any more.
+func (m *leafTracker) markUnknown(s *leafSet, r token.RangeID) {
 	s.known.drop(r)
 	switch s.Space {
 	case record.SpaceWindows:
@@ -164,9 +164,9 @@ func (s *leafSet) leaf(r token.RangeID) record.Leaf {
 // write marks the leaf of a row or head that is about to be merged. Its key was
 // parsed before. copied is the ticket of the copy that it is part of, if any: what comes by
 // the copy of a leaf does not end it.
-func (m *marks) write(b *storage.Batch, v *schema.View, key, value []byte, copied uint64) {
+func (m *leafTracker) write(b *storage.Batch, v *schema.View, key, value []byte, copied uint64) {
 	if len(m.prefix) == 0 || !bytes.HasPrefix(key, m.prefix) {
-		m.enter(key)
+		m.switchPrefix(key)
 	}
 	t, _ := record.KeyToken(key)
 	part := record.PartOf(t) & m.parts
@@ -181,17 +181,17 @@ func (m *marks) write(b *storage.Batch, v *schema.View, key, value []byte, copie
 	}
 	switch heads := s.Space == record.SpaceHeads; {
 	case copied > 0 && m.cuts[s.leaf(r)] == copied:
-		m.soil(b, s, r)
+		m.markDirty(b, s, r)
 	case heads || !s.hot.has(r):
-		m.touch(b, s, r)
+		m.markWritten(b, s, r)
 	}
-	if s.Space == record.SpaceHeads && m.hide(b, v, s, r, value) && copied == 0 {
+	if s.Space == record.SpaceHeads && m.markHidden(b, v, s, r, value) && copied == 0 {
 		s.hides.put(r)
 	}
 }
 
-// enter turns to keys that begin as one does.
-func (m *marks) enter(key []byte) {
+// switchPrefix turns to keys that begin as one does.
+func (m *leafTracker) switchPrefix(key []byte) {
 	clear(m.at[:int(m.parts)+1])
 	table, _ := record.KeyTable(key)
 	if window, ok := record.KeyWindow(key); ok {
@@ -202,21 +202,21 @@ func (m *marks) enter(key []byte) {
 	m.prefix, m.parts = record.AppendSpacePrefix(m.prefix[:0], table, space), record.Parts-1
 }
 
-// touch marks a leaf, in the batch if it was clean or unknown.
-func (m *marks) touch(b *storage.Batch, s *leafSet, r token.RangeID) {
+// markWritten marks a leaf, in the batch if it was clean or unknown.
+func (m *leafTracker) markWritten(b *storage.Batch, s *leafSet, r token.RangeID) {
 	s.hot.put(r)
 	if len(m.cuts) > 0 {
 		delete(m.cuts, s.leaf(r))
 	}
-	m.soil(b, s, r)
+	m.markDirty(b, s, r)
 }
 
-// soil records that a leaf is dirty, if it was clean or unknown.
-func (m *marks) soil(b *storage.Batch, s *leafSet, r token.RangeID) {
+// markDirty records that a leaf is dirty, if it was clean or unknown.
+func (m *leafTracker) markDirty(b *storage.Batch, s *leafSet, r token.RangeID) {
 	if s.dirty.has(r) {
 		return
 	}
-	m.know(s, r)
+	m.markKnown(s, r)
 	s.dirty.put(r)
 	m.recordDirty(b, s, r)
 	m.ranges[r].dirty.Add(1)
@@ -224,7 +224,7 @@ func (m *marks) soil(b *storage.Batch, s *leafSet, r token.RangeID) {
 }
 
 // recordDirty writes the record of a dirty leaf.
-func (m *marks) recordDirty(b *storage.Batch, s *leafSet, r token.RangeID) {
+func (m *leafTracker) recordDirty(b *storage.Batch, s *leafSet, r token.RangeID) {
 	m.key = appendLeafKey(m.key[:0], s.leaf(r))
 	if m.tellsGarbage {
 		b.Set(m.key, s.dirtyRecordOf(r))
@@ -235,15 +235,15 @@ func (m *marks) recordDirty(b *storage.Batch, s *leafSet, r token.RangeID) {
 
 // takeChanged returns the ranges whose records the batch at hand changes, for whoever hears
 // when it is committed.
-func (m *marks) takeChanged() (changed []token.RangeID) {
+func (m *leafTracker) takeChanged() (changed []token.RangeID) {
 	changed, m.changed = m.changed, nil
 	return changed
 }
 
-// hide marks the leaves of rows that a head's deletions may reach: what a deletion hides is
+// markHidden marks the leaves of rows that a head's deletions may reach: what a deletion hides is
 // left out of a leaf's content. It reports whether there are any deletions.
-func (m *marks) hide(b *storage.Batch, v *schema.View, heads *leafSet, r token.RangeID, fragment []byte) (any bool) {
-	first, last := m.reach(v, heads.Table, fragment)
+func (m *leafTracker) markHidden(b *storage.Batch, v *schema.View, heads *leafSet, r token.RangeID, fragment []byte) (any bool) {
+	first, last := m.deletedWindows(v, heads.Table, fragment)
 	if first > last {
 		return false
 	}
@@ -253,7 +253,7 @@ func (m *marks) hide(b *storage.Batch, v *schema.View, heads *leafSet, r token.R
 		case !inside || !s.HasRowsOf(heads.Leaf):
 		case s.known.has(r):
 			m.addGarbage(b, s, r)
-			m.touch(b, s, r)
+			m.markWritten(b, s, r)
 		default:
 			delete(m.cuts, s.leaf(r)) // its first rows may be on their way, by a copy
 		}
@@ -261,9 +261,9 @@ func (m *marks) hide(b *storage.Batch, v *schema.View, heads *leafSet, r token.R
 	return true
 }
 
-// reach returns the windows that a head's deletions may reach: all of them if the
+// deletedWindows returns the windows that a head's deletions may reach: all of them if the
 // fragment cannot be read; first above last if there are none.
-func (m *marks) reach(v *schema.View, table uint32, fragment []byte) (first, last uint32) {
+func (m *leafTracker) deletedWindows(v *schema.View, table uint32, fragment []byte) (first, last uint32) {
 	const all = 1<<32 - 1
 	t := v.Table(table)
 	if t == nil || record.DecodeHead(fragment, &m.head) != nil || !m.head.Deletion.IsZero() {
@@ -277,23 +277,23 @@ func (m *marks) reach(v *schema.View, table uint32, fragment []byte) (first, las
 	return first, last
 }
 
-// copy begins to copy leaves, but for those that have rows, or whose rows a deletion may hide
+// beginCopy begins to copy leaves, but for those that have rows, or whose rows a deletion may hide
 // that is not where they come from.
-func (m *marks) copy(leaves []record.Leaf) (ticket uint64) {
+func (m *leafTracker) beginCopy(leaves []record.Leaf) (ticket uint64) {
 	m.ticket++
 	ticket = m.ticket
 	for _, l := range leaves {
 		hidden := func(s *leafSet) bool { return l.HasRowsOf(s.leaf(l.Range)) && s.hides.has(l.Range) }
 		if !m.set(l).known.has(l.Range) && !slices.ContainsFunc(m.tables[l.Table], hidden) {
-			m.cut(l)
+			m.beginHash(l)
 			m.cuts[l] = ticket
 		}
 	}
 	return ticket
 }
 
-// cut begins a hash of a leaf: what is written from now on is noticed by keep.
-func (m *marks) cut(l record.Leaf) uint64 {
+// beginHash begins a hash of a leaf: what is written from now on is noticed by recordHash.
+func (m *leafTracker) beginHash(l record.Leaf) uint64 {
 	s := m.set(l)
 	if s.hot.has(l.Range) {
 		s.hot.drop(l.Range)
@@ -309,15 +309,15 @@ func (m *marks) cut(l record.Leaf) uint64 {
 	return m.ticket
 }
 
-// keep makes a leaf clean, unless it was written since its cut. The record of a
+// recordHash makes a leaf clean, unless it was written since its cut. The record of a
 // leaf without rows goes.
-func (m *marks) keep(b *storage.Batch, cut *record.LeafCut) bool {
+func (m *leafTracker) recordHash(b *storage.Batch, cut *record.LeafCut) bool {
 	if _, pending := m.arriving[cut.Leaf]; pending {
 		return false
 	}
 	if m.cuts[cut.Leaf] != cut.Ticket {
 		if s := m.sets[cut.Space][setKey(cut.Leaf)]; s != nil && s.dirty.has(cut.Range) {
-			m.scanned(b, s, cut)
+			m.replaceGarbage(b, s, cut)
 		}
 		return false
 	}
@@ -329,22 +329,22 @@ func (m *marks) keep(b *storage.Batch, cut *record.LeafCut) bool {
 		m.ranges[r].dirty.Add(-1)
 	}
 	s.dirty.drop(r)
-	m.scanned(b, s, cut)
+	m.replaceGarbage(b, s, cut)
 	m.changed = append(m.changed, r)
 	m.key = appendLeafKey(m.key[:0], cut.Leaf)
 	if cut.Keys == 0 && cut.Bytes == 0 {
-		m.unknow(s, r)
+		m.markUnknown(s, r)
 		s.garbage.drop(r)
 		b.Delete(m.key)
 		return true
 	}
-	m.know(s, r)
+	m.markKnown(s, r)
 	b.Set(m.key, appendCleanRecord(nil, &cut.LeafContent))
 	return true
 }
 
 // rotate begins a new period of settling.
-func (m *marks) rotate() {
+func (m *leafTracker) rotate() {
 	for _, s := range m.list {
 		for i := range s.hot {
 			s.recent[i].Store(s.hot[i].Swap(0))
@@ -352,9 +352,9 @@ func (m *marks) rotate() {
 	}
 }
 
-// repeat writes every dirty mark again, after a batch with marks has failed:
+// rewriteDirty writes every dirty mark again, after a batch with marks has failed:
 // nobody knows which of them are on disk.
-func (m *marks) repeat(b *storage.Batch) {
+func (m *leafTracker) rewriteDirty(b *storage.Batch) {
 	for _, s := range m.list {
 		for r := range token.RangeID(token.Ranges) {
 			if s.dirty.has(r) {
@@ -377,7 +377,7 @@ func (s *leafSet) gone(v *schema.View) bool {
 
 // forget drops the sets that are gone, with their records, and the rows of dropped tables.
 // It returns these.
-func (m *marks) forget(b *storage.Batch, v *schema.View) (dropped []uint32) {
+func (m *leafTracker) forget(b *storage.Batch, v *schema.View) (dropped []uint32) {
 	for table := range m.tables {
 		if v.Dropped.Has(table) {
 			b.DeleteTable(table)
@@ -391,7 +391,7 @@ func (m *marks) forget(b *storage.Batch, v *schema.View) (dropped []uint32) {
 			continue
 		}
 		delete(m.sets[s.Space], setKey(s.Leaf))
-		m.shown.Delete(s.Leaf)
+		m.shared.Delete(s.Leaf)
 		if m.tables[s.Table] = slices.DeleteFunc(m.tables[s.Table], func(o *leafSet) bool { return o == s }); len(m.tables[s.Table]) == 0 {
 			delete(m.tables, s.Table)
 		}
@@ -408,13 +408,13 @@ func (m *marks) forget(b *storage.Batch, v *schema.View) (dropped []uint32) {
 }
 
 // forgetLeaf drops the record of a leaf whose set goes.
-func (m *marks) forgetLeaf(b *storage.Batch, s *leafSet, r token.RangeID) {
+func (m *leafTracker) forgetLeaf(b *storage.Batch, s *leafSet, r token.RangeID) {
 	if s.dirty.has(r) {
 		m.ranges[r].dirty.Add(-1)
 	}
 	delete(m.cuts, s.leaf(r))
 	m.changed = append(m.changed, r)
-	m.unknow(s, r)
+	m.markUnknown(s, r)
 	m.key = appendLeafKey(m.key[:0], s.leaf(r))
 	b.Delete(m.key)
 }

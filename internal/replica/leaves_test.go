@@ -20,7 +20,7 @@ import (
 // leafStates lists a range's leaves by what they hold.
 func (f *fixture) leafStates(tb testing.TB, id token.RangeID) map[record.Leaf]record.LeafState {
 	tb.Helper()
-	list, err := f.Leaves(tb.Context(), id)
+	list, err := f.Leaves.InRange(tb.Context(), id)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -37,14 +37,14 @@ func (f *fixture) leafStates(tb testing.TB, id token.RangeID) map[record.Leaf]re
 // clean hashes a leaf, without looking at it, and reports whether that was kept.
 func (f *fixture) clean(tb testing.TB, l record.Leaf, between func()) bool {
 	tb.Helper()
-	ticket, err := f.CutLeaf(tb.Context(), l)
+	ticket, err := f.Leaves.BeginHash(tb.Context(), l)
 	if err != nil {
 		tb.Fatal(err)
 	}
 	if between != nil {
 		between()
 	}
-	kept, err := f.KeepLeaves(tb.Context(), []record.LeafCut{{Leaf: l, LeafContent: sample, Ticket: ticket}})
+	kept, err := f.Leaves.RecordHashes(tb.Context(), []record.LeafCut{{Leaf: l, LeafContent: sample, Ticket: ticket}})
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func TestMarks(t *testing.T) {
 		write := func() { f.mustApply(t, group(entry("p", 1))) }
 		check := func(when string, clean bool, changes uint64) {
 			t.Helper()
-			changed, dirty := f.LeafRange(leaf.Range)
+			changed, dirty := f.Leaves.Activity(leaf.Range)
 			states := f.leafStates(t, leaf.Range)
 			if s, ok := states[leaf]; !ok || s.Clean != clean || clean && s.LeafContent != sample || len(states) != 1 {
 				t.Errorf("%s: %+v", when, states)
@@ -99,7 +99,7 @@ func TestMarks(t *testing.T) {
 		if !f.clean(t, leaf, func() { f.mustApply(t, group(entry("another partition", 1))) }) {
 			t.Error("a row of another leaf made a hash void")
 		}
-		if kept, _ := f.KeepLeaves(t.Context(), []record.LeafCut{{Leaf: leaf, Ticket: 1}}); kept != 0 {
+		if kept, _ := f.Leaves.RecordHashes(t.Context(), []record.LeafCut{{Leaf: leaf, Ticket: 1}}); kept != 0 {
 			t.Error("an old ticket was kept")
 		}
 		check("in the end", true, 4)
@@ -111,11 +111,11 @@ func TestEmptyLeafIsForgotten(t *testing.T) {
 	f := start(t, 1, nil)
 	f.mustApply(t, group(entry("p", 1)))
 	leaf := rowsLeaf("p")
-	ticket, err := f.CutLeaf(t.Context(), leaf)
+	ticket, err := f.Leaves.BeginHash(t.Context(), leaf)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.KeepLeaves(t.Context(), []record.LeafCut{{Leaf: leaf, Ticket: ticket}}); err != nil {
+	if _, err := f.Leaves.RecordHashes(t.Context(), []record.LeafCut{{Leaf: leaf, Ticket: ticket}}); err != nil {
 		t.Fatal(err)
 	}
 	if states := f.leafStates(t, leaf.Range); len(states) != 0 {
@@ -172,7 +172,7 @@ func TestCopiesBehindADeletion(t *testing.T) {
 		if when == "before" {
 			f.mustApply(t, deletion)
 		}
-		ticket, err := f.CopyLeaves(t.Context(), []record.Leaf{leaf})
+		ticket, err := f.Leaves.BeginCopy(t.Context(), []record.Leaf{leaf})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -182,7 +182,7 @@ func TestCopiesBehindADeletion(t *testing.T) {
 		page := group(dayEntry("p", 1))
 		page.Copy = ticket
 		f.mustApply(t, page)
-		kept, err := f.KeepLeaves(t.Context(), []record.LeafCut{{Leaf: leaf, LeafContent: sample, Ticket: ticket}})
+		kept, err := f.Leaves.RecordHashes(t.Context(), []record.LeafCut{{Leaf: leaf, LeafContent: sample, Ticket: ticket}})
 		if err != nil || (kept == 1) != (when == "never") {
 			t.Errorf("a deletion came %s: %d kept, %v", when, kept, err)
 		}
@@ -196,12 +196,12 @@ func TestSettling(t *testing.T) {
 	leaf := rowsLeaf("p")
 	recent := func() bool { return f.leafStates(t, leaf.Range)[leaf].Recent }
 	rotate := func() {
-		if err := f.RotateLeaves(t.Context()); err != nil {
+		if err := f.Leaves.Rotate(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
 	f.mustApply(t, group(entry("p", 1)))
-	if _, err := f.CutLeaf(t.Context(), leaf); err != nil {
+	if _, err := f.Leaves.BeginHash(t.Context(), leaf); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 3 {
@@ -231,11 +231,11 @@ func TestMarksSurviveARestart(t *testing.T) {
 	if s := f.leafStates(t, rowsLeaf("p").Range); !s[rowsLeaf("p")].Clean || s[daysLeaf("p", 2)].Clean {
 		t.Errorf("after a restart: %+v", s)
 	}
-	if _, dirty := f.LeafRange(rowsLeaf("p").Range); dirty != 1 {
+	if _, dirty := f.Leaves.Activity(rowsLeaf("p").Range); dirty != 1 {
 		t.Errorf("after a restart %d leaves are dirty", dirty)
 	}
 	for c := range f.committers {
-		err := f.stage(t.Context(), c, func(b *storage.Batch, m *marks) {
+		err := f.Leaves.stage(t.Context(), c, func(b *storage.Batch, m *leafTracker) {
 			b.Delete([]byte(leafComplete))
 			for _, s := range m.list {
 				for r := range token.RangeID(token.Ranges) {
@@ -275,7 +275,7 @@ func TestNoCrashLeavesAStaleCleanLeaf(t *testing.T) {
 		for range 20 {
 			if rng.IntN(3) > 0 {
 				// The number of rows stands for the content.
-				ticket, err := f.CutLeaf(t.Context(), leaf)
+				ticket, err := f.Leaves.BeginHash(t.Context(), leaf)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -285,7 +285,7 @@ func TestNoCrashLeavesAStaleCleanLeaf(t *testing.T) {
 				if rng.IntN(2) == 0 {
 					cancel() // do not wait for the sync
 				}
-				if _, err := f.KeepLeaves(ctx, cut); err != nil && !errors.Is(err, context.Canceled) {
+				if _, err := f.Leaves.RecordHashes(ctx, cut); err != nil && !errors.Is(err, context.Canceled) {
 					t.Fatal(err)
 				}
 				cancel()
@@ -325,7 +325,7 @@ func TestMarksBelowTheFloorGo(t *testing.T) {
 	if len(states) != 2 || states[daysLeaf("p", 3)].Table == 0 || states[daysLeaf("p", 4)].Table == 0 {
 		t.Errorf("%+v is left", states)
 	}
-	if _, dirty := f.LeafRange(id); dirty != 2 {
+	if _, dirty := f.Leaves.Activity(id); dirty != 2 {
 		t.Errorf("%d leaves are dirty", dirty)
 	}
 	g := group(dayEntry("p", 4))
@@ -343,7 +343,7 @@ func TestMarksAreRepeatedAfterAFailure(t *testing.T) {
 	f.clean(t, leaf, nil)
 	// A mark that is in memory alone, as a failed batch leaves it.
 	err := f.engine.Between(t.Context(), 0, func() error {
-		m := f.committers[0].marks
+		m := f.committers[0].leaves
 		m.set(leaf).dirty.put(leaf.Range)
 		m.set(leaf).hot.put(leaf.Range)
 		return nil
@@ -393,7 +393,7 @@ func BenchmarkMarks(b *testing.B) {
 	run := func(name string, keys [][]byte) {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
-			err := f.stage(b.Context(), 0, func(batch *storage.Batch, m *marks) {
+			err := f.Leaves.stage(b.Context(), 0, func(batch *storage.Batch, m *leafTracker) {
 				for i := range b.N {
 					m.write(batch, v, keys[i%len(keys)], nil, 0)
 				}
