@@ -30,11 +30,6 @@ import (
 type Replica interface {
 	// View is what the whole replica serves by; nil before the first.
 	View() *schema.View
-	// InQuarantine reports whether something of a range is missing here.
-	InQuarantine(id token.RangeID) bool
-	// Before returns what can be walked of a span before something is missing; met is
-	// false if nothing is. To those who fill a gap, what was dropped is not missing.
-	Before(s storage.Span, filling bool) (part storage.Span, met bool)
 	Apply(from ring.NodeID, g wire.Group, deadline time.Time, sink wire.Sink, tag uint32)
 }
 
@@ -324,7 +319,7 @@ func (a *AntiEntropy) gap(s tree.Span, past tree.Past) []byte {
 		return nil
 	}
 	lower, upper := s.Bounds()
-	part, met := a.env.Replica.Before(storage.Span{Lower: lower, Upper: upper}, past == tree.DroppedGaps)
+	part, met := a.env.Gaps.Before(storage.Span{Lower: lower, Upper: upper}, past == tree.DroppedGaps)
 	if !met {
 		return nil
 	}

@@ -81,10 +81,10 @@ func (m *move) loseBlock(t *testing.T, vote []byte) {
 	leaf, _ := record.LeafOf(m.key)
 	g := storage.Gap{ID: 1, Stage: storage.Dropping, Ranges: []token.RangeID{m.id}}
 	g.Lower, g.Upper = leaf.Bounds()
-	if _, err := m.source.Drop(t.Context(), g); err != nil {
+	if _, err := m.source.Quarantine.Drop(t.Context(), g); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.source.Filled(m.source.Gaps()[0]); err != nil {
+	if err := m.source.Quarantine.Filled(m.source.Quarantine.All()[0]); err != nil {
 		t.Fatal(err)
 	}
 }

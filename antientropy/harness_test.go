@@ -103,7 +103,7 @@ func (c *cluster) open(tb testing.TB, n *node) {
 	clock := hlc.New(time.Now, 0, time.Hour)
 	clock.Raise(hlc.FromTime(time.Now().Add(1e6 * time.Hour)))
 	n.ae, err = New(c.cfg, Env{
-		Self: n.id, Replica: n.Replica, Marks: n.Leaves, Purger: n.Replica, Gaps: unfilled{n.Replica}, Past: n.Replica, Tallies: lagging{n.Replica, &n.behind},
+		Self: n.id, Replica: n.Replica, Marks: n.Leaves, Purger: n.Replica, Gaps: unfilled{n.Quarantine}, Past: n.Replica, Tallies: lagging{n.Replica, &n.behind},
 		WantedBaselines: n.Replica.WantedBaselines,
 		ReceivePacks:    func(v *schema.View) (Reception, error) { return n.Replica.ReceivePacks(v) },
 		Hints:           &n.hints, Engine: n.engine, Clock: trusted{clock},
@@ -117,10 +117,10 @@ func (c *cluster) open(tb testing.TB, n *node) {
 	}
 }
 
-// unfilled is a replica whose gaps are left to the test.
-type unfilled struct{ *replica.Replica }
+// unfilled leaves the filling of gaps to the test.
+type unfilled struct{ Gaps }
 
-func (unfilled) Gaps() []storage.Gap { return nil }
+func (unfilled) All() []storage.Gap { return nil }
 
 // trusted is a clock that needs no other.
 type trusted struct{ *hlc.Clock }

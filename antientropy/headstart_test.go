@@ -273,7 +273,7 @@ func TestHeadStartLeavesOutWhatTombstonesShadow(t *testing.T) {
 func TestHeadStartSendsNothingFromQuarantine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := newJoining(t)
-		j.source.Quarantine(token.Of([]byte(j.partitions[0])).Range(), record.ErrCorrupt)
+		j.source.Quarantine.Note(token.Of([]byte(j.partitions[0])).Range(), record.ErrCorrupt)
 		j.mustGet(t, joiningRows-joiningDays)
 	})
 }

@@ -222,7 +222,7 @@ func TestDroppedRowsEndTheBaseline(t *testing.T) {
 	long(t)
 	steadily(t, func(s *steady, _, b *node) {
 		s.write(30 * time.Second)
-		if err := b.Filled(b.drop(s.t, steadyPartition)); err != nil {
+		if err := b.Quarantine.Filled(b.drop(s.t, steadyPartition)); err != nil {
 			s.t.Fatal(err)
 		}
 		s.write(time.Minute) // the range has no baseline, and may yet settle

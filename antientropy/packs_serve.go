@@ -71,7 +71,7 @@ func (a *AntiEntropy) servePacks(ctx context.Context, from ring.NodeID, body []b
 	page.Packs = slices.DeleteFunc(page.Packs, func(pack []byte) bool {
 		first, _ := storage.FirstKeyOfPack(pack) // ReadPacks has read it
 		leaf, _ := record.LeafOf(first)
-		return a.env.Replica.InQuarantine(leaf.Range)
+		return a.env.Gaps.Has(leaf.Range)
 	})
 	answer := message.PacksAnswer{Packs: page.Packs, Next: page.Next, Unfinished: page.Unfinished}
 	encoded := answer.Encode()
@@ -97,7 +97,7 @@ func (a *AntiEntropy) sendsPacks(v *schema.View, to ring.NodeID, l record.Leaf) 
 		return false
 	case !overlap.Gains(v, t, to) || !overlap.Holds(v, t, a.env.Self) || overlap.Gains(v, t, a.env.Self):
 		return false
-	case a.env.Replica.InQuarantine(l.Range) || a.withholds(v, t, to):
+	case a.env.Gaps.Has(l.Range) || a.withholds(v, t, to):
 		return false
 	}
 	expired := max(time.Now().Unix(), a.purge.Horizon(l.Range), v.Ring.Change().Fence.Seconds())

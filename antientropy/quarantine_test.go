@@ -19,10 +19,10 @@ func (n *node) drop(t *testing.T, partition string) storage.Gap {
 	l, _ := record.LeafOf(kit.Rows.Key(partition, 1))
 	g := storage.Gap{ID: 1, Stage: storage.Dropping, Ranges: []token.RangeID{l.Range}}
 	g.Lower, g.Upper = l.Bounds()
-	if dropped, err := n.Drop(t.Context(), g); err != nil || !dropped {
+	if dropped, err := n.Quarantine.Drop(t.Context(), g); err != nil || !dropped {
 		t.Fatalf("dropped %v, %v", dropped, err)
 	}
-	gaps := n.Gaps()
+	gaps := n.Quarantine.All()
 	if len(gaps) != 1 || gaps[0].Leaf != l {
 		t.Fatalf("gaps %+v", gaps)
 	}
@@ -64,7 +64,7 @@ func TestVerifiedWithWhatIsNotWhole(t *testing.T) {
 		if got := gains.visible(t, id); len(got) != 1 || got[string(kit.Days.Key("p1", 1))] == "" {
 			t.Errorf("taken from it are %v", got)
 		}
-		if err := source.Filled(source.Gaps()[0]); err != nil {
+		if err := source.Quarantine.Filled(source.Quarantine.All()[0]); err != nil {
 			t.Fatal(err)
 		}
 		c.run(t, 5*time.Minute)

@@ -15,10 +15,15 @@ import (
 	"github.com/dunlindb/dunlin/storage"
 )
 
-// Gaps are what is missing here, or cannot be read: *replica.Replica.
+// Gaps are what is missing here, or cannot be read: Replica.Quarantine in package replica.
 type Gaps interface {
-	// Gaps lists them, the nearest to being whole first.
-	Gaps() []storage.Gap
+	// All lists them, the nearest to being whole first. The list must not be changed.
+	All() []storage.Gap
+	// Has reports whether a range has one, and so is in quarantine.
+	Has(id token.RangeID) bool
+	// Before returns what can be walked of a span before something is missing; met is
+	// false if nothing is. To those who fill a gap, what was dropped is not missing.
+	Before(s storage.Span, filling bool) (part storage.Span, met bool)
 	// Locate finds how far damage goes that was met, or whether known damage is still there.
 	Locate(ctx context.Context, g storage.Gap) error
 	// Drop removes its unreadable blocks, unless they can be read by now.
@@ -104,7 +109,7 @@ func (r *rebuild) run(ctx context.Context, accept bool) (err error) {
 	if p.view == nil {
 		return nil
 	}
-	gaps := r.a.env.Gaps.Gaps()
+	gaps := r.a.env.Gaps.All()
 	for _, g := range gaps {
 		if ctx.Err() != nil {
 			return errors.Join(err, p.record())
@@ -148,7 +153,7 @@ func (p *pass) advance(ctx context.Context, g storage.Gap) error {
 	case g.Stage == storage.Doubted:
 		p.check(ctx, g)
 	case g.Stage == storage.Undecodable:
-	case !slices.ContainsFunc(p.a.env.Gaps.Gaps(), same): // one block is met by many ranges, and located once
+	case !slices.ContainsFunc(p.a.env.Gaps.All(), same): // one block is met by many ranges, and located once
 	case g.Stage == storage.Met, g.Stage == storage.Damaged && g.Damage == nil: // the gaps of release 0.3 are too wide
 		return p.a.env.Gaps.Locate(ctx, g)
 	default:
@@ -251,7 +256,7 @@ func (p *pass) record() error {
 	for i := range done {
 		ended.Add(done[i].Leaf.Range)
 	}
-	for _, g := range p.a.env.Gaps.Gaps() {
+	for _, g := range p.a.env.Gaps.All() {
 		for _, id := range g.Ranges {
 			left.Add(id)
 		}

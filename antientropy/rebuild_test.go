@@ -29,6 +29,7 @@ func (r viewed) View() *schema.View { return r.v }
 
 // fake is a replica with one gap in a leaf, and its peers, some of which can read it.
 type fake struct {
+	Gaps
 	gaps    []storage.Gap
 	again   bool // it can be read by now
 	dropped int
@@ -40,7 +41,7 @@ type fake struct {
 	recover func(storage.Gap)
 }
 
-func (f *fake) Gaps() []storage.Gap { return slices.Clone(f.gaps) }
+func (f *fake) All() []storage.Gap { return slices.Clone(f.gaps) }
 func (f *fake) Advance(done []storage.Gap) error {
 	if len(done) > 0 {
 		f.gaps = nil

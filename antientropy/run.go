@@ -205,7 +205,7 @@ func (a *AntiEntropy) compareRoots(ctx context.Context, v *schema.View, peer rin
 			return nil, err
 		}
 		horizon := a.purge.Horizon(r.id)
-		if alike[i] = message.Unsettled; root.settled && root.oldest > horizon && !a.env.Replica.InQuarantine(r.id) {
+		if alike[i] = message.Unsettled; root.settled && root.oldest > horizon && !a.env.Gaps.Has(r.id) {
 			m.Roots = append(m.Roots, message.Root{ID: r.id, Changed: v.Ring.ChangedAt(r.id), Sum: root.sum, Horizon: horizon})
 			asked = append(asked, i)
 		}

@@ -184,7 +184,7 @@ func (a *AntiEntropy) likeness(ctx context.Context, v *schema.View, from ring.No
 	if !known || !overlap.Both(v, t, a.env.Self, from) {
 		return message.Elsewhere, nil
 	}
-	if a.env.Replica.InQuarantine(r.id) || a.withholds(v, t, from) { // a session has what can be read
+	if a.env.Gaps.Has(r.id) || a.withholds(v, t, from) { // a session has what can be read
 		return message.Unsettled, nil
 	}
 	own, err := a.root(ctx, v, r)

@@ -24,7 +24,7 @@ func sumsRuns(v *schema.View) bool { return v != nil && v.Features >= schema.Fea
 // are unknown, some of it may be missing, or it has something to purge.
 func (a *AntiEntropy) sumLeaf(ctx context.Context, urgent bool, l record.Leaf) (sum storage.LeafSum, usable bool, err error) {
 	v := a.env.Replica.View()
-	if l.Space != record.SpaceWindows || !sumsRuns(v) || a.env.Replica.InQuarantine(l.Range) {
+	if l.Space != record.SpaceWindows || !sumsRuns(v) || a.env.Gaps.Has(l.Range) {
 		return sum, false, nil
 	}
 	sum, known, err := a.env.Engine.SumLeaf(l, unsummedMax)
@@ -37,7 +37,7 @@ func (a *AntiEntropy) sumLeaf(ctx context.Context, urgent bool, l record.Leaf) (
 	dropped := droppedColumns(v, l)
 	now := max(a.env.Clock.Physical().Unix(), a.purge.Horizon(l.Range), a.purge.Expired())
 	sum.Dropped = uint64(len(dropped))
-	usable = known && !hasGarbage(&sum, now, dropped) && !a.env.Replica.InQuarantine(l.Range)
+	usable = known && !hasGarbage(&sum, now, dropped) && !a.env.Gaps.Has(l.Range)
 	return sum, usable, a.throttle.spend(ctx, urgent, sum.ReadBytes+(sum.Read+sum.Runs)*rowCost)
 }
 

@@ -201,7 +201,7 @@ func TestScanGoesAroundGaps(t *testing.T) {
 		id, key := r.nodes[node].id, kit.Rows.Key(partition, 1)
 		gap := storage.Gap{Span: storage.Span{Lower: key, Upper: kit.Rows.Key(partition, 2)}, Stage: storage.Damaged}
 		engine := r.by[id].Engine()
-		gaps, err := json.Marshal(append(r.by[id].Gaps(), gap))
+		gaps, err := json.Marshal(append(r.by[id].Quarantine.All(), gap))
 		if err := errors.Join(err, engine.Meta().Set("replica/gaps", gaps), engine.Cut(gap.Lower, gap.Upper)); err != nil {
 			t.Fatal(err)
 		}

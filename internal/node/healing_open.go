@@ -40,11 +40,11 @@ func (n *Node) openAntiEntropy() error {
 		return nil
 	}
 	env := antientropy.Env{
-		Self: n.catalog.Self(), Replica: n.replica, Marks: n.replica.Leaves, Purger: n.replica, Gaps: n.replica, Past: n.replica, Tallies: n.replica,
+		Self: n.catalog.Self(), Replica: n.replica, Marks: n.replica.Leaves, Purger: n.replica, Gaps: n.replica.Quarantine, Past: n.replica, Tallies: n.replica,
 		WantedBaselines: n.replica.WantedBaselines,
 		ReceivePacks:    func(v *schema.View) (antientropy.Reception, error) { return n.replica.ReceivePacks(v) },
 		Engine:          n.engine, Clock: n.clock,
-		Call: n.transport.ControlTo, Alive: n.peers.Alive, OnCorrupt: n.replica.Quarantine,
+		Call: n.transport.ControlTo, Alive: n.peers.Alive, OnCorrupt: n.replica.Quarantine.Note,
 		Pace: n.pace, Hints: n.custody, Abstains: n.replica.Abstains, LostLog: n.replica.LostLog, RecordLoss: n.recordLostRows,
 		Logger: n.log, Registerer: n.env.Registry,
 	}
@@ -56,7 +56,7 @@ func (n *Node) openAntiEntropy() error {
 // openScrub builds what reads everything again, slowly.
 func (n *Node) openScrub() (err error) {
 	n.Healing.scrub, err = scrub.New(n.cfg.scrub(), scrub.Env{
-		Engine: n.engine, Report: n.replica.Quarantine, Bytes: n.rowBytes, Registerer: n.env.Registry,
+		Engine: n.engine, Report: n.replica.Quarantine.Note, Bytes: n.rowBytes, Registerer: n.env.Registry,
 	})
 	return err
 }

@@ -102,7 +102,7 @@ func (h *Healing) scrubStatus() admin.Scrub {
 func (h *Healing) quarantined() []admin.Quarantined {
 	phases := map[storage.Stage]string{storage.Dropped: "filling", storage.Doubted: "checking", storage.Undecodable: "kept"}
 	byRange := map[token.RangeID]admin.Quarantined{}
-	for _, g := range h.replica.Gaps() {
+	for _, g := range h.replica.Quarantine.All() {
 		phase := cmp.Or(phases[g.Stage], "waiting")
 		if h.antientropy != nil && h.antientropy.Lost(g) {
 			phase = admin.PhaseLost

@@ -13,7 +13,7 @@ func (n *Node) unreadableJob() job {
 		damaged, err := n.engine.RetryUnreadable(ctx)
 		for _, place := range damaged {
 			leaf, _ := record.LeafOf(place.At) // any range will do until the damage is located
-			n.replica.Quarantine(leaf.Range, place)
+			n.replica.Quarantine.Note(leaf.Range, place)
 		}
 		return true, err
 	}

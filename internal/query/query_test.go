@@ -108,7 +108,7 @@ func TestQueryGoesAroundDamage(t *testing.T) {
 		damage := func(node int, stream string) {
 			store := c.nodes[node].Engine()
 			gap := storage.Gap{Span: storage.Span{Lower: c.rowKey(stream, idAt(0)), Upper: c.rowKey(stream, idAt(90))}, Stage: storage.Damaged}
-			gaps := must(json.Marshal(append(c.nodes[node].Gaps(), gap)))
+			gaps := must(json.Marshal(append(c.nodes[node].Quarantine.All(), gap)))
 			if err := errors.Join(store.Meta().Set("replica/gaps", gaps), store.Cut(gap.Lower, gap.Upper)); err != nil {
 				t.Fatal(err)
 			}

@@ -44,7 +44,7 @@ func TestAcceptedLogPutsAllRowsInDoubt(t *testing.T) {
 	f = newFixture(t, fs, 2, nil)
 	defer f.stop(t)
 	doubted := map[record.Leaf]bool{}
-	for _, g := range f.Gaps() {
+	for _, g := range f.Quarantine.All() {
 		doubted[g.Leaf] = g.Stage == storage.Doubted && g.Incomplete && g.LostLog
 	}
 	for _, partition := range []string{"other", "p"} {
@@ -68,7 +68,7 @@ func TestAcceptedLogPutsAllRowsInDoubt(t *testing.T) {
 func (f *fixture) endDoubt(t *testing.T) {
 	t.Helper()
 	verified := func(token.RangeID, time.Time) bool { return true }
-	if err := errors.Join(f.Advance(f.Gaps()), f.Advance(f.Gaps()), f.ResumeVoting(verified)); err != nil {
+	if err := errors.Join(f.Quarantine.Advance(f.Quarantine.All()), f.Quarantine.Advance(f.Quarantine.All()), f.ResumeVoting(verified)); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -171,7 +171,7 @@ func (v *vote) allowed(b *storage.Batch) bool {
 // mayVote refuses a range in which this replica may have forgotten a vote, or rows that a
 // finished proposal counts on.
 func (r *Replica) mayVote(id token.RangeID) wire.Verdict {
-	if !r.quarantine.Has(id) && !r.abstentions.Has(id) {
+	if !r.Quarantine.Has(id) && !r.abstentions.Has(id) {
 		return wire.Verdict{}
 	}
 	return wire.Verdict{Code: wire.Quarantined, Detail: fmt.Sprintf(
@@ -189,7 +189,7 @@ func (r *Replica) Abstains(id token.RangeID) (after time.Time, abstains bool) {
 // sessions that began after a time.
 func (r *Replica) ResumeVoting(verified func(id token.RangeID, after time.Time) bool) error {
 	return r.abstentions.Resume(func(id token.RangeID, after time.Time) bool {
-		return !r.quarantine.Has(id) && verified(id, after)
+		return !r.Quarantine.Has(id) && verified(id, after)
 	})
 }
 

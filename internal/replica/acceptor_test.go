@@ -172,10 +172,10 @@ func TestDamagedRangeAbstainsUntilItIsVerified(t *testing.T) {
 		leaf, _ := record.LeafOf(votedKey)
 		damaged := f.addGap(t, gap(storage.Dropping, leaf))
 		f.expectNoVote(t, 5, wire.Quarantined)
-		if _, err := f.Drop(t.Context(), damaged); err != nil {
+		if _, err := f.Quarantine.Drop(t.Context(), damaged); err != nil {
 			t.Fatal(err)
 		}
-		if err := f.Filled(f.Gaps()[0]); err != nil {
+		if err := f.Quarantine.Filled(f.Quarantine.All()[0]); err != nil {
 			t.Fatal(err)
 		}
 		f.stop(t)

@@ -154,7 +154,7 @@ func (r *Replica) changes(ctx context.Context, from ring.NodeID, q *wire.Changes
 	if verdict.Code != wire.OK {
 		return verdict
 	}
-	gaps := r.quarantine.Reads()
+	gaps := r.Quarantine.Reads()
 	unreadable := q.Ranges.And(gaps.Ranges(&t.Shape))
 	if id, found := unreadable.From(0); found {
 		return wire.Verdict{Code: wire.Quarantined, Detail: fmt.Sprintf("range %d is in quarantine on this replica%s", id, lossAdvice)}
@@ -193,7 +193,7 @@ func (r *Replica) changes(ctx context.Context, from ring.NodeID, q *wire.Changes
 	if err != nil {
 		return r.failure("changes", t.ID, rangeAfter(&q.Ranges, s.Last), err)
 	}
-	if r.quarantine.Reads() != gaps {
+	if r.Quarantine.Reads() != gaps {
 		return wire.Verdict{Code: wire.Quarantined, Detail: "damaged data may have been dropped during the read"}
 	}
 	a.Digest, a.Last, a.More = digester.Sum(), s.Last, s.More

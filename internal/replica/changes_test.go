@@ -178,7 +178,7 @@ func TestChangesBesideDamage(t *testing.T) {
 			answer <- a.Changes(context.Background(), kit.Node(2), q).Verdict.Code
 		}()
 		synctest.Wait()
-		if err := a.quarantine.Change(func(all []storage.Gap) []storage.Gap { return append(all, gap(storage.Dropped, rowsLeaf("p"))) }); err != nil {
+		if err := a.Quarantine.Change(func(all []storage.Gap) []storage.Gap { return append(all, gap(storage.Dropped, rowsLeaf("p"))) }); err != nil {
 			t.Fatal(err)
 		}
 		close(free)

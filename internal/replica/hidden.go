@@ -35,7 +35,7 @@ func (r *Replica) DropHidden(ctx context.Context, table uint32, partition []byte
 
 // hasProposal reports whether a partition's Paxos state has a pending proposal from up to a time.
 func (r *Replica) hasProposal(votes storage.Span, until hlc.Timestamp) (bool, error) {
-	if _, met := r.Before(votes, false); met {
+	if _, met := r.Quarantine.Before(votes, false); met {
 		return false, storage.ErrGap
 	}
 	state, err := r.engine.Get(votes.Lower)
@@ -48,7 +48,7 @@ func (r *Replica) hasProposal(votes storage.Span, until hlc.Timestamp) (bool, er
 // dropHiddenIn purges the rows of a span that have anything from up to a time. Without a GC horizon,
 // a purge drops only what tombstones hide.
 func (r *Replica) dropHiddenIn(ctx context.Context, id token.RangeID, s storage.Span, until hlc.Timestamp) error {
-	if _, met := r.Before(s, false); met {
+	if _, met := r.Quarantine.Before(s, false); met {
 		return storage.ErrGap
 	}
 	for {

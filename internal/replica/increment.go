@@ -188,7 +188,7 @@ func (inc *increment) read(b *storage.Batch, key []byte) ([]byte, error) {
 	return b.Get(key)
 }
 
-func (inc *increment) inGap(key []byte) bool { return inc.r.quarantine.Reads().Has(key) }
+func (inc *increment) inGap(key []byte) bool { return inc.r.Quarantine.Reads().Has(key) }
 
 // nextShards returns the shards of a path after amounts are added to a stored row. shadow is the
 // timestamp of the partition and range tombstones that cover the row.

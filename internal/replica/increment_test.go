@@ -187,17 +187,17 @@ func TestShardsEndWithTheirRows(t *testing.T) {
 		"damage": func(t *testing.T, f *fixture) error {
 			g := f.addGap(t, gap(storage.Dropping, rowsLeaf("p")))
 			refused(t, f)
-			if _, err := f.Drop(t.Context(), g); err != nil {
+			if _, err := f.Quarantine.Drop(t.Context(), g); err != nil {
 				return err
 			}
 			refused(t, f)
-			return f.Filled(f.Gaps()[0])
+			return f.Quarantine.Filled(f.Quarantine.All()[0])
 		},
 		"a lost header": func(t *testing.T, f *fixture) error {
 			g := f.addGap(t, gap(storage.Doubted, rowsLeaf("p")))
 			refused(t, f)
 			_, err := f.PurgeRows(t.Context(), id, [][]byte{kit.Rows.Key("p", 1)}, record.PurgeForm{Horizon: 1, Deleted: 1})
-			return errors.Join(err, f.Filled(g))
+			return errors.Join(err, f.Quarantine.Filled(g))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -11,12 +11,13 @@ import (
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/internal/replica/index"
+	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
 )
 
 func (r *Replica) openIndexes() (err error) {
 	r.indexes, err = index.New(index.Env{
-		Engine: r.engine, Gaps: func() storage.Gaps { return *r.quarantine.Reads() }, Quarantine: r.Quarantine,
+		Engine: r.engine, Gaps: func() storage.Gaps { return *r.Quarantine.Reads() }, Quarantine: func(id token.RangeID, err error) { r.Quarantine.Note(id, err) },
 		Logger: r.env.Logger, Registerer: r.env.Registerer,
 	})
 	return err

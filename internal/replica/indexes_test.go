@@ -397,7 +397,7 @@ func TestDamagedIndexIsBuiltAgain(t *testing.T) {
 		if _, looks := x.find(schema.Equal, "v000003"); looks < 100 || x.progress() == 1 {
 			t.Errorf("with a gap in the index a query looks at %d rows", looks)
 		}
-		if _, err := x.Drop(t.Context(), g); err != nil {
+		if _, err := x.Quarantine.Drop(t.Context(), g); err != nil {
 			t.Fatal(err)
 		}
 		x.want("v000003", 10)
@@ -425,7 +425,7 @@ func TestDamagedIndexQuarantinesNoRange(t *testing.T) {
 			x.create()
 			x.settle()
 			meet(x, x.damageAnEntry(t, fs))
-			if len(x.Gaps()) == 0 || x.progress() == 1 {
+			if len(x.Quarantine.All()) == 0 || x.progress() == 1 {
 				t.Fatalf("%s: the damage was not noticed", name)
 			}
 			for id := range token.RangeID(token.Ranges) {
@@ -480,7 +480,7 @@ func TestIndexBuildWaitsAtAGap(t *testing.T) {
 		if x.progress() == 1 {
 			t.Fatal("the index is built")
 		}
-		if err := x.Filled(g); err != nil {
+		if err := x.Quarantine.Filled(g); err != nil {
 			t.Fatal(err)
 		}
 		x.settle()

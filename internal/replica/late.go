@@ -17,5 +17,5 @@ const (
 
 // NewLateResolver makes the resolver of a replica that has Env.Clock and Env.Horizon.
 func NewLateResolver(r *Replica, peers LatePeers) *LateResolver {
-	return late.NewResolver(late.Env{Peers: peers, Notes: r.notes, View: r.View, InQuarantine: r.InQuarantine, Logger: r.env.Logger})
+	return late.NewResolver(late.Env{Peers: peers, Notes: r.notes, View: r.View, InQuarantine: r.Quarantine.Has, Logger: r.env.Logger})
 }

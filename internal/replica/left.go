@@ -38,7 +38,7 @@ func (r *Replica) leftOf(ctx context.Context, p footprint, spans []storage.Span,
 	if p.name.Empty() {
 		return false, nil
 	}
-	if _, met := r.Before(p.name, false); met {
+	if _, met := r.Quarantine.Before(p.name, false); met {
 		return false, storage.ErrGap
 	}
 	return false, r.directory.Drop(ctx, p.name, r.engine.CommitterOf(p.tokenRange))
@@ -50,7 +50,7 @@ func (r *Replica) leftOf(ctx context.Context, p footprint, spans []storage.Span,
 // leaves it alone. But another source may still hold its old version, and a compaction would keep
 // that. leftIn therefore gathers each such row into one fragment.
 func (r *Replica) leftIn(ctx context.Context, s storage.Span, until int64) (left bool, err error) {
-	if _, met := r.Before(s, false); met {
+	if _, met := r.Quarantine.Before(s, false); met {
 		return false, storage.ErrGap // what was lost here comes back from others
 	}
 	cursor, err := r.engine.Cursor(s.Lower, s.Upper)

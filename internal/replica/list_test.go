@@ -379,7 +379,7 @@ func TestNamesOfWhatWasDropped(t *testing.T) {
 	f.mustApply(t, group(dayEntry("bad", 1)))
 	f.mustApply(t, group(dayEntry("good", 1)))
 	leaf, _ := record.LeafOf(kit.Days.Key("bad", 1))
-	if dropped, err := f.Drop(t.Context(), f.addGap(t, gap(storage.Dropping, leaf))); err != nil || !dropped {
+	if dropped, err := f.Quarantine.Drop(t.Context(), f.addGap(t, gap(storage.Dropping, leaf))); err != nil || !dropped {
 		t.Fatalf("dropped %v, %v", dropped, err)
 	}
 	f.tidy(t)
@@ -432,8 +432,8 @@ func TestDamagedNames(t *testing.T) {
 	if got := f.list(t, kit.Days.ID, 1000, nil); !slices.Equal(got, want) {
 		t.Errorf("%d names are listed, want %d", len(got), len(want))
 	}
-	if len(f.Gaps()) > 0 {
-		t.Errorf("rows are taken for damaged: %+v", f.Gaps())
+	if len(f.Quarantine.All()) > 0 {
+		t.Errorf("rows are taken for damaged: %+v", f.Quarantine.All())
 	}
 }
 
@@ -456,8 +456,8 @@ func TestNamesOfDamagedRows(t *testing.T) {
 	f = newFixture(t, fs, 1, nil)
 	defer func() { f.stop(t) }()
 	f.directory.Lose()
-	if _, err := f.TidyNames(t.Context()); !errors.Is(err, storage.ErrCorrupt) || len(f.Gaps()) != 1 {
-		t.Errorf("%v; gaps %+v", err, f.Gaps())
+	if _, err := f.TidyNames(t.Context()); !errors.Is(err, storage.ErrCorrupt) || len(f.Quarantine.All()) != 1 {
+		t.Errorf("%v; gaps %+v", err, f.Quarantine.All())
 	}
 }
 

@@ -59,7 +59,7 @@ func (r *Replica) doubtEverything(ctx context.Context, logs []string) error {
 		doubted[i] = quarantine.PartOf(all, l)
 		doubted[i].Stage, doubted[i].Incomplete, doubted[i].LostLog = storage.Doubted, true, true
 	}
-	err = r.quarantine.Change(func(gaps []storage.Gap) []storage.Gap {
+	err = r.Quarantine.Change(func(gaps []storage.Gap) []storage.Gap {
 		return append(slices.DeleteFunc(gaps, func(g storage.Gap) bool { return g.LostLog }), doubted...)
 	})
 	if err != nil {

@@ -32,10 +32,10 @@ func gap(stage storage.Stage, l record.Leaf) storage.Gap {
 
 func (f *fixture) addGap(t *testing.T, g storage.Gap) storage.Gap {
 	t.Helper()
-	if err := f.quarantine.Change(func(gaps []storage.Gap) []storage.Gap { return append(gaps, g) }); err != nil {
+	if err := f.Quarantine.Change(func(gaps []storage.Gap) []storage.Gap { return append(gaps, g) }); err != nil {
 		t.Fatal(err)
 	}
-	all := f.Gaps()
+	all := f.Quarantine.All()
 	for i := range all {
 		if string(all[i].Lower) == string(g.Lower) && all[i].Stage == g.Stage {
 			return all[i]
@@ -56,11 +56,11 @@ func TestQuarantine(t *testing.T) {
 	for _, p := range []string{"bad", strange, "good"} {
 		f.mustApply(t, group(entry(p, 1), dayEntry(p, 3)))
 	}
-	f.Quarantine(bad, fmt.Errorf("some disk: %w", context.Canceled))
-	if len(f.Gaps()) > 0 {
+	f.Quarantine.Note(bad, fmt.Errorf("some disk: %w", context.Canceled))
+	if len(f.Quarantine.All()) > 0 {
 		t.Error("an error that is of no data has an effect")
 	}
-	f.Quarantine(token.Of([]byte(strange)).Range(), fmt.Errorf("a row: %w", record.ErrPoison))
+	f.Quarantine.Note(token.Of([]byte(strange)).Range(), fmt.Errorf("a row: %w", record.ErrPoison))
 	f.addGap(t, gap(storage.Dropped, rowsLeaf("bad")))
 	check := func(f *fixture, when string, want wire.Code) {
 		t.Helper()
@@ -75,7 +75,7 @@ func TestQuarantine(t *testing.T) {
 				t.Errorf("%s: a read of table %d: %v", when, table, a.Verdict)
 			}
 		}
-		if f.InQuarantine(bad) != (want != wire.OK) {
+		if f.Quarantine.Has(bad) != (want != wire.OK) {
 			t.Errorf("%s: InQuarantine says otherwise", when)
 		}
 		f.mustApply(t, group(entry("bad", 2)))
@@ -85,12 +85,12 @@ func TestQuarantine(t *testing.T) {
 	f = newFixture(t, fs, 2, nil)
 	defer func() { f.stop(t) }()
 	check(f, "after", wire.Failed)
-	if err := f.Filled(f.Gaps()[0]); err != nil {
+	if err := f.Quarantine.Filled(f.Quarantine.All()[0]); err != nil {
 		t.Fatal(err)
 	}
 	check(f, "in the end", wire.OK)
-	if got := f.count(t, kit.Rows.ID, "bad"); got != 2 || len(f.Gaps()) > 0 {
-		t.Errorf("%d rows, gaps %+v", got, f.Gaps())
+	if got := f.count(t, kit.Rows.ID, "bad"); got != 2 || len(f.Quarantine.All()) > 0 {
+		t.Errorf("%d rows, gaps %+v", got, f.Quarantine.All())
 	}
 }
 
@@ -107,16 +107,16 @@ func TestDrop(t *testing.T) {
 	if !f.clean(t, rowsLeaf("bad"), nil) {
 		t.Fatal("the leaf is not clean")
 	}
-	if dropped, err := f.Drop(t.Context(), f.addGap(t, gap(storage.Damaged, rowsLeaf("bad")))); err != nil || dropped || len(f.Gaps()) > 0 {
-		t.Fatalf("dropped %v, %v; gaps %+v", dropped, err, f.Gaps())
+	if dropped, err := f.Quarantine.Drop(t.Context(), f.addGap(t, gap(storage.Damaged, rowsLeaf("bad")))); err != nil || dropped || len(f.Quarantine.All()) > 0 {
+		t.Fatalf("dropped %v, %v; gaps %+v", dropped, err, f.Quarantine.All())
 	}
 	if got := f.count(t, kit.Rows.ID, "bad"); got != 1 {
 		t.Fatalf("%d rows are left of what could be read", got)
 	}
-	if dropped, err := f.Drop(t.Context(), f.addGap(t, gap(storage.Dropping, rowsLeaf("bad")))); err != nil || !dropped {
+	if dropped, err := f.Quarantine.Drop(t.Context(), f.addGap(t, gap(storage.Dropping, rowsLeaf("bad")))); err != nil || !dropped {
 		t.Fatalf("dropped %v, %v", dropped, err)
 	}
-	gaps := f.Gaps()
+	gaps := f.Quarantine.All()
 	if len(gaps) != 1 || gaps[0].Stage != storage.Dropped || gaps[0].Leaf != rowsLeaf("bad") {
 		t.Fatalf("gaps %+v", gaps)
 	}
@@ -124,7 +124,7 @@ func TestDrop(t *testing.T) {
 		t.Error("the leaf is called clean")
 	}
 	f.mustApply(t, group(entry("bad", 2)))
-	if err := f.Filled(gaps[0]); err != nil {
+	if err := f.Quarantine.Filled(gaps[0]); err != nil {
 		t.Fatal(err)
 	}
 	for _, p := range []string{"bad", next, "good"} {
@@ -162,7 +162,7 @@ func TestQuarantineIsLoggedOnce(t *testing.T) {
 					t.Errorf("round %d: %q is logged %d times", round, text, n)
 				}
 			}
-			if err := x.Advance(x.Gaps()); err != nil {
+			if err := x.Quarantine.Advance(x.Quarantine.All()); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -131,7 +131,7 @@ func (r *Replica) reportMarks(t *schema.TableView, call *round.Call) round.Reply
 	for id := range call.Ranges.All() {
 		mark, later := r.talliesOf(id).markThrough(id, through)
 		// A damaged replica may have lost an acknowledged write, and so does not count toward a quorum.
-		if r.InQuarantine(id) || t.Identity() != schema.EventsTable {
+		if r.Quarantine.Has(id) || t.Identity() != schema.EventsTable {
 			mark = round.NoMark
 		}
 		reply.Marks = append(reply.Marks, mark)

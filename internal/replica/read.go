@@ -125,10 +125,10 @@ func (r *Replica) keepBuffer(b *sliceBuffer) {
 // A panic in the read fails only its request, so the read must close what it opens with defer.
 func (r *Replica) beside(gaps *storage.Gaps, read func() error) (err error) {
 	for {
-		now := r.quarantine.Reads()
+		now := r.Quarantine.Reads()
 		*gaps = *now
 		panics.Recoverable(func() { err = read() })
-		if r.quarantine.Reads() == now {
+		if r.Quarantine.Reads() == now {
 			return err
 		}
 	}
@@ -148,10 +148,10 @@ func (r *Replica) failure(op string, table uint32, id token.RangeID, err error) 
 	}
 	if errors.Is(err, storage.ErrCorrupt) || errors.Is(err, record.ErrCorrupt) || errors.Is(err, record.ErrPoison) {
 		r.metrics.corrupt.Inc()
-		if !r.InQuarantine(id) { // a row that cannot be decoded fails every read of it
+		if !r.Quarantine.Has(id) { // a row that cannot be decoded fails every read of it
 			r.env.Logger.Error("refused to serve corrupt data", "range", id, "table", table, "op", op, "error", err)
 		}
-		r.Quarantine(id, err)
+		r.Quarantine.Note(id, err)
 		return wire.Verdict{Code: wire.Failed, Detail: "the data on this replica is corrupt: " + forClient(err) + lossAdvice}
 	}
 	v := wire.VerdictFor(wire.Failed, err)

@@ -96,7 +96,7 @@ func TestCorruptDataIsNotServed(t *testing.T) {
 		if got := testutil.ToFloat64(f.metrics.corrupt); int(got) != i+1 {
 			t.Errorf("%v corrupt reads counted after %d", got, i+1)
 		}
-		if g := f.Gaps(); len(g) != 1 || g[0].Stage != storage.Undecodable {
+		if g := f.Quarantine.All(); len(g) != 1 || g[0].Stage != storage.Undecodable {
 			t.Errorf("gaps: %+v", g)
 		}
 	}

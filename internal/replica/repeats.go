@@ -66,7 +66,7 @@ func (r *Replica) isRepeat(b *storage.Batch, row plannedRow) bool {
 		return false
 	}
 	at, _ := record.KeyToken(row.key)
-	if r.InQuarantine(at.Range()) { // the row may be dropped with damage near it
+	if r.Quarantine.Has(at.Range()) { // the row may be dropped with damage near it
 		return false
 	}
 	return b.Holds(row.key, row.value)

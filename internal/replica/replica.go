@@ -101,7 +101,8 @@ func (e *Env) validate() error {
 // Replica applies groups to this node's store and reads from it. Apply, Read
 // and List have the signatures of transport.Handler.
 type Replica struct {
-	Leaves *Leaves
+	Leaves     *Leaves
+	Quarantine *quarantine.Set
 
 	cfg     Config
 	env     Env
@@ -140,7 +141,6 @@ type Replica struct {
 	mu     panics.Mutex // guards closed, and waiting's Add against its Wait
 	closed bool
 
-	quarantine  *quarantine.Set
 	abstentions abstain.Set
 	pending     pending.Set
 	shardIDs    shardIDs
@@ -199,9 +199,9 @@ func New(cfg Config, env Env) (*Replica, error) {
 		return nil, fmt.Errorf("replica: load what is known of leaves: %w", err)
 	}
 	hasPaxosState := slices.ContainsFunc(r.committers, func(c committer) bool { return c.hasPaxosState() })
-	r.pending.Open(pending.Env{Engine: r.engine, Gaps: r.quarantine, Leaves: r.Leaves.withPaxosState}, hasPaxosState)
+	r.pending.Open(pending.Env{Engine: r.engine, Gaps: r.Quarantine, Leaves: r.Leaves.withPaxosState}, hasPaxosState)
 	newStore := !slices.ContainsFunc(r.committers, func(c committer) bool { return len(c.leaves.list) > 0 })
-	err = errors.Join(r.loadFence(), r.quarantine.Load(), r.abstentions.Load(r.engine, r.metrics.abstaining), r.directory.Load(r.ctx, newStore))
+	err = errors.Join(r.loadFence(), r.Quarantine.Load(), r.abstentions.Load(r.engine, r.metrics.abstaining), r.directory.Load(r.ctx, newStore))
 	if err != nil {
 		return nil, fmt.Errorf("replica: load the fence, the quarantine and the directory: %w", err)
 	}
@@ -228,7 +228,7 @@ func (r *Replica) connectParts() {
 	if r.env.Horizon != nil {
 		r.notes = &late.Notes{Engine: r.engine, Self: r.env.Self, Clock: r.env.Clock, Horizon: r.env.Horizon}
 	}
-	r.quarantine = quarantine.New(quarantine.Env{
+	r.Quarantine = quarantine.New(quarantine.Env{
 		Engine: r.engine, Logger: r.env.Logger, Ranges: r.metrics.quarantined,
 		Parts: r.Leaves.Parts, Leaves: r.Leaves.InRange, HasLeafOf: r.Leaves.hasLeafOf,
 		Narrow:  func(d *storage.Damage) { r.directory.Narrow(d) },
@@ -243,7 +243,7 @@ func (r *Replica) connectParts() {
 		writers[i] = r.committers[i].names
 	}
 	r.directory = directory.New(directory.Env{
-		Engine: r.engine, Gaps: r.quarantine, Writers: writers, Logger: r.env.Logger, Dropped: r.metrics.staleEntries,
+		Engine: r.engine, Gaps: r.Quarantine, Writers: writers, Logger: r.env.Logger, Dropped: r.metrics.staleEntries,
 		TakesPacks: func(l record.Leaf) bool { return r.takes(r.views.adopted.Load(), l) },
 		Stage: func(ctx context.Context, committer int, run func(*storage.Batch)) error {
 			return r.Leaves.stage(ctx, committer, func(b *storage.Batch, _ *leafTracker) { run(b) })

@@ -72,7 +72,7 @@ func firstNames(all [][]byte, most int) [][]byte {
 // eachPartition visits the names in a space that has one key for each partition, in token order.
 func (r *Replica) eachPartition(ctx context.Context, table uint32, space record.Space, visit func(name []byte)) error {
 	span := storage.Span{Lower: record.AppendSpacePrefix(nil, table, space), Upper: record.AppendSpacePrefix(nil, table, space+1)}
-	if _, met := r.Before(span, false); met {
+	if _, met := r.Quarantine.Before(span, false); met {
 		return storage.ErrGap
 	}
 	cursor, err := r.engine.Cursor(span.Lower, span.Upper)

@@ -163,7 +163,7 @@ func (r *Replica) ReadTallies(ctx context.Context, peer ring.NodeID, q *tally.Qu
 	id := func(i int) token.RangeID { return q.Ranges[i].ID }
 	err := r.withTallies(ctx, len(q.Ranges), id, func(t *tallies, i int) {
 		t.lastMark = max(t.lastMark, mark)
-		if !r.InQuarantine(id(i)) {
+		if !r.Quarantine.Has(id(i)) {
 			readings[i] = t.read(peer, q, q.Ranges[i])
 			readings[i].Mark = mark
 			readings[i].Behind = behind

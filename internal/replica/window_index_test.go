@@ -176,7 +176,7 @@ func TestIndexIsVerifiedAfterDamageHasPassed(t *testing.T) {
 			gaps = append(gaps, storage.Gap{Stage: storage.Damaged, Damage: damage})
 		}
 		setGaps := func(to []storage.Gap) {
-			if err := f.quarantine.Change(func([]storage.Gap) []storage.Gap { return to }); err != nil {
+			if err := f.Quarantine.Change(func([]storage.Gap) []storage.Gap { return to }); err != nil {
 				t.Fatal(err)
 			}
 		}

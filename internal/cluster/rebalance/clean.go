@@ -30,7 +30,7 @@ func (d *Driver) cleanUp(ctx context.Context, v *schema.View) (idle bool, err er
 		d.cleaned.Store(v.Ring)
 		return true, nil
 	}
-	next, removed, err := d.env.Replica.CleanUp(ctx, c.next)
+	next, removed, err := d.env.CleanUp(ctx, c.next)
 	if err != nil {
 		return true, fmt.Errorf("rebalance: remove a range that moved away: %w", err)
 	}

@@ -25,15 +25,6 @@ import (
 // Call is the kind of the control call that Handle answers.
 const Call = "rebalance.state"
 
-// Replica is this node as a replica.
-type Replica interface {
-	View() *schema.View
-	FrozenFence(ctx context.Context) (hlc.Timestamp, error)
-	CleanUp(ctx context.Context, from token.RangeID) (next token.RangeID, removed bool, err error)
-	// InQuarantine reports whether something of a range is missing here.
-	InQuarantine(id token.RangeID) bool
-}
-
 // Catalog decides the steps of changes.
 type Catalog interface {
 	Advance(ctx context.Context, change uint64, from ring.Phase, fence hlc.Timestamp) error
@@ -44,9 +35,16 @@ type Catalog interface {
 // Env is what a Driver uses of the node around it. Every field is needed unless said otherwise.
 type Env struct {
 	Self    ring.NodeID
-	Replica Replica
 	Engine  *storage.Engine
 	Catalog Catalog
+	// View is what this node's replica serves by.
+	View func() *schema.View
+	// FrozenFence returns the write fence, once a change keeps it from rising.
+	FrozenFence func(context.Context) (hlc.Timestamp, error)
+	// CleanUp removes the rows of the next range that this node does not hold.
+	CleanUp func(ctx context.Context, from token.RangeID) (next token.RangeID, removed bool, err error)
+	// InQuarantine reports whether something of a range is missing here.
+	InQuarantine func(token.RangeID) bool
 	// Stored is the size of the stores, from a source that does not wait for the disk. Nil: Engine is asked.
 	Stored func() uint64
 	// Ask makes a control call to a member.
@@ -66,7 +64,8 @@ type Env struct {
 }
 
 func (e *Env) validate() error {
-	if e.Self == (ring.NodeID{}) || e.Replica == nil || e.Catalog == nil || e.Ask == nil || e.Alive == nil || e.Verified == nil ||
+	if e.Self == (ring.NodeID{}) || e.View == nil || e.FrozenFence == nil || e.CleanUp == nil || e.InQuarantine == nil ||
+		e.Catalog == nil || e.Ask == nil || e.Alive == nil || e.Verified == nil ||
 		e.Moved == nil || e.Held == nil || e.Engine == nil || e.Logger == nil || e.Registerer == nil {
 		return errors.New("rebalance: every field of Env but Abstains is required")
 	}
@@ -163,7 +162,7 @@ type State struct {
 
 // State is this node's.
 func (d *Driver) State() State {
-	v := d.env.Replica.View()
+	v := d.env.View()
 	if v == nil {
 		return State{}
 	}
@@ -196,7 +195,7 @@ func (d *Driver) damaged(v *schema.View) (quarantined, nonvoting int) {
 	all := d.transfers(v)
 	for i := range all {
 		x := &all[i]
-		if d.env.Replica.InQuarantine(x.Range) && (slices.Contains(x.Gained, me) || slices.Contains(x.Outgoing(), me)) {
+		if d.env.InQuarantine(x.Range) && (slices.Contains(x.Gained, me) || slices.Contains(x.Outgoing(), me)) {
 			quarantined++
 		}
 		if d.env.Abstains == nil || !slices.Contains(x.Lost, me) {
@@ -219,7 +218,7 @@ func (d *Driver) takeOver(v *schema.View, s *State) {
 	all := d.transfers(v)
 	for i := range all {
 		x := &all[i]
-		damaged := d.env.Replica.InQuarantine(x.Range)
+		damaged := d.env.InQuarantine(x.Range)
 		for _, m := range x.Sources(me) {
 			source := v.Ring.Member(m).ID
 			switch s.Ranges++; {
@@ -252,7 +251,7 @@ func (d *Driver) ask(ctx context.Context, id ring.NodeID) (State, error) {
 
 // Step takes the change on its way one step on, as far as that is this node's part.
 func (d *Driver) Step(ctx context.Context) (idle bool, err error) {
-	v := d.env.Replica.View()
+	v := d.env.View()
 	if v == nil {
 		return true, nil
 	}
@@ -329,7 +328,7 @@ func (d *Driver) drive(ctx context.Context, v *schema.View, c *ring.Change) (idl
 	}
 	var fence hlc.Timestamp
 	if c.Phase == ring.Announced {
-		if fence, err = d.env.Replica.FrozenFence(ctx); err != nil {
+		if fence, err = d.env.FrozenFence(ctx); err != nil {
 			return true, err
 		}
 	}
@@ -338,7 +337,7 @@ func (d *Driver) drive(ctx context.Context, v *schema.View, c *ring.Change) (idl
 	}
 	// During an adoption the replica shows the new version before the catalog does. The catalog then
 	// finds another phase than c's, and reports success without deciding anything.
-	if d.env.Replica.View() == v {
+	if d.env.View() == v {
 		return true, nil
 	}
 	d.metrics.steps.WithLabelValues(string(c.Phase)).Inc()

@@ -41,7 +41,8 @@ func newWorld(t *testing.T, members, self int) *world {
 	w.adopt(kit.Cluster(t, kit.Members(members), 3))
 	var err error
 	w.d, err = New(DefaultConfig(), Env{
-		Self: kit.Node(self), Replica: w, Engine: kit.Engine(t), Catalog: w, Ask: w.ask,
+		Self: kit.Node(self), View: w.View, FrozenFence: w.FrozenFence, CleanUp: w.CleanUp, InQuarantine: w.InQuarantine,
+		Engine: kit.Engine(t), Catalog: w, Ask: w.ask,
 		Alive:    func(id ring.NodeID) bool { return !w.down[id] },
 		Verified: func(_ *schema.View, _ string, id token.RangeID, peer ring.NodeID) bool { return w.verified(id, peer) },
 		Moved:    func(uint64) (rows, bytes uint64) { return 0, 0 },

@@ -36,7 +36,7 @@ const troubleAfter = time.Second
 // Report asks all members how far the change on its way is; the Report's Change is nil
 // if there is none.
 func (d *Driver) Report(ctx context.Context) (r Report, err error) {
-	v := d.env.Replica.View()
+	v := d.env.View()
 	if v == nil || v.Ring.Change() == nil {
 		return r, nil
 	}

@@ -145,7 +145,7 @@ func damageOf(gaps []storage.Gap) (all []*storage.Damage) {
 	return all
 }
 
-// All returns the published set, which is replaced and never changed.
+// All returns the published set, the nearest to being whole first. It is replaced, and must not be changed.
 func (q *Set) All() []storage.Gap {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -247,7 +247,8 @@ func met(at []byte) storage.Span {
 	return s
 }
 
-// Note takes up an error that was met in a range, if it is of damaged data and not known yet.
+// Note takes up an error that was met in a range, if it is of damaged data and not known yet. The keys of a
+// secondary index belong to no range, so for damage among them id is ignored.
 func (q *Set) Note(id token.RangeID, cause error) {
 	g := storage.Gap{Stage: storage.Undecodable, Ranges: []token.RangeID{id}, Since: time.Now().UTC(), Reason: cause.Error()}
 	var corrupt *storage.CorruptError
@@ -285,6 +286,7 @@ func (q *Set) Note(id token.RangeID, cause error) {
 }
 
 // Before returns the part of a span that can be walked before a gap, and whether there is one.
+// To those who fill a gap, what was dropped is not missing.
 func (q *Set) Before(s storage.Span, filling bool) (part storage.Span, met bool) {
 	if filling {
 		return q.filling.Load().Clip(s, false)

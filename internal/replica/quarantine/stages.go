@@ -149,7 +149,8 @@ func (q *Set) rowsBehind(ctx context.Context, parts []storage.Gap) (all []storag
 	return all, nil
 }
 
-// Drop removes the unreadable blocks of a gap, whose parts then take its place.
+// Drop removes the unreadable blocks of a gap, and no other rows. If they can be read by now, nothing
+// is removed. The gap's parts take its place, until they are checked and filled.
 func (q *Set) Drop(ctx context.Context, g storage.Gap) (dropped bool, err error) {
 	untouched := g.Stage == storage.Damaged
 	if untouched {
@@ -266,7 +267,8 @@ func (q *Set) disown(ctx context.Context, parts []storage.Gap) error {
 	return nil
 }
 
-// Advance takes gaps that were checked or filled to their next stage, in one write.
+// Advance takes gaps that were checked or filled to their next stage, in one write. An Incomplete
+// one that was checked is Dropped then, and the others end.
 func (q *Set) Advance(done []storage.Gap) error {
 	ids := make(map[uint64]bool, len(done))
 	for i := range done {

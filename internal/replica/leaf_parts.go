@@ -12,42 +12,6 @@ import (
 	"github.com/dunlindb/dunlin/storage"
 )
 
-// Quarantine takes note of an error that was met in a range. Errors other than of damaged
-// data, and what is known, change nothing. The keys of a secondary index belong to no range, so
-// for damage among them id is ignored.
-func (r *Replica) Quarantine(id token.RangeID, cause error) { r.quarantine.Note(id, cause) }
-
-// InQuarantine reports whether something of a range is missing here, or cannot be read.
-func (r *Replica) InQuarantine(id token.RangeID) bool { return r.quarantine.Has(id) }
-
-// Gaps lists what is missing here, or cannot be read, the nearest to being whole first.
-func (r *Replica) Gaps() []storage.Gap { return slices.Clone(r.quarantine.All()) }
-
-// Before returns the part of a span that can be walked before something is missing; met
-// is false if nothing is. To those who fill a gap, what was dropped is not missing.
-func (r *Replica) Before(s storage.Span, filling bool) (part storage.Span, met bool) {
-	return r.quarantine.Before(s, filling)
-}
-
-// Locate finds how far the damage of a gap goes: of one that was met, or again of a damaged one.
-// If all can be read there now, the gap ends.
-func (r *Replica) Locate(ctx context.Context, g storage.Gap) error {
-	return r.quarantine.Locate(ctx, g)
-}
-
-// Drop removes the unreadable blocks of a gap, and no other rows. If they can be read by now, nothing
-// is removed. The gap's parts take its place, until they are checked and filled.
-func (r *Replica) Drop(ctx context.Context, g storage.Gap) (dropped bool, err error) {
-	return r.quarantine.Drop(ctx, g)
-}
-
-// Advance takes gaps that were checked or filled to their next stage, in one write. An Incomplete
-// one that was checked is Dropped then, and the others end.
-func (r *Replica) Advance(done []storage.Gap) error { return r.quarantine.Advance(done) }
-
-// Filled ends a gap: all of it is there.
-func (r *Replica) Filled(g storage.Gap) error { return r.quarantine.Filled(g) }
-
 // Parts cuts a gap by the leaves that have rows in it. The parts are in the order of their keys.
 func (ls *Leaves) Parts(ctx context.Context, g storage.Gap) (parts []storage.Gap, err error) {
 	for c := range ls.committers {
