@@ -103,8 +103,8 @@ func (c *cluster) open(tb testing.TB, n *node) {
 	clock := hlc.New(time.Now, 0, time.Hour)
 	clock.Raise(hlc.FromTime(time.Now().Add(1e6 * time.Hour)))
 	n.ae, err = New(c.cfg, Env{
-		Self: n.id, Replica: n.Replica, Marks: n.Leaves, Purger: n.Replica, Gaps: unfilled{n.Quarantine}, Past: n.Replica, Tallies: lagging{n.Replica, &n.behind},
-		WantedBaselines: n.Replica.WantedBaselines,
+		Self: n.id, Replica: n.Replica, Marks: n.Leaves, Purger: n.Replica, Gaps: unfilled{n.Quarantine}, Past: n.Replica, Tallies: lagging{n.Sums, &n.behind},
+		WantedBaselines: n.Sums.WantedBaselines,
 		ReceivePacks:    func(v *schema.View) (Reception, error) { return n.Replica.ReceivePacks(v) },
 		Hints:           &n.hints, Engine: n.engine, Clock: trusted{clock},
 		Call: func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error) {

@@ -17,12 +17,12 @@ import (
 
 // lagging is a replica that is behind when the test says so. It has no clock by which to tell.
 type lagging struct {
-	*replica.Replica
+	*replica.Sums
 	behind *atomic.Bool
 }
 
-func (l lagging) ReadTallies(ctx context.Context, peer ring.NodeID, q *tally.Query) ([]tally.Reading, error) {
-	readings, err := l.Replica.ReadTallies(ctx, peer, q)
+func (l lagging) Read(ctx context.Context, peer ring.NodeID, q *tally.Query) ([]tally.Reading, error) {
+	readings, err := l.Sums.Read(ctx, peer, q)
 	for i := range readings {
 		readings[i].Behind = l.behind.Load()
 	}

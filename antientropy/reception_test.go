@@ -42,7 +42,7 @@ func TestReceptionEndsHashesAndEpochs(t *testing.T) {
 		j := newJoining(t)
 		run, leaf := j.receiveOne(t)
 		read := func() tally.Reading {
-			readings, err := j.gains.ReadTallies(t.Context(), j.source.id, &tally.Query{Ranges: []tally.Range{{ID: leaf.Range}}})
+			readings, err := j.gains.Sums.Read(t.Context(), j.source.id, &tally.Query{Ranges: []tally.Range{{ID: leaf.Range}}})
 			if err != nil {
 				t.Fatal(err)
 			}

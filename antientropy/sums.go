@@ -16,10 +16,10 @@ import (
 	"github.com/dunlindb/dunlin/ring/token"
 )
 
-// Tallies is what the replica knows of the rows that it has applied: *replica.Replica.
+// Tallies is what the replica knows of the rows that it has applied: *replica.Sums.
 type Tallies interface {
-	// ReadTallies returns a reading of each range of a query, for a peer.
-	ReadTallies(ctx context.Context, peer ring.NodeID, q *tally.Query) ([]tally.Reading, error)
+	// Read returns a reading of each range of a query, for a peer.
+	Read(ctx context.Context, peer ring.NodeID, q *tally.Query) ([]tally.Reading, error)
 	// AdvanceBaselines records that this replica has all that arrived at a peer before some marks.
 	AdvanceBaselines(ctx context.Context, peer ring.NodeID, q *tally.Query, all []tally.Advance) error
 	// SaveBaselines makes them outlast a restart.
@@ -115,7 +115,7 @@ func (a *AntiEntropy) readings(ctx context.Context, peer ring.NodeID, q *tally.Q
 	if a.env.Tallies == nil {
 		return make([]tally.Reading, len(q.Ranges)), nil
 	}
-	readings, err := a.env.Tallies.ReadTallies(ctx, peer, q)
+	readings, err := a.env.Tallies.Read(ctx, peer, q)
 	if err != nil {
 		return nil, err
 	}

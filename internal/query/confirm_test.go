@@ -35,7 +35,7 @@ func (c *cluster) verifyRanges(ranges token.Set) {
 	}
 	readings := make([][]tally.Reading, len(c.nodes))
 	for i, n := range c.nodes {
-		readings[i] = must(n.ReadTallies(ctx, kit.Node(1), q))
+		readings[i] = must(n.Sums.Read(ctx, kit.Node(1), q))
 	}
 	for own, n := range c.nodes {
 		for peer := range c.nodes {
@@ -43,7 +43,7 @@ func (c *cluster) verifyRanges(ranges token.Set) {
 			for i, r := range q.Ranges {
 				advances = append(advances, tally.Advance{Range: r, Epoch: readings[own][i].Epoch, Mark: readings[peer][i].Mark})
 			}
-			if err := n.AdvanceBaselines(ctx, v.Ring.Member(uint16(peer)).ID, q, advances); err != nil {
+			if err := n.Sums.AdvanceBaselines(ctx, v.Ring.Member(uint16(peer)).ID, q, advances); err != nil {
 				c.t.Fatal(err)
 			}
 		}
@@ -281,7 +281,7 @@ func TestLeaderWantsTheBaselinesThatItLacks(t *testing.T) {
 	inVerifiedCluster(t, 3, func(t *testing.T, c *cluster) {
 		v, id := c.view.Load(), token.Of([]byte("s1")).Range()
 		wanted := func() token.Set {
-			return c.nodes[0].WantedBaselines(v.Ring.Member(1).ID, v.Ring.PlacementName(c.table.Placement))
+			return c.nodes[0].Sums.WantedBaselines(v.Ring.Member(1).ID, v.Ring.PlacementName(c.table.Placement))
 		}
 		if !c.lead().Confirmed || !wanted().Empty() {
 			t.Error("a verified leader has not confirmed the marks")

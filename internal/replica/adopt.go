@@ -79,8 +79,8 @@ func (r *Replica) switchTo(ctx context.Context, v *schema.View) error {
 	for i := range r.committers {
 		c := &r.committers[i]
 		err := r.engine.Rewrite(ctx, i, func(b *storage.Batch) error {
-			c.tallies.adopt(b, r.views.committers[i].view, v)
-			c.tallies.noteEmpty(c.leaves)
+			c.sums.adopt(b, r.views.committers[i].view, v)
+			c.sums.noteEmpty(c.leaves)
 			c.indexes.Adopt(r.engine, b, v)
 			c.leaves.tellsGarbage = v.Features >= schema.FeatureSustainedIngest
 			r.views.committers[i] = committerView{v, hasCutoffs}

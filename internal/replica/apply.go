@@ -203,7 +203,7 @@ func (p *part) Stage(b *storage.Batch) {
 	accepted := a.group.Born.Seconds()
 	late, repeats := a.lateness()
 	if late {
-		a.r.noteBehind()
+		a.r.Sums.noteBehind()
 	}
 	for row := range p.each {
 		key, value := row.key, row.value
@@ -216,7 +216,7 @@ func (p *part) Stage(b *storage.Batch) {
 			p.repeated++
 			continue
 		}
-		c.tallies.count(view, key, row.entry, accepted) // retired rows too: a peer may not know the cutoff yet
+		c.sums.count(view, key, row.entry, accepted) // retired rows too: a peer may not know the cutoff yet
 		if hasCutoffs && retired(view, key) {
 			p.retired++
 			continue
@@ -285,13 +285,13 @@ func (p *part) Done(err error) {
 			a.refuse(wire.Verdict{Code: wire.Late, Detail: "the write is behind the tail watermark"})
 		}
 	case errors.Is(err, storage.ErrOverloaded):
-		a.r.noteBehind()
+		a.r.Sums.noteBehind()
 		a.refuse(wire.VerdictFor(wire.Overloaded, err))
 	default:
 		a.r.committers[p.committer].bounds.Lose()
 		if p.rows > 0 {
 			a.r.committers[p.committer].leaves.failed.Store(true)
-			a.r.committers[p.committer].tallies.restart()
+			a.r.committers[p.committer].sums.restart()
 			a.r.directory.Lose()
 		}
 		a.refuse(wire.VerdictFor(wire.Failed, err))

@@ -47,7 +47,7 @@ func baselineKey(id token.RangeID) []byte {
 }
 
 // placementFingerprint stands for how a view places its keyspaces. A node may stop after it has
-// stored a catalog that changes this, and before tallies.adopt has removed the baselines.
+// stored a catalog that changes this, and before committerSums.adopt has removed the baselines.
 func placementFingerprint(v *schema.View) (sum uint64) {
 	seen := map[string]bool{}
 	for _, t := range v.Tables() {
@@ -91,7 +91,7 @@ func decodeBaselines(fingerprint uint64, b []byte) (all []baseline) {
 
 // load reads the committer's baselines. Those that cannot be read are left out: their ranges are
 // then compared in full, and the scrub reports the damage.
-func (t *tallies) load(v *schema.View) {
+func (t *committerSums) load(v *schema.View) {
 	cursor, err := t.engine.Cursor(baselineKey(0), baselineKey(token.Ranges))
 	if err != nil {
 		return
@@ -110,7 +110,7 @@ func (t *tallies) load(v *schema.View) {
 }
 
 // baseline returns the mark of a range's baseline; 0 if there is none.
-func (t *tallies) baseline(id token.RangeID, of baselineSubject) uint64 {
+func (t *committerSums) baseline(id token.RangeID, of baselineSubject) uint64 {
 	for _, b := range t.baselines[id] {
 		if b.subject == of {
 			return b.mark
@@ -121,9 +121,9 @@ func (t *tallies) baseline(id token.RangeID, of baselineSubject) uint64 {
 
 // AdvanceBaselines records in memory that this replica has all that arrived at a peer before some
 // marks, in the placement of a query. Ranges whose epochs have ended are skipped.
-func (r *Replica) AdvanceBaselines(ctx context.Context, peer ring.NodeID, q *tally.Query, all []tally.Advance) error {
+func (s *Sums) AdvanceBaselines(ctx context.Context, peer ring.NodeID, q *tally.Query, all []tally.Advance) error {
 	id := func(i int) token.RangeID { return all[i].ID }
-	err := r.withTallies(ctx, len(all), id, func(t *tallies, i int) {
+	err := s.onCommitters(ctx, len(all), id, func(t *committerSums, i int) {
 		if t.epochs[id(i)] != all[i].Epoch {
 			return
 		}
@@ -141,16 +141,16 @@ func (r *Replica) AdvanceBaselines(ctx context.Context, peer ring.NodeID, q *tal
 
 // SaveBaselines stores the baselines of the ranges that have dirty leaves, without a sync. After a
 // restart the other ranges are compared by their hashes.
-func (r *Replica) SaveBaselines(ctx context.Context) error {
-	for i := range r.committers {
-		c := &r.committers[i]
-		err := r.engine.Rewrite(ctx, i, func(b *storage.Batch) error {
-			if len(c.tallies.baselines) == 0 {
+func (s *Sums) SaveBaselines(ctx context.Context) error {
+	for i := range s.committers {
+		t := s.committers[i]
+		err := s.engine.Rewrite(ctx, i, func(b *storage.Batch) error {
+			if len(t.baselines) == 0 {
 				return nil
 			}
-			fingerprint := placementFingerprint(r.views.committers[i].view)
-			for id, all := range c.tallies.baselines {
-				if r.Leaves.ranges[id].dirty.Load() > 0 {
+			fingerprint := placementFingerprint(s.views.committers[i].view)
+			for id, all := range t.baselines {
+				if s.leaves.ranges[id].dirty.Load() > 0 {
 					b.Set(baselineKey(id), encodeBaselines(fingerprint, all))
 				}
 			}

@@ -79,7 +79,7 @@ func (r *Replica) forgetDerived(ctx context.Context) error {
 				if r.engine.CommitterOf(id) != c {
 					continue
 				}
-				r.committers[c].tallies.forget(b, id)
+				r.committers[c].sums.forget(b, id)
 				r.shardIDs.forget(id)
 				m.markAllWritten(b, id)
 			}

@@ -213,12 +213,12 @@ func (x *Reception) mark(ctx context.Context, pending bool) (err error) {
 			c.storeBound(b, x.r.views.committers[i].view)
 			var ended token.Set
 			for _, l := range x.leaves {
-				if !c.tallies.owns(l.Range) {
+				if !c.sums.owns(l.Range) {
 					continue
 				}
 				if !ended.Has(l.Range) {
 					ended.Add(l.Range)
-					c.tallies.forget(b, l.Range)
+					c.sums.forget(b, l.Range)
 				}
 				c.leaves.markReceived(b, l, pending)
 			}

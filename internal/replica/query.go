@@ -46,7 +46,7 @@ func (r *Replica) query(ctx context.Context, from ring.NodeID, call *round.Call)
 		return reply, wire.Verdict{Code: wire.Failed, Detail: err.Error()}
 	}
 	if call.Role == round.Report {
-		return r.reportMarks(t, call), verdict
+		return r.Sums.reportMarks(t, call), verdict
 	}
 	lease := r.queries.enter(ctx)
 	if lease == nil {
@@ -85,7 +85,7 @@ func (r *Replica) query(ctx context.Context, from ring.NodeID, call *round.Call)
 // searchByMarks is search for a leader that may need no followers. The baselines are read before the
 // scan begins, so the scan sees all that they cover.
 func (r *Replica) searchByMarks(ctx context.Context, t *schema.TableView, call *round.Call, span record.Span) (round.Reply, time.Duration, error) {
-	behind := r.uncovered(call)
+	behind := r.Sums.uncovered(call)
 	if round.WorthDividing(behind, call.Ranges) {
 		return round.Reply{Behind: behind}, 0, nil
 	}

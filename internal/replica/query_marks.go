@@ -51,7 +51,7 @@ type placedPeer struct {
 
 // noteEvent notes the arrival of a fragment of the events table. A partition header may hide events of
 // any time, and so counts as the oldest event.
-func (t *tallies) noteEvent(key []byte, id token.RangeID) {
+func (t *committerSums) noteEvent(key []byte, id token.RangeID) {
 	at := int64(math.MinInt64)
 	k, _ := record.ParseKey(key) // an undecodable key has no suffix either
 	if instant, ok := types.TimeUUID.KeyInstant(k.Suffix, false); ok {
@@ -72,7 +72,7 @@ func replacesEvents(before, v *schema.View) bool {
 
 // noteAllEvents notes that events of any time may have arrived in each range. A restored copy can take
 // the place of the events table, and the arrivals of its rows were not noted.
-func (t *tallies) noteAllEvents() {
+func (t *committerSums) noteAllEvents() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id := range t.arrivals {
@@ -84,7 +84,7 @@ func (t *tallies) noteAllEvents() {
 
 // markThrough is tally.Arrivals.Through for a range. Events of earlier epochs were not noted, so the
 // mark is at least the epoch.
-func (t *tallies) markThrough(id token.RangeID, time int64) (mark uint64, later bool) {
+func (t *committerSums) markThrough(id token.RangeID, time int64) (mark uint64, later bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	mark, later = t.arrivals[id].Through(time)
@@ -92,7 +92,7 @@ func (t *tallies) markThrough(id token.RangeID, time int64) (mark uint64, later 
 }
 
 // covers reports whether a baseline lies above a peer's mark. Otherwise a newer baseline is wanted.
-func (t *tallies) covers(id token.RangeID, of baselineSubject, mark uint64) bool {
+func (t *committerSums) covers(id token.RangeID, of baselineSubject, mark uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.baseline(id, of) > mark {
@@ -107,10 +107,10 @@ func (t *tallies) covers(id token.RangeID, of baselineSubject, mark uint64) bool
 
 // WantedBaselines returns the ranges whose baselines of a peer were too old for a query, since the last
 // call. Anti-entropy would never advance the baseline of an idle range, not even if the peer restarts.
-func (r *Replica) WantedBaselines(peer ring.NodeID, placement string) (wanted token.Set) {
+func (s *Sums) WantedBaselines(peer ring.NodeID, placement string) (wanted token.Set) {
 	with := placedPeer{placement, peer}
-	for i := range r.committers {
-		t := r.committers[i].tallies
+	for i := range s.committers {
+		t := s.committers[i]
 		t.mu.Lock()
 		ranges := t.wanted[with]
 		delete(t.wanted, with)
@@ -120,18 +120,18 @@ func (r *Replica) WantedBaselines(peer ring.NodeID, placement string) (wanted to
 	return wanted
 }
 
-func (r *Replica) talliesOf(id token.RangeID) *tallies {
-	return r.committers[r.engine.CommitterOf(id)].tallies
+func (s *Sums) of(id token.RangeID) *committerSums {
+	return s.committers[s.engine.CommitterOf(id)]
 }
 
 // reportMarks serves a call of the role round.Report. It reads no row.
-func (r *Replica) reportMarks(t *schema.TableView, call *round.Call) round.Reply {
+func (s *Sums) reportMarks(t *schema.TableView, call *round.Call) round.Reply {
 	through := call.Span.Last.Time().UnixMilli()
 	reply := round.Reply{Marks: make([]uint64, 0, call.Ranges.Len())}
 	for id := range call.Ranges.All() {
-		mark, later := r.talliesOf(id).markThrough(id, through)
+		mark, later := s.of(id).markThrough(id, through)
 		// A damaged replica may have lost an acknowledged write, and so does not count toward a quorum.
-		if r.Quarantine.Has(id) || t.Identity() != schema.EventsTable {
+		if s.quarantine.Has(id) || t.Identity() != schema.EventsTable {
 			mark = round.NoMark
 		}
 		reply.Marks = append(reply.Marks, mark)
@@ -141,8 +141,8 @@ func (r *Replica) reportMarks(t *schema.TableView, call *round.Call) round.Reply
 }
 
 // uncovered returns the ranges of a call in which this replica may lack what a reporting replica has.
-func (r *Replica) uncovered(call *round.Call) (behind token.Set) {
-	v := r.views.adopted.Load()
+func (s *Sums) uncovered(call *round.Call) (behind token.Set) {
+	v := s.views.adopted.Load()
 	t := v.Table(call.Table)
 	if t == nil {
 		return call.Ranges
@@ -150,12 +150,12 @@ func (r *Replica) uncovered(call *round.Call) (behind token.Set) {
 	q := tally.Query{Generation: v.Version.Generation, Placement: v.Ring.PlacementName(t.Placement)}
 	for i := range call.Marks {
 		peer := &call.Marks[i]
-		if peer.Node == r.env.Self {
+		if peer.Node == s.self {
 			continue
 		}
 		for id, mark := range peer.All {
 			of := baselineOf(peer.Node, &q, tally.Range{ID: id, Changed: v.Ring.ChangedAt(id)})
-			if !r.talliesOf(id).covers(id, of, mark) {
+			if !s.of(id).covers(id, of, mark) {
 				behind.Add(id)
 			}
 		}

@@ -44,18 +44,18 @@ func (a *apply) lateness() (late, lookUp bool) {
 }
 
 // noteBehind records that a write has come late, or was refused for overload.
-func (r *Replica) noteBehind() {
-	if r.env.Clock != nil {
-		r.lastLate.Store(int64(r.env.Clock.Last()))
+func (s *Sums) noteBehind() {
+	if s.clock != nil {
+		s.lastLate.Store(int64(s.clock.Last()))
 	}
 }
 
 // isBehind reports whether more hints are likely to come. Anti-entropy then waits for them.
-func (r *Replica) isBehind() bool {
-	if r.env.Clock == nil {
+func (s *Sums) isBehind() bool {
+	if s.clock == nil {
 		return false
 	}
-	since := r.env.Clock.Last() - hlc.Timestamp(r.lastLate.Load())
+	since := s.clock.Last() - hlc.Timestamp(s.lastLate.Load())
 	return since >= 0 && since < behindFor // a clock that was wrong may have gone back
 }
 

@@ -143,7 +143,7 @@ func (f *fixture) sum(t *testing.T) uint64 {
 	t.Helper()
 	q := f.query()
 	q.Cut = time.Now().Unix()
-	all, err := f.ReadTallies(t.Context(), peer, q)
+	all, err := f.Sums.Read(t.Context(), peer, q)
 	if err != nil {
 		t.Fatal(err)
 	}

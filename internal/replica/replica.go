@@ -102,6 +102,7 @@ func (e *Env) validate() error {
 // and List have the signatures of transport.Handler.
 type Replica struct {
 	Leaves     *Leaves
+	Sums       *Sums
 	Quarantine *quarantine.Set
 
 	cfg     Config
@@ -122,7 +123,6 @@ type Replica struct {
 	queries *queryShare
 
 	started   time.Time
-	lastLate  atomic.Int64 // hlc.Timestamp: see isBehind
 	following atomic.Int32 // who asks for changes now
 
 	views views
@@ -150,8 +150,8 @@ type Replica struct {
 type committer struct {
 	fence   hlc.Timestamp
 	past    late.Past
-	leaves  *leafTracker // its part of Replica.Leaves
-	tallies *tallies
+	leaves  *leafTracker   // its part of Replica.Leaves
+	sums    *committerSums // its part of Replica.Sums
 	bounds  *order.Bounds
 	names   *names.Writer
 	indexes index.Writer
@@ -184,7 +184,6 @@ func New(cfg Config, env Env) (*Replica, error) {
 	}
 	for i := range r.committers {
 		r.committers[i].leaves = r.Leaves.committers[i]
-		r.committers[i].tallies = newTallies(env.Engine, i)
 		r.committers[i].hot = hot.NewOneOf(len(r.committers), hotMost)
 		r.committers[i].names = names.NewWriter(cfg.NameSlots / len(r.committers))
 		if cfg.NameSlotsGrow {
@@ -238,8 +237,10 @@ func (r *Replica) connectParts() {
 			return err
 		},
 	})
+	r.Sums = newSums(&r.env, &r.views, r.Leaves, r.Quarantine)
 	writers := make([]*names.Writer, len(r.committers))
 	for i := range writers {
+		r.committers[i].sums = r.Sums.committers[i]
 		writers[i] = r.committers[i].names
 	}
 	r.directory = directory.New(directory.Env{

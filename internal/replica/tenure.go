@@ -270,7 +270,7 @@ func (r *Replica) disownLeaves(ctx context.Context, u urgency, id token.RangeID,
 	staged := make([]record.LeafCut, len(leaves)) // a caller that gives up does not see it
 	c := r.engine.CommitterOf(id)
 	err = r.Leaves.stageAs(ctx, u, c, func(b *storage.Batch, m *leafTracker) {
-		r.committers[c].tallies.forget(b, id)
+		r.committers[c].sums.forget(b, id)
 		r.shardIDs.forget(id)
 		for i, l := range leaves {
 			m.addGarbage(b, m.set(l), l.Range)

@@ -46,7 +46,7 @@ var shared = []string{
 	"storage/internal/runs.job",
 
 	// Code of the stores that unlocks a mutex without defer.
-	"internal/replica.tallies.load", "storage/internal/runs.Store.EvictAll", "storage/internal/runs.Store.ReadPacks",
+	"internal/replica.committerSums.load", "storage/internal/runs.Store.EvictAll", "storage/internal/runs.Store.ReadPacks",
 	"storage/internal/runs.Store.Receive", "storage/internal/runs.scheduler.ended",
 	"storage/internal/runs.moments.freeRetired", "storage/internal/runs.generations.replaceSpare",
 

@@ -24,7 +24,7 @@ func (f *fixture) query() *tally.Query {
 
 func (f *fixture) reading(t *testing.T) tally.Reading {
 	t.Helper()
-	all, err := f.ReadTallies(t.Context(), peer, f.query())
+	all, err := f.Sums.Read(t.Context(), peer, f.query())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,10 +35,10 @@ func (f *fixture) reading(t *testing.T) tally.Reading {
 func (f *fixture) advance(t *testing.T, epoch, mark uint64) {
 	t.Helper()
 	q := f.query()
-	if err := f.AdvanceBaselines(t.Context(), peer, q, []tally.Advance{{Range: q.Ranges[0], Epoch: epoch, Mark: mark}}); err != nil {
+	if err := f.Sums.AdvanceBaselines(t.Context(), peer, q, []tally.Advance{{Range: q.Ranges[0], Epoch: epoch, Mark: mark}}); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.SaveBaselines(t.Context()); err != nil {
+	if err := f.Sums.SaveBaselines(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -4,49 +4,52 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/tally"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/replica/quarantine"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
 )
 
-// tallies adds up the fragments that one committer applies, and holds the baselines of its ranges
+// committerSums adds up the fragments that one committer applies, and holds the baselines of its ranges
 // (ADR 61). It belongs to the committer's goroutine. Fragments are counted when they are staged, and
 // sums are read only between two batches. By then a batch that has failed has ended the epoch.
-type tallies struct {
-	engine    *storage.Engine
-	committer int
-	sums      map[string]*[token.Ranges]tally.Sums // by placement
-	complete  leafBits                             // all that is stored of the range was counted in its epoch
-	lastMark  uint64                               // the greatest of all readings so far. A greater one has counted what is staged now
+type committerSums struct {
+	engine      *storage.Engine
+	committer   int
+	byPlacement map[string]*[token.Ranges]tally.Sums
+	complete    leafBits // all that is stored of the range was counted in its epoch
+	lastMark    uint64   // the greatest of all readings so far. A greater one has counted what is staged now
 
 	// mu lets queries use the fields below. The committer reads them without it, except for wanted.
 	mu        panics.Mutex
 	epochs    [token.Ranges]uint64
 	baselines map[token.RangeID][]baseline
 	arrivals  [token.Ranges]tally.Arrivals // of the events table
-	wanted    map[placedPeer]token.Set     // see Replica.WantedBaselines
+	wanted    map[placedPeer]token.Set     // see Sums.WantedBaselines
 
 	table  uint32                    // of the last fragment; 0: there is none in this view
 	at     *[token.Ranges]tally.Sums // of its placement
 	events bool                      // it is the events table
 }
 
-func newTallies(engine *storage.Engine, committer int) *tallies {
-	t := &tallies{engine: engine, committer: committer, baselines: map[token.RangeID][]baseline{}, wanted: map[placedPeer]token.Set{}}
+func newCommitterSums(engine *storage.Engine, committer int) *committerSums {
+	t := &committerSums{engine: engine, committer: committer, baselines: map[token.RangeID][]baseline{}, wanted: map[placedPeer]token.Set{}}
 	t.restart()
 	return t
 }
 
 // restart begins a new epoch of all ranges. Arrival marks serve as epochs, since none repeats.
-func (t *tallies) restart() {
-	t.sums, t.table = map[string]*[token.Ranges]tally.Sums{}, 0
+func (t *committerSums) restart() {
+	t.byPlacement, t.table = map[string]*[token.Ranges]tally.Sums{}, 0
 	t.complete = leafBits{}
 	epoch := uint64(t.engine.MarkArrival())
 	t.mu.Lock()
@@ -57,14 +60,14 @@ func (t *tallies) restart() {
 }
 
 // count adds an encoded entry, whose table the view has.
-func (t *tallies) count(v *schema.View, key, entry []byte, accepted int64) {
+func (t *committerSums) count(v *schema.View, key, entry []byte, accepted int64) {
 	table, _ := record.KeyTable(key)
 	if table != t.table {
 		placement := v.Ring.PlacementName(v.Table(table).Placement)
-		if t.sums[placement] == nil {
-			t.sums[placement] = new([token.Ranges]tally.Sums)
+		if t.byPlacement[placement] == nil {
+			t.byPlacement[placement] = new([token.Ranges]tally.Sums)
 		}
-		t.table, t.at = table, t.sums[placement]
+		t.table, t.at = table, t.byPlacement[placement]
 		t.events = v.Table(table).Identity() == schema.EventsTable
 	}
 	at, _ := record.KeyToken(key)
@@ -75,8 +78,8 @@ func (t *tallies) count(v *schema.View, key, entry []byte, accepted int64) {
 }
 
 // forget takes back all that was said of a range, before rows of it are removed.
-func (t *tallies) forget(b *storage.Batch, id token.RangeID) {
-	for _, sums := range t.sums {
+func (t *committerSums) forget(b *storage.Batch, id token.RangeID) {
+	for _, sums := range t.byPlacement {
 		sums[id] = tally.Sums{}
 	}
 	t.complete.drop(id)
@@ -89,7 +92,7 @@ func (t *tallies) forget(b *storage.Batch, id token.RangeID) {
 
 // adopt takes up a view; before is nil for the first. Sums and baselines are kept by placement, so
 // they say nothing of the rows that a table brings along from another one.
-func (t *tallies) adopt(b *storage.Batch, before, v *schema.View) {
+func (t *committerSums) adopt(b *storage.Batch, before, v *schema.View) {
 	t.table = 0
 	if before != nil && replacesEvents(before, v) {
 		t.noteAllEvents()
@@ -124,7 +127,7 @@ func reopensWindows(before, v *schema.View) bool {
 }
 
 // noteEmpty marks the ranges without a leaf as complete: whatever they get will be counted.
-func (t *tallies) noteEmpty(m *leafTracker) {
+func (t *committerSums) noteEmpty(m *leafTracker) {
 	for word := range t.complete {
 		var known uint64
 		for _, set := range m.list {
@@ -134,7 +137,7 @@ func (t *tallies) noteEmpty(m *leafTracker) {
 	}
 }
 
-func (t *tallies) owns(id token.RangeID) bool { return t.engine.CommitterOf(id) == t.committer }
+func (t *committerSums) owns(id token.RangeID) bool { return t.engine.CommitterOf(id) == t.committer }
 
 // changesPlacement reports whether any table is placed differently in two views.
 func changesPlacement(before, v *schema.View) bool {
@@ -145,25 +148,47 @@ func changesPlacement(before, v *schema.View) bool {
 }
 
 // read is the reading of one range of a query, but for its mark.
-func (t *tallies) read(peer ring.NodeID, q *tally.Query, r tally.Range) tally.Reading {
+func (t *committerSums) read(peer ring.NodeID, q *tally.Query, r tally.Range) tally.Reading {
 	reading := tally.Reading{Epoch: t.epochs[r.ID], Complete: t.complete.has(r.ID)}
-	if sums := t.sums[q.Placement]; sums != nil {
+	if sums := t.byPlacement[q.Placement]; sums != nil {
 		reading.Sum, reading.Latest = sums[r.ID].Through(q.Cut), sums[r.ID].Latest()
 	}
 	reading.Baseline = t.baseline(r.ID, baselineOf(peer, q, r))
 	return reading
 }
 
-// ReadTallies returns a reading of each range of a query, for a peer. It reads no row.
-func (r *Replica) ReadTallies(ctx context.Context, peer ring.NodeID, q *tally.Query) ([]tally.Reading, error) {
+// Sums adds up the writes that the replica applies, and holds its baselines with its peers (ADR 61).
+// Its methods are safe for concurrent use.
+type Sums struct {
+	engine     *storage.Engine
+	self       ring.NodeID
+	clock      *hlc.Clock // may be nil
+	views      *views
+	leaves     *Leaves
+	quarantine *quarantine.Set
+
+	committers []*committerSums
+	lastLate   atomic.Int64 // hlc.Timestamp: see isBehind
+}
+
+func newSums(env *Env, views *views, leaves *Leaves, gaps *quarantine.Set) *Sums {
+	s := &Sums{engine: env.Engine, self: env.Self, clock: env.Clock, views: views, leaves: leaves, quarantine: gaps}
+	for i := range env.Engine.Committers() {
+		s.committers = append(s.committers, newCommitterSums(env.Engine, i))
+	}
+	return s
+}
+
+// Read returns a reading of each range of a query, for a peer. It reads no row.
+func (s *Sums) Read(ctx context.Context, peer ring.NodeID, q *tally.Query) ([]tally.Reading, error) {
 	// The mark comes first: each committer then finishes, and so has counted, all that came before it.
-	mark := uint64(r.engine.MarkArrival())
-	behind := r.isBehind()
+	mark := uint64(s.engine.MarkArrival())
+	behind := s.isBehind()
 	readings := make([]tally.Reading, len(q.Ranges))
 	id := func(i int) token.RangeID { return q.Ranges[i].ID }
-	err := r.withTallies(ctx, len(q.Ranges), id, func(t *tallies, i int) {
+	err := s.onCommitters(ctx, len(q.Ranges), id, func(t *committerSums, i int) {
 		t.lastMark = max(t.lastMark, mark)
-		if !r.Quarantine.Has(id(i)) {
+		if !s.quarantine.Has(id(i)) {
 			readings[i] = t.read(peer, q, q.Ranges[i])
 			readings[i].Mark = mark
 			readings[i].Behind = behind
@@ -175,20 +200,20 @@ func (r *Replica) ReadTallies(ctx context.Context, peer ring.NodeID, q *tally.Qu
 	return readings, nil
 }
 
-// withTallies visits the items of a list, each on the committer of its range, between two batches.
-func (r *Replica) withTallies(ctx context.Context, items int, id func(int) token.RangeID, visit func(*tallies, int)) error {
-	own := make([][]int, len(r.committers))
+// onCommitters visits the items of a list, each on the committer of its range, between two batches.
+func (s *Sums) onCommitters(ctx context.Context, items int, id func(int) token.RangeID, visit func(*committerSums, int)) error {
+	own := make([][]int, len(s.committers))
 	for i := range items {
-		c := r.engine.CommitterOf(id(i))
+		c := s.engine.CommitterOf(id(i))
 		own[c] = append(own[c], i)
 	}
 	for c := range own {
 		if len(own[c]) == 0 {
 			continue
 		}
-		err := r.engine.Between(ctx, c, func() error {
+		err := s.engine.Between(ctx, c, func() error {
 			for _, i := range own[c] {
-				visit(r.committers[c].tallies, i)
+				visit(s.committers[c], i)
 			}
 			return nil
 		})
