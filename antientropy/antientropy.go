@@ -61,7 +61,6 @@ type Hashes interface {
 
 // Purger drops what may go of this node's rows: *replica.Replica.
 type Purger interface {
-	purge.Fences
 	// PurgeRows drops what may go of rows of one range, in key order, as they are now.
 	PurgeRows(ctx context.Context, id token.RangeID, keys [][]byte, form record.PurgeForm) (record.Purged, error)
 	// PurgeHead does so with a head, if it still is what it was.
@@ -86,6 +85,7 @@ type Env struct {
 	Self    ring.NodeID
 	Replica Replica
 	Marks   Marks
+	Fence   purge.Fences
 	Purger  Purger
 	Gaps    Gaps
 	Past    Past
@@ -121,8 +121,8 @@ func (e *Env) validate() error {
 	switch {
 	case e.Self == ring.NodeID{}:
 		return errors.New("antientropy: Env.Self is not set")
-	case e.Replica == nil || e.Marks == nil || e.Purger == nil || e.Gaps == nil || e.Past == nil || e.Engine == nil:
-		return errors.New("antientropy: Env.Replica, Env.Marks, Env.Purger, Env.Gaps, Env.Past and Env.Engine are needed")
+	case e.Replica == nil || e.Marks == nil || e.Fence == nil || e.Purger == nil || e.Gaps == nil || e.Past == nil || e.Engine == nil:
+		return errors.New("antientropy: Env.Replica, Env.Marks, Env.Fence, Env.Purger, Env.Gaps, Env.Past and Env.Engine are needed")
 	case e.Clock == nil || e.Call == nil:
 		return errors.New("antientropy: Env.Clock and Env.Call are needed")
 	case e.Logger == nil || e.Registerer == nil:
@@ -207,7 +207,7 @@ func New(cfg Config, env Env) (*AntiEntropy, error) {
 	a.hashing.corrupt = map[record.Leaf]struct{}{}
 	var err error
 	a.purge, err = purge.New(cfg.Purge, purge.Env{
-		Self: env.Self, View: env.Replica.View, Fences: env.Purger, Hints: env.Hints, Rounds: a.ledger, Meta: env.Engine.Meta(), Clock: env.Clock,
+		Self: env.Self, View: env.Replica.View, Fences: env.Fence, Hints: env.Hints, Rounds: a.ledger, Meta: env.Engine.Meta(), Clock: env.Clock,
 		Call: a.call, Alive: env.Alive, Logger: env.Logger, Registerer: env.Registerer,
 	})
 	return a, err

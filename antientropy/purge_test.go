@@ -397,15 +397,15 @@ func TestPointsSurviveARestart(t *testing.T) {
 		id := rangeOf("p1")
 		// With only one horizon risen, a session is due: see TestRestartBetweenTwoHorizons.
 		c.until(t, time.Hour, func() bool { return min(a.ae.Horizon(id), c.nodes[1].ae.Horizon(id)) >= now.Unix() })
-		horizon, fence := a.ae.Horizon(id), a.Fence()
+		horizon, fence := a.ae.Horizon(id), a.Fence.At()
 		if horizon < now.Unix() || fence == 0 {
 			t.Fatalf("horizon %d, fence %d", horizon, fence)
 		}
 		a.close(t)
 		c.open(t, a)
 		a.alone(t, 5*time.Second)
-		if got := a.ae.Horizon(id); got != horizon || a.Fence() < fence {
-			t.Errorf("horizon %d, fence %d after the restart", got, a.Fence())
+		if got := a.ae.Horizon(id); got != horizon || a.Fence.At() < fence {
+			t.Errorf("horizon %d, fence %d after the restart", got, a.Fence.At())
 		}
 		c.run(t, 20*time.Minute)
 		for _, n := range c.nodes {

@@ -45,7 +45,7 @@ func TestPartitionSlowerThanTheFence(t *testing.T) {
 					return nil
 				}
 				time.Sleep(c.cfg.CallTimeout / 2)
-				return behind.RaiseFence(t.Context(), hlc.FromTime(time.Now().Add(-c.cfg.Purge.Lag)))
+				return behind.Fence.Raise(t.Context(), hlc.FromTime(time.Now().Add(-c.cfg.Purge.Lag)))
 			}
 			if err := a.session(t, b); err != nil {
 				t.Errorf("way %d: %v", way, err)

@@ -22,7 +22,7 @@ import (
 func (n *Node) openAdmission() (err error) {
 	n.admission, err = copyguard.Open(copyguard.Env{
 		Key: n.key, Meta: n.engine.Meta(), Catalog: n.catalog, Transport: n.transport, Seeds: n.cfg.seeds(),
-		Fence: n.replica.Fence, Horizon: n.Healing.highestHorizon, Reachable: n.peers.Reachable,
+		Fence: n.replica.Fence.At, Horizon: n.Healing.highestHorizon, Reachable: n.peers.Reachable,
 		CountBoot: n.engine.CountBoot, Recovered: n.engine.LogPosition().Recovered(), Now: n.env.Physical, Logger: n.log,
 	})
 	if err != nil {

@@ -28,7 +28,7 @@ func (n *Node) openClock() (found hlc.Timestamp, err error) {
 		Call: func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error) {
 			return n.transport.ControlTo(ctx, to, kind, body)
 		},
-		Fence:       func() hlc.Timestamp { return n.replica.Fence() },
+		Fence:       func() hlc.Timestamp { return n.replica.Fence.At() },
 		ReopenTails: func(ctx context.Context) error { return n.replica.Reopen(ctx) },
 		Logger:      n.log, Registerer: n.env.Registry,
 	})

@@ -130,7 +130,7 @@ func TestCollectedVotesAreReplacedByTheFence(t *testing.T) {
 		t.Fatalf("of a pending proposal is left %+v, %v", state, err)
 	}
 	f.store(t, pendingAt(ballot).Finished())
-	if err := f.RaiseFence(t.Context(), (horizon+1)*1e6); err != nil {
+	if err := f.Fence.Raise(t.Context(), (horizon+1)*1e6); err != nil {
 		t.Fatal(err)
 	}
 	if left := purge(); left != nil {

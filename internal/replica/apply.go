@@ -178,8 +178,8 @@ func (p *part) Stage(b *storage.Batch) {
 		a.refuse(wire.Verdict{Code: wire.Expired, Detail: "the deadline passed in the queue"})
 		return
 	}
-	if a.group.Born <= c.fence && c.fence > 0 {
-		p.late()
+	if fence := a.r.Fence.committers[p.committer]; a.group.Born <= fence && fence > 0 {
+		p.refuseFenced()
 		return
 	}
 	if view != a.view {
@@ -324,4 +324,15 @@ func (a *apply) end(v wire.Verdict) {
 	*a = apply{r: r, parts: a.parts[:0], shares: a.shares}
 	r.applies.Put(a)
 	sink.Done(tag, v)
+}
+
+// refuseFenced refuses a part that was accepted at or below the fence. Other parts of its group
+// may have come before the fence, on their committers.
+func (p *part) refuseFenced() {
+	a := p.a
+	if a.refuse(wire.Verdict{Code: wire.Fenced, Detail: "the write is older than the write fence"}) {
+		a.r.metrics.lateRows.Add(float64(a.group.Count))
+		a.r.env.Logger.Warn("refused a write that arrived after the write fence; anti-entropy will deliver its rows",
+			"from", a.from, "rows", a.group.Count, "born", a.group.Born.Time())
+	}
 }

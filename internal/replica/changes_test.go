@@ -251,7 +251,7 @@ func TestStartAndTailWithoutRoom(t *testing.T) {
 		k := &keeper{fs: disk, view: kit.Cluster(t, kit.Members(3), 3, kit.Rows).View()}
 		k.start(t, 0)
 		fence := hlc.FromTime(time.Now())
-		if err := errors.Join(k.RaiseFence(t.Context(), fence), k.directory.Forget(t.Context())); err != nil {
+		if err := errors.Join(k.Fence.Raise(t.Context(), fence), k.directory.Forget(t.Context())); err != nil {
 			t.Fatal(err)
 		}
 		k.stop(t)

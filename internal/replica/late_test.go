@@ -37,7 +37,7 @@ func born(at hlc.Timestamp, entries ...[]byte) wire.Group {
 // mustRaise raises the fence.
 func (f *fixture) mustRaise(tb testing.TB, to hlc.Timestamp) {
 	tb.Helper()
-	if err := f.RaiseFence(tb.Context(), to); err != nil {
+	if err := f.Fence.Raise(tb.Context(), to); err != nil {
 		tb.Fatal(err)
 	}
 }
@@ -101,8 +101,8 @@ func (f *fixture) storedFence(tb testing.TB) hlc.Timestamp {
 func TestFenceRises(t *testing.T) {
 	f := start(t, 3, nil)
 	f.mustRaise(t, 0)
-	if f.Fence() != 0 {
-		t.Errorf("%d to begin with", f.Fence())
+	if f.Fence.At() != 0 {
+		t.Errorf("%d to begin with", f.Fence.At())
 	}
 	order := rand.New(rand.NewPCG(1, 2))
 	for round := range 50 {
@@ -110,21 +110,21 @@ func TestFenceRises(t *testing.T) {
 		for _, n := range order.Perm(4) {
 			wg.Go(func() {
 				to := hlc.Timestamp(1e6 * (4*round + n + 1))
-				if err := f.RaiseFence(t.Context(), to); err != nil || f.Fence() < to || f.storedFence(t) < to {
-					t.Errorf("raised to %d it is %d, stored as %d: %v", to, f.Fence(), f.storedFence(t), err)
+				if err := f.Fence.Raise(t.Context(), to); err != nil || f.Fence.At() < to || f.storedFence(t) < to {
+					t.Errorf("raised to %d it is %d, stored as %d: %v", to, f.Fence.At(), f.storedFence(t), err)
 				}
 			})
 		}
 		wg.Wait()
-		if want := hlc.Timestamp(1e6 * (4*round + 4)); f.Fence() != want || f.storedFence(t) != want {
-			t.Fatalf("concurrent calls end at %d, stored as %d, want %d", f.Fence(), f.storedFence(t), want)
+		if want := hlc.Timestamp(1e6 * (4*round + 4)); f.Fence.At() != want || f.storedFence(t) != want {
+			t.Fatalf("concurrent calls end at %d, stored as %d, want %d", f.Fence.At(), f.storedFence(t), want)
 		}
 	}
 	const top = hlc.Timestamp(200e6)
 	check := func(when string) {
 		t.Helper()
-		if f.Fence() != top || f.storedFence(t) != top {
-			t.Errorf("%s the fence is %d, stored as %d", when, f.Fence(), f.storedFence(t))
+		if f.Fence.At() != top || f.storedFence(t) != top {
+			t.Errorf("%s the fence is %d, stored as %d", when, f.Fence.At(), f.storedFence(t))
 		}
 		if got := testutil.ToFloat64(f.metrics.fence); got != 200 {
 			t.Errorf("%s the metric says %v", when, got)
@@ -141,13 +141,13 @@ func TestFenceRises(t *testing.T) {
 	check("after lower calls")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	f.raising <- struct{}{} // another call is under way
-	if err := f.RaiseFence(ctx, top+1); !errors.Is(err, context.Canceled) {
+	f.Fence.raising <- struct{}{} // another call is under way
+	if err := f.Fence.Raise(ctx, top+1); !errors.Is(err, context.Canceled) {
 		t.Errorf("given up while waiting for another: %v", err)
 	}
-	<-f.raising
+	<-f.Fence.raising
 	release := f.block(t, 0)
-	if err := f.RaiseFence(ctx, top+1); !errors.Is(err, context.Canceled) {
+	if err := f.Fence.Raise(ctx, top+1); !errors.Is(err, context.Canceled) {
 		t.Errorf("given up in the queue: %v", err)
 	}
 	release()
@@ -163,8 +163,8 @@ func TestFenceSurvivesACrash(t *testing.T) {
 	clone := fs.CrashClone(vfs.CrashCloneCfg{})
 	f.stop(t)
 	f = newFixture(t, clone, 3, nil)
-	if f.Fence() != 7e6 || testutil.ToFloat64(f.metrics.fence) != 7 {
-		t.Errorf("after a crash the fence is %d", f.Fence())
+	if f.Fence.At() != 7e6 || testutil.ToFloat64(f.metrics.fence) != 7 {
+		t.Errorf("after a crash the fence is %d", f.Fence.At())
 	}
 	for c := range 3 {
 		if v := f.apply(t, born(7e6, entry(f.onCommitter(c), 1))); v.Code != wire.Fenced {
@@ -181,8 +181,8 @@ func TestFenceSurvivesACrash(t *testing.T) {
 		t.Errorf("a fence of three bytes: %v", err)
 	}
 	f.stop(t)
-	if err := f.RaiseFence(t.Context(), 8e6); !errors.Is(err, storage.ErrClosed) || f.Fence() != 7e6 {
-		t.Errorf("on a closed engine: %v, the fence is %d", err, f.Fence())
+	if err := f.Fence.Raise(t.Context(), 8e6); !errors.Is(err, storage.ErrClosed) || f.Fence.At() != 7e6 {
+		t.Errorf("on a closed engine: %v, the fence is %d", err, f.Fence.At())
 	}
 }
 
@@ -201,12 +201,12 @@ func TestFenceInTheQueue(t *testing.T) {
 		}
 		before := send(1)
 		raised := make(chan error, 1)
-		go func() { raised <- f.RaiseFence(context.Background(), 5) }()
+		go func() { raised <- f.Fence.Raise(context.Background(), 5) }()
 		synctest.Wait() // it waits behind the first group
 		behind := send(2)
 		synctest.Wait()
-		if len(before.verdict)+len(behind.verdict)+len(raised) > 0 || f.Fence() != 0 {
-			t.Errorf("something has passed a committer that is busy; the fence is %d", f.Fence())
+		if len(before.verdict)+len(behind.verdict)+len(raised) > 0 || f.Fence.At() != 0 {
+			t.Errorf("something has passed a committer that is busy; the fence is %d", f.Fence.At())
 		}
 		release()
 		if err := <-raised; err != nil {
@@ -290,7 +290,7 @@ func TestFenceWaitsForTheDisk(t *testing.T) {
 		stalled.Store(true)
 		written, raised := newSink(), make(chan error, 1)
 		f.Apply(peer, born(50, entry(f.onCommitter(1), 1)), time.Time{}, written, 7)
-		go func() { raised <- f.RaiseFence(t.Context(), 100) }()
+		go func() { raised <- f.Fence.Raise(t.Context(), 100) }()
 		synctest.Wait()
 		select {
 		case err := <-raised:

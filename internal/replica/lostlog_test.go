@@ -189,13 +189,13 @@ func TestRowsBeforeAFenceAreNeverLostSilently(t *testing.T) {
 	defer f.stop(t)
 	const value = "before the fence"
 	f.mustApply(t, group(kit.Rows.Entry("p", 1, 10, value)))
-	if err := f.RaiseFence(t.Context(), 5); err != nil {
+	if err := f.Fence.Raise(t.Context(), 5); err != nil {
 		t.Fatal(err)
 	}
 
 	crashed := newFixture(t, fs.CrashClone(vfs.CrashCloneCfg{}), 2, periodic)
-	if n := crashed.count(t, kit.Rows.ID, "p"); n != 1 || crashed.Fence() != 5 {
-		t.Errorf("after a power loss there are %d rows, and the fence is %d", n, crashed.Fence())
+	if n := crashed.count(t, kit.Rows.ID, "p"); n != 1 || crashed.Fence.At() != 5 {
+		t.Errorf("after a power loss there are %d rows, and the fence is %d", n, crashed.Fence.At())
 	}
 	crashed.stop(t)
 

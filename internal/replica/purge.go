@@ -3,97 +3,13 @@ package replica
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
-	"github.com/dunlindb/dunlin/internal/peer/wire"
-	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
 )
-
-// fenceKey holds the fence in the meta store, 8 bytes.
-const fenceKey = "replica/fence"
-
-// RaiseFence has groups that were born at or below a timestamp refused from now on,
-// for good: what they carry is here already, or anti-entropy brings it. When it
-// returns, that is on disk, and whatever such groups have stored can be read. A
-// lower fence changes nothing, nor does any while a change of the layout is on its
-// way: no horizon may rise above what nodes that join are told to refuse.
-func (r *Replica) RaiseFence(ctx context.Context, to hlc.Timestamp) error {
-	return r.raiseFence(ctx, to, false)
-}
-
-// raiseFence is RaiseFence, or for a node that joins.
-func (r *Replica) raiseFence(ctx context.Context, to hlc.Timestamp, joining bool) error {
-	if err := r.raising.lock(ctx); err != nil {
-		return fmt.Errorf("replica: raise the fence: %w", err)
-	}
-	defer r.raising.unlock()
-	v := r.views.adopted.Load()
-	if frozen := v != nil && v.Ring.Change() != nil && !joining; frozen || to <= r.Fence() {
-		return nil
-	}
-	u := deferrable
-	if joining {
-		u = essential
-	}
-	if err := r.setFence(ctx, u, to); err != nil {
-		return fmt.Errorf("replica: raise the fence: %w", err)
-	}
-	// Once all fences have passed a GC horizon, the other replicas drop their tombstones. From then on
-	// this store must never lose its own.
-	if err := r.engine.Meta().SetAfterRows(fenceKey, binary.BigEndian.AppendUint64(nil, uint64(to))); err != nil {
-		return fmt.Errorf("replica: raise the fence: %w", err)
-	}
-	r.fence.Store(int64(to))
-	r.metrics.fence.Set(float64(to.Seconds()))
-	return nil
-}
-
-// Fence is the timestamp at or below which groups are refused; 0 if none are.
-func (r *Replica) Fence() hlc.Timestamp { return hlc.Timestamp(r.fence.Load()) }
-
-// setFence has committers refuse what was born at or below a timestamp. What they took before
-// is committed when it returns: a session that begins then counts on it.
-func (r *Replica) setFence(ctx context.Context, u urgency, to hlc.Timestamp) error {
-	for i := range r.committers {
-		err := r.Leaves.stageAs(ctx, u, i, func(*storage.Batch, *leafTracker) { r.committers[i].fence = to })
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (r *Replica) loadFence() error {
-	to, err := StoredFence(r.engine.Meta())
-	if err != nil || to == 0 {
-		return err
-	}
-	r.fence.Store(int64(to))
-	r.metrics.fence.Set(float64(to.Seconds()))
-	// Nothing has been applied yet, so no batch needs a sync. A full disk would refuse one.
-	for i := range r.committers {
-		if err := r.engine.Between(r.ctx, i, func() error { r.committers[i].fence = to; return nil }); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// late refuses a part that was born at or below the fence. Other parts of its group
-// may have come before the fence, on their committers.
-func (p *part) late() {
-	a := p.a
-	if a.refuse(wire.Verdict{Code: wire.Fenced, Detail: "the write is older than the write fence"}) {
-		a.r.metrics.lateRows.Add(float64(a.group.Count))
-		a.r.env.Logger.Warn("refused a write that arrived after the write fence; anti-entropy will deliver its rows",
-			"from", a.from, "rows", a.group.Count, "born", a.group.Born.Time())
-	}
-}
 
 // These limit what is read between two batches of a committer. Each purge of sealed rows rewrites a
 // pack of every run, so it takes enough small rows to fill several packs.

@@ -102,6 +102,7 @@ func (e *Env) validate() error {
 // and List have the signatures of transport.Handler.
 type Replica struct {
 	Leaves     *Leaves
+	Fence      *Fence
 	Sums       *Sums
 	Quarantine *quarantine.Set
 
@@ -111,9 +112,6 @@ type Replica struct {
 	metrics *metrics
 	applies sync.Pool // of *apply
 	slices  sync.Pool // of *sliceBuffer
-
-	fence   atomic.Int64 // hlc.Timestamp; groups born at or below it are refused
-	raising contextMutex // one RaiseFence at a time
 
 	past    atomic.Pointer[late.Past] // that every committer has
 	closing contextMutex              // one closeTo at a time
@@ -148,7 +146,6 @@ type Replica struct {
 
 // committer is the state of one of storage's committers.
 type committer struct {
-	fence   hlc.Timestamp
 	past    late.Past
 	leaves  *leafTracker   // its part of Replica.Leaves
 	sums    *committerSums // its part of Replica.Sums
@@ -167,7 +164,6 @@ func New(cfg Config, env Env) (*Replica, error) {
 		cfg: cfg, env: env, engine: env.Engine,
 		started:    time.Now(),
 		views:      views{adopting: newContextMutex(), committers: make([]committerView, env.Engine.Committers())},
-		raising:    newContextMutex(),
 		closing:    newContextMutex(),
 		queries:    newQueryShare(cfg.QueryCPUPercent, cmp.Or(env.CPUQuota, float64(runtime.GOMAXPROCS(0)))),
 		committers: make([]committer, env.Engine.Committers()),
@@ -200,7 +196,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 	hasPaxosState := slices.ContainsFunc(r.committers, func(c committer) bool { return c.hasPaxosState() })
 	r.pending.Open(pending.Env{Engine: r.engine, Gaps: r.Quarantine, Leaves: r.Leaves.withPaxosState}, hasPaxosState)
 	newStore := !slices.ContainsFunc(r.committers, func(c committer) bool { return len(c.leaves.list) > 0 })
-	err = errors.Join(r.loadFence(), r.Quarantine.Load(), r.abstentions.Load(r.engine, r.metrics.abstaining), r.directory.Load(r.ctx, newStore))
+	err = errors.Join(r.Fence.load(r.ctx), r.Quarantine.Load(), r.abstentions.Load(r.engine, r.metrics.abstaining), r.directory.Load(r.ctx, newStore))
 	if err != nil {
 		return nil, fmt.Errorf("replica: load the fence, the quarantine and the directory: %w", err)
 	}
@@ -238,6 +234,7 @@ func (r *Replica) connectParts() {
 		},
 	})
 	r.Sums = newSums(&r.env, &r.views, r.Leaves, r.Quarantine)
+	r.Fence = newFence(r.engine, &r.views, r.Leaves, r.metrics.fence)
 	writers := make([]*names.Writer, len(r.committers))
 	for i := range writers {
 		r.committers[i].sums = r.Sums.committers[i]

@@ -9,7 +9,6 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
@@ -127,7 +126,7 @@ func decodeTenures(b []byte) (t tenures, err error) {
 func (r *Replica) takeOver(ctx context.Context, v *schema.View) error {
 	if c := v.Ring.Change(); c != nil && c.Phase != ring.Announced {
 		if me, ok := v.Ring.Index(r.env.Self); ok && v.Ring.Member(me).State == ring.Joining {
-			if err := r.raiseFence(ctx, c.Fence, true); err != nil {
+			if err := r.Fence.raise(ctx, c.Fence, true); err != nil {
 				return err
 			}
 		}
@@ -320,17 +319,4 @@ func (r *Replica) emptyUnheld(ctx context.Context, v *schema.View, placement int
 		return false, nil
 	}
 	return r.empty(ctx, deferrable, v, id, func(t *schema.TableView) bool { return t.Placement == placement })
-}
-
-// FrozenFence is this node's fence once no RaiseFence can raise it any more, because
-// it serves by a view with a change on its way.
-func (r *Replica) FrozenFence(ctx context.Context) (hlc.Timestamp, error) {
-	if err := r.raising.lock(ctx); err != nil {
-		return 0, err
-	}
-	defer r.raising.unlock()
-	if v := r.views.adopted.Load(); v == nil || v.Ring.Change() == nil {
-		return 0, fmt.Errorf("replica: no topology change is in progress")
-	}
-	return r.Fence(), nil
 }

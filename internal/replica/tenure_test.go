@@ -173,10 +173,10 @@ func TestTakeOverWithoutRoom(t *testing.T) {
 		if leaves, err := f.Leaves.All(t.Context()); len(leaves) > 0 || err != nil {
 			t.Errorf("a repeated takeover would empty these leaves again: %v, %v", leaves, err)
 		}
-		if err := f.RaiseFence(t.Context(), 7); err == nil {
+		if err := f.Fence.Raise(t.Context(), 7); err == nil {
 			t.Error("the full disk took a write that could wait")
 		}
-		if err := f.raiseFence(t.Context(), 7, true); err != nil {
+		if err := f.Fence.raise(t.Context(), 7, true); err != nil {
 			t.Errorf("the fence of a joining node: %v", err)
 		}
 	})

@@ -22,11 +22,11 @@ import (
 	"github.com/dunlindb/dunlin/storage"
 )
 
-// Fences is this node's fence: *replica.Replica.
+// Fences is this node's fence: *replica.Fence.
 type Fences interface {
-	// RaiseFence refuses groups born at or below a timestamp, for good, when it returns.
-	RaiseFence(ctx context.Context, to hlc.Timestamp) error
-	Fence() hlc.Timestamp
+	// Raise refuses groups born at or below a timestamp, for good, when it returns.
+	Raise(ctx context.Context, to hlc.Timestamp) error
+	At() hlc.Timestamp
 }
 
 // Hints is what this node keeps for others: *hinted.Handoff.
@@ -121,7 +121,7 @@ func New(cfg Config, env Env) (*Keeper, error) {
 	}
 	return &Keeper{
 		cfg: cfg, env: env, metrics: newMetrics(env.Registerer), began: env.Clock.Physical(),
-		members: map[ring.NodeID]*member{}, horizons: h, newest: slices.Max(h[:]), restarted: env.Fences.Fence() > 0,
+		members: map[ring.NodeID]*member{}, horizons: h, newest: slices.Max(h[:]), restarted: env.Fences.At() > 0,
 	}, nil
 }
 
@@ -238,7 +238,7 @@ func (k *Keeper) state(to ring.NodeID) message.PurgeState {
 	if k.env.Hints != nil {
 		kept, some = k.env.Hints.Oldest(to)
 	}
-	fence := k.env.Fences.Fence()
+	fence := k.env.Fences.At()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	m := message.PurgeState{Hints: k.hints, Fence: fence, Equal: k.progress.equal, Unread: k.unread, Silent: k.longestSilent()}
@@ -272,7 +272,7 @@ func (k *Keeper) hear(from ring.NodeID, s message.PurgeState) {
 
 // least is the smallest of what this node and all others say. k.mu is held.
 func (k *Keeper) least() (hints, fence, equal hlc.Timestamp) {
-	hints, fence, equal = k.hints, k.env.Fences.Fence(), k.progress.equal
+	hints, fence, equal = k.hints, k.env.Fences.At(), k.progress.equal
 	for _, m := range k.members {
 		hints, fence, equal = min(hints, m.Hints), min(fence, m.Fence), min(equal, m.Equal)
 	}
@@ -291,16 +291,16 @@ func (k *Keeper) raiseFence(ctx context.Context) error {
 	k.mu.Lock()
 	to, _, _ := k.least()
 	k.mu.Unlock()
-	if to <= k.env.Fences.Fence() {
+	if to <= k.env.Fences.At() {
 		return nil
 	}
-	return k.env.Fences.RaiseFence(ctx, to)
+	return k.env.Fences.Raise(ctx, to)
 }
 
 // endRound notes that the present round is over, if it is. The next one begins behind the
 // fence that there is already.
 func (k *Keeper) endRound(v *schema.View) {
-	fence := k.env.Fences.Fence()
+	fence := k.env.Fences.At()
 	unread, over := k.env.Rounds.EndRound(v)
 	k.mu.Lock()
 	defer k.mu.Unlock()

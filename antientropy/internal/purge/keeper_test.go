@@ -30,9 +30,9 @@ type node struct {
 	unread []token.RangeID
 }
 
-func (n *node) Fence() hlc.Timestamp { return n.fence }
+func (n *node) At() hlc.Timestamp { return n.fence }
 
-func (n *node) RaiseFence(_ context.Context, to hlc.Timestamp) error {
+func (n *node) Raise(_ context.Context, to hlc.Timestamp) error {
 	n.fence = to
 	return nil
 }

@@ -60,8 +60,8 @@ type fixed struct {
 	target        ring.NodeID
 }
 
-func (f fixed) Fence() hlc.Timestamp                                { return f.fence }
-func (fixed) RaiseFence(context.Context, hlc.Timestamp) error       { return nil }
+func (f fixed) At() hlc.Timestamp                                   { return f.fence }
+func (fixed) Raise(context.Context, hlc.Timestamp) error            { return nil }
 func (fixed) Promise(limit hlc.Timestamp) (hlc.Timestamp, error)    { return limit, nil }
 func (f fixed) Oldest(to ring.NodeID) (born hlc.Timestamp, ok bool) { return f.oldest, to == f.target }
 

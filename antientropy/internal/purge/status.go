@@ -72,7 +72,7 @@ func (k *Keeper) longestSilent() (id ring.NodeID) {
 // Status describes purging for people.
 func (k *Keeper) Status() Status {
 	var s Status
-	if f := k.env.Fences.Fence(); f > 0 {
+	if f := k.env.Fences.At(); f > 0 {
 		s.Fence = f.Time()
 	}
 	k.mu.Lock()
@@ -109,7 +109,7 @@ func (k *Keeper) blockers() (all []Blocker) {
 			add(id, m.Hints, m.Fence, m.Equal)
 		}
 	}
-	add(k.env.Self, k.hints, k.env.Fences.Fence(), k.progress.equal)
+	add(k.env.Self, k.hints, k.env.Fences.At(), k.progress.equal)
 	slices.SortFunc(all, func(a, b Blocker) int { return bytes.Compare(a.Node[:], b.Node[:]) })
 	return all
 }

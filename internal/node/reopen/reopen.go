@@ -55,10 +55,10 @@ type Env struct {
 	Logger  *slog.Logger
 }
 
-// Fence is this node's write fence: *replica.Replica.
+// Fence is this node's write fence: *replica.Fence.
 type Fence interface {
-	RaiseFence(ctx context.Context, to hlc.Timestamp) error
-	Fence() hlc.Timestamp
+	Raise(ctx context.Context, to hlc.Timestamp) error
+	At() hlc.Timestamp
 }
 
 // Reopener is a node's part in moving cutoffs back. Step belongs to one goroutine; the other
@@ -200,11 +200,11 @@ func (r *Reopener) Respond(ctx context.Context, body []byte) ([]byte, error) {
 		}
 	}
 	if q.Raise && state.Promised >= q.Target {
-		if err := r.env.Fence.RaiseFence(ctx, q.Target); err != nil {
+		if err := r.env.Fence.Raise(ctx, q.Target); err != nil {
 			return nil, err
 		}
 	}
-	state.Fence = r.env.Fence.Fence()
+	state.Fence = r.env.Fence.At()
 	state.Clock = r.env.Clock.Begun()
 	return json.Marshal(state)
 }

@@ -331,7 +331,7 @@ func TestSoleNodeReopens(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		s.keep(0)
 		time.Sleep(2 * reopenWithin)
-		if fence := s.node(0).Replica().Fence().Time(); fence.After(time.Now().Add(time.Hour)) {
+		if fence := s.node(0).Replica().Fence.At().Time(); fence.After(time.Now().Add(time.Hour)) {
 			t.Errorf("the fence is at %s", fence)
 		}
 	})
