@@ -11,7 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
-// Past is up to when appends come too late here: *replica.Replica.
+// Past is up to when appends come too late here: *replica.Watermark.
 type Past interface {
 	Closed() hlc.Timestamp
 	Inherit(ctx context.Context, closed hlc.Timestamp) error

@@ -272,7 +272,7 @@ func TestLateAppends(t *testing.T) {
 		appendEvent(t, w, "s", events.NewIDs(1).Next(time.Now()), false)
 		timestamp := w.Timestamp()
 		for _, rep := range r.by {
-			if err := rep.Inherit(t.Context(), timestamp); err != nil {
+			if err := rep.Watermark.Inherit(t.Context(), timestamp); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -29,7 +29,7 @@ func (n *Node) openClock() (found hlc.Timestamp, err error) {
 			return n.transport.ControlTo(ctx, to, kind, body)
 		},
 		Fence:       func() hlc.Timestamp { return n.replica.Fence.At() },
-		ReopenTails: func(ctx context.Context) error { return n.replica.Reopen(ctx) },
+		ReopenTails: func(ctx context.Context) error { return n.replica.Watermark.Reopen(ctx) },
 		Logger:      n.log, Registerer: n.env.Registry,
 	})
 	return found, err

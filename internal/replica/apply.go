@@ -45,7 +45,7 @@ type part struct {
 	entries   int             // staged, of secondary indexes
 	retired   int             // rows below a retention floor, which are dropped
 	repeated  int             // rows that the store has already, which are left out
-	tooLate   bool            // its place was closed when it came
+	tooLate   bool            // its ingest time was behind the watermark
 	suspects  []order.Suspect // rows of an ordered group that may be superseded
 	changed   []token.RangeID // whose leaves' records it has changed
 }
@@ -199,7 +199,8 @@ func (p *part) Stage(b *storage.Batch) {
 	if a.group.Pulled && c.hasPaxosState() {
 		b.Sync()
 	}
-	p.tooLate = a.r.arrived(a.group.Place, c.past.Closed())
+	past := &a.r.Watermark.committers[p.committer]
+	p.tooLate = a.r.Watermark.noteAppend(a.group.Place, past.Closed())
 	accepted := a.group.Born.Seconds()
 	late, repeats := a.lateness()
 	if late {
@@ -231,7 +232,7 @@ func (p *part) Stage(b *storage.Batch) {
 			b.Sync()
 		}
 		if a.group.Place == 0 || p.tooLate {
-			a.r.notes.Stage(b, view, &c.past, key, value)
+			a.r.notes.Stage(b, view, past, key, value)
 		}
 		p.entries += c.indexes.Add(b, key, value)
 		c.hot.Row(key, len(key)+len(value))

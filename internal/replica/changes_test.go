@@ -98,7 +98,7 @@ func TestWhatWasClosedStaysClosed(t *testing.T) {
 		if mark := a.ask(t, now+1e9); mark != ceiling || a.counts(t, mark) {
 			t.Errorf("closed up to %d, beyond the ceiling %d", mark, ceiling)
 		}
-		if err := b.Inherit(t.Context(), 0); err != nil || !b.counts(t, ceiling) {
+		if err := b.Watermark.Inherit(t.Context(), 0); err != nil || !b.counts(t, ceiling) {
 			t.Errorf("nothing to inherit closes something: %v", err)
 		}
 		go func() {
@@ -106,13 +106,13 @@ func TestWhatWasClosedStaysClosed(t *testing.T) {
 			next, _ := b.clock.Reserve()
 			b.clock.Raise(next)
 		}()
-		if err := b.Inherit(t.Context(), a.Closed()); err != nil || b.counts(t, ceiling) || b.clock.Ceiling() <= ceiling {
+		if err := b.Watermark.Inherit(t.Context(), a.Watermark.Closed()); err != nil || b.counts(t, ceiling) || b.clock.Ceiling() <= ceiling {
 			t.Errorf("what %d has closed is open where it was inherited: %v", ceiling, err)
 		}
 		a.stop(t)
 		a.start(t, ceiling)
 		if a.counts(t, ceiling) || !a.counts(t, ceiling+1) {
-			t.Errorf("a start has closed up to %d, want %d", a.Closed(), ceiling)
+			t.Errorf("a start has closed up to %d, want %d", a.Watermark.Closed(), ceiling)
 		}
 		a.stop(t)
 		b.stop(t)
@@ -126,12 +126,12 @@ func TestWrongTimesAreOpenedAgain(t *testing.T) {
 		a := &keeper{fs: vfs.NewMem(), view: kit.Cluster(t, kit.Members(3), 3, kit.Rows).View()}
 		now := hlc.FromTime(time.Now())
 		a.start(t, now+hlc.Timestamp(365*24*time.Hour/time.Microsecond))
-		if err := a.Reopen(t.Context()); err != nil || a.counts(t, now+1e6) {
+		if err := a.Watermark.Reopen(t.Context()); err != nil || a.counts(t, now+1e6) {
 			t.Errorf("open although the clock goes on from there: %v", err)
 		}
 		a.clock.GoBack()
-		if err := a.Reopen(t.Context()); err != nil || a.counts(t, now) || !a.counts(t, now+1) {
-			t.Errorf("closed up to %d, the clock shows %d: %v", a.Closed(), now, err)
+		if err := a.Watermark.Reopen(t.Context()); err != nil || a.counts(t, now) || !a.counts(t, now+1) {
+			t.Errorf("closed up to %d, the clock shows %d: %v", a.Watermark.Closed(), now, err)
 		}
 		time.Sleep(time.Second)
 		if mark := a.ask(t, now+500_000); mark != now+500_000 || a.counts(t, mark) {

@@ -103,6 +103,7 @@ func (e *Env) validate() error {
 type Replica struct {
 	Leaves     *Leaves
 	Fence      *Fence
+	Watermark  *Watermark
 	Sums       *Sums
 	Quarantine *quarantine.Set
 
@@ -113,10 +114,7 @@ type Replica struct {
 	applies sync.Pool // of *apply
 	slices  sync.Pool // of *sliceBuffer
 
-	past    atomic.Pointer[late.Past] // that every committer has
-	closing contextMutex              // one closeTo at a time
-	delays  hlc.Longest               // of appends, from their stamp to here
-	notes   *late.Notes               // nil: none are kept
+	notes *late.Notes // nil: none are kept
 
 	queries *queryShare
 
@@ -146,7 +144,6 @@ type Replica struct {
 
 // committer is the state of one of storage's committers.
 type committer struct {
-	past    late.Past
 	leaves  *leafTracker   // its part of Replica.Leaves
 	sums    *committerSums // its part of Replica.Sums
 	bounds  *order.Bounds
@@ -164,7 +161,6 @@ func New(cfg Config, env Env) (*Replica, error) {
 		cfg: cfg, env: env, engine: env.Engine,
 		started:    time.Now(),
 		views:      views{adopting: newContextMutex(), committers: make([]committerView, env.Engine.Committers())},
-		closing:    newContextMutex(),
 		queries:    newQueryShare(cfg.QueryCPUPercent, cmp.Or(env.CPUQuota, float64(runtime.GOMAXPROCS(0)))),
 		committers: make([]committer, env.Engine.Committers()),
 		removed:    map[uint32]uint32{},
@@ -204,7 +200,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 		return nil, fmt.Errorf("replica: load the ids of counter shards: %w", err)
 	}
 	if env.Clock != nil {
-		if err := r.closeTo(r.ctx, 0, env.Clock.Ceiling()); err != nil {
+		if err := r.Watermark.closeTo(r.ctx, 0, env.Clock.Ceiling()); err != nil {
 			return nil, err
 		}
 	}
@@ -219,7 +215,6 @@ func New(cfg Config, env Env) (*Replica, error) {
 
 // connectParts makes the notes, and the quarantine and the directory, which use each other. It reads nothing.
 func (r *Replica) connectParts() {
-	r.past.Store(&late.Past{})
 	if r.env.Horizon != nil {
 		r.notes = &late.Notes{Engine: r.engine, Self: r.env.Self, Clock: r.env.Clock, Horizon: r.env.Horizon}
 	}
@@ -235,6 +230,7 @@ func (r *Replica) connectParts() {
 	})
 	r.Sums = newSums(&r.env, &r.views, r.Leaves, r.Quarantine)
 	r.Fence = newFence(r.engine, &r.views, r.Leaves, r.metrics.fence)
+	r.Watermark = newWatermark(&r.env, r.Leaves)
 	writers := make([]*names.Writer, len(r.committers))
 	for i := range writers {
 		r.committers[i].sums = r.Sums.committers[i]
