@@ -59,7 +59,7 @@ type Hashes interface {
 	BeginCopy(ctx context.Context, leaves []record.Leaf) (ticket uint64, err error)
 }
 
-// Purger drops what may go of this node's rows: *replica.Replica.
+// Purger drops what may go of this node's rows: *replica.Purger.
 type Purger interface {
 	// PurgeRows drops what may go of rows of one range, in key order, as they are now.
 	PurgeRows(ctx context.Context, id token.RangeID, keys [][]byte, form record.PurgeForm) (record.Purged, error)

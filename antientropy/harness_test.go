@@ -103,7 +103,7 @@ func (c *cluster) open(tb testing.TB, n *node) {
 	clock := hlc.New(time.Now, 0, time.Hour)
 	clock.Raise(hlc.FromTime(time.Now().Add(1e6 * time.Hour)))
 	n.ae, err = New(c.cfg, Env{
-		Self: n.id, Replica: n.Replica, Marks: n.Leaves, Fence: n.Fence, Purger: n.Replica, Gaps: unfilled{n.Quarantine}, Past: n.Watermark, Tallies: lagging{n.Sums, &n.behind},
+		Self: n.id, Replica: n.Replica, Marks: n.Leaves, Fence: n.Fence, Purger: n.Purger, Gaps: unfilled{n.Quarantine}, Past: n.Watermark, Tallies: lagging{n.Sums, &n.behind},
 		WantedBaselines: n.Sums.WantedBaselines,
 		ReceivePacks:    func(v *schema.View) (Reception, error) { return n.Replica.ReceivePacks(v) },
 		Hints:           &n.hints, Engine: n.engine, Clock: trusted{clock},

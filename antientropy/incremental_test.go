@@ -279,7 +279,7 @@ func TestWriteBetweenTwoPurges(t *testing.T) {
 			n.apply(s.t, record.AppendEntry(nil, key, deletion.Append(nil)))
 		}
 		s.write(3 * time.Minute) // both have read the leaf, and let it rest
-		if _, err := a.PurgeRows(s.t.Context(), id, [][]byte{key}, record.PurgeForm{Horizon: a.ae.Horizon(id)}); err != nil {
+		if _, err := a.Purger.PurgeRows(s.t.Context(), id, [][]byte{key}, record.PurgeForm{Horizon: a.ae.Horizon(id)}); err != nil {
 			s.t.Fatal(err)
 		}
 		if a.stored(s.t, id)[string(key)] != nil || b.stored(s.t, id)[string(key)] == nil {

@@ -234,7 +234,7 @@ func TestPaxosPassesOnThatInclusionsAreLost(t *testing.T) {
 		tok := token.Of([]byte("p"))
 		keys, form := [][]byte{cas.Key(kit.Rows.ID, tok, []byte("p"))}, record.PurgeForm{Expired: time.Now().Add(time.Hour).Unix()}
 		for _, replica := range p.by {
-			if _, err := replica.PurgeRows(t.Context(), tok.Range(), keys, form); err != nil {
+			if _, err := replica.Purger.PurgeRows(t.Context(), tok.Range(), keys, form); err != nil {
 				t.Fatal(err)
 			}
 		}

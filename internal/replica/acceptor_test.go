@@ -116,7 +116,7 @@ func TestCollectedVotesAreReplacedByTheFence(t *testing.T) {
 	purge := func() []byte {
 		t.Helper()
 		form := record.PurgeForm{Horizon: horizon, Expired: horizon, Dropped: record.Columns{0, 1}}
-		_, err := f.PurgeRows(t.Context(), votedToken.Range(), [][]byte{votedKey}, form)
+		_, err := f.Purger.PurgeRows(t.Context(), votedToken.Range(), [][]byte{votedKey}, form)
 		stored, failed := f.engine.Get(votedKey)
 		if err = errors.Join(err, failed); err != nil {
 			t.Fatal(err)

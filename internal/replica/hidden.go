@@ -56,7 +56,7 @@ func (r *Replica) dropHiddenIn(ctx context.Context, id token.RangeID, s storage.
 		if len(keys) == 0 || err != nil {
 			return err
 		}
-		if _, err := r.PurgeRows(ctx, id, keys, record.PurgeForm{}); err != nil {
+		if _, err := r.Purger.PurgeRows(ctx, id, keys, record.PurgeForm{}); err != nil {
 			return err
 		}
 		s.Lower = spanOfKey(keys[len(keys)-1]).Upper

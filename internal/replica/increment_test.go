@@ -196,7 +196,7 @@ func TestShardsEndWithTheirRows(t *testing.T) {
 		"a lost header": func(t *testing.T, f *fixture) error {
 			g := f.addGap(t, gap(storage.Doubted, rowsLeaf("p")))
 			refused(t, f)
-			_, err := f.PurgeRows(t.Context(), id, [][]byte{kit.Rows.Key("p", 1)}, record.PurgeForm{Horizon: 1, Deleted: 1})
+			_, err := f.Purger.PurgeRows(t.Context(), id, [][]byte{kit.Rows.Key("p", 1)}, record.PurgeForm{Horizon: 1, Deleted: 1})
 			return errors.Join(err, f.Quarantine.Filled(g))
 		},
 	} {

@@ -180,7 +180,7 @@ func (h *history) purge(t *rapid.T, name string) {
 		lower := (&names.Entry{Table: kit.Days.ID, Name: []byte(name), Window: daysLeaf(name, window).Window}).Rows()
 		var keys [][]byte
 		h.f.walk(t, lower, directory.Partition(lower).Upper, func(key []byte) { keys = append(keys, slices.Clone(key)) })
-		if _, err := h.f.PurgeRows(h.f.ctx, id, keys, form); err != nil {
+		if _, err := h.f.Purger.PurgeRows(h.f.ctx, id, keys, form); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -197,7 +197,7 @@ func (h *history) purge(t *rapid.T, name string) {
 	if err := cursor.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if _, purged := h.f.PurgeHead(h.f.ctx, id, key, was, form); err != nil || purged != nil {
+	if _, purged := h.f.Purger.PurgeHead(h.f.ctx, id, key, was, form); err != nil || purged != nil {
 		t.Fatal(err, purged)
 	}
 }

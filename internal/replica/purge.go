@@ -19,30 +19,38 @@ const (
 	purgeBytes        = 1 << 20
 )
 
+// Purger drops tombstones, and the data that they hide or that has expired. Its methods are safe for concurrent use.
+type Purger struct {
+	engine   *storage.Engine
+	views    *views
+	shardIDs *shardIDs
+	metrics  *metrics
+}
+
 // PurgeRows drops what may go of rows of one range, in key order, as they are now:
 // each is read again where nothing else can write it. The error may be
 // storage.ErrCorrupt.
-func (r *Replica) PurgeRows(ctx context.Context, id token.RangeID, keys [][]byte, form record.PurgeForm) (all record.Purged, err error) {
+func (p *Purger) PurgeRows(ctx context.Context, id token.RangeID, keys [][]byte, form record.PurgeForm) (all record.Purged, err error) {
 	if form.Deleted > 0 { // the rows are in a gap, and not known to be deleted
-		r.shardIDs.forget(id)
+		p.shardIDs.forget(id)
 	}
 	for len(keys) > 0 {
-		some := keys[:together(keys)]
+		some := keys[:ofFirstLeaf(keys)]
 		read := len(some)
 		var done record.Purged
-		c := r.engine.CommitterOf(id)
-		err := r.engine.Rewrite(ctx, c, func(b *storage.Batch) (err error) {
-			if v := r.views.committers[c].view; v == nil || retired(v, some[0]) {
+		c := p.engine.CommitterOf(id)
+		err := p.engine.Rewrite(ctx, c, func(b *storage.Batch) (err error) {
+			if v := p.views.committers[c].view; v == nil || retired(v, some[0]) {
 				return nil // the window is about to go, or has gone
 			}
-			read, err = r.purgeKeys(b, some, nil, form, &done)
+			read, err = p.purgeKeys(b, some, nil, form, &done)
 			return err
 		})
 		if err != nil {
 			return all, fmt.Errorf("replica: purge rows of range %d: %w", id, err)
 		}
 		keys = keys[read:]
-		r.purged(done)
+		p.count(done)
 		all.Keys, all.Bytes = all.Keys+done.Keys, all.Bytes+done.Bytes
 	}
 	return all, nil
@@ -50,23 +58,23 @@ func (r *Replica) PurgeRows(ctx context.Context, id token.RangeID, keys [][]byte
 
 // PurgeHead drops what may go of a partition's head, if it is still what it was when
 // the rows that it hides were dropped.
-func (r *Replica) PurgeHead(ctx context.Context, id token.RangeID, key, was []byte, form record.PurgeForm) (done record.Purged, err error) {
+func (p *Purger) PurgeHead(ctx context.Context, id token.RangeID, key, was []byte, form record.PurgeForm) (done record.Purged, err error) {
 	if len(was) == 0 {
 		return done, nil
 	}
-	err = r.engine.Rewrite(ctx, r.engine.CommitterOf(id), func(b *storage.Batch) error {
-		_, err := r.purgeKeys(b, [][]byte{key}, was, form, &done)
+	err = p.engine.Rewrite(ctx, p.engine.CommitterOf(id), func(b *storage.Batch) error {
+		_, err := p.purgeKeys(b, [][]byte{key}, was, form, &done)
 		return err
 	})
 	if err != nil {
 		return record.Purged{}, fmt.Errorf("replica: purge a head of range %d: %w", id, err)
 	}
-	r.purged(done)
+	p.count(done)
 	return done, nil
 }
 
-// together counts the first keys that one purger reads: they are of one leaf.
-func together(keys [][]byte) int {
+// ofFirstLeaf counts the first keys that one purger reads: they are of one leaf.
+func ofFirstLeaf(keys [][]byte) int {
 	leaf, _ := record.LeafOf(keys[0])
 	n, limit := 1, purgeAtOnce
 	if leaf.Space == record.SpaceWindows {
@@ -80,19 +88,19 @@ func together(keys [][]byte) int {
 	return n
 }
 
-func (r *Replica) purged(done record.Purged) {
-	r.metrics.purgedKeys.Add(float64(done.Keys))
-	r.metrics.purgedBytes.Add(float64(done.Bytes))
+func (p *Purger) count(done record.Purged) {
+	p.metrics.purgedKeys.Add(float64(done.Keys))
+	p.metrics.purgedBytes.Add(float64(done.Bytes))
 }
 
 // purgeKeys replaces keys of one leaf by what is left of them; with was, only those that
 // are still that. It returns how many of the keys it has read, which is at least one.
-func (r *Replica) purgeKeys(b *storage.Batch, keys [][]byte, was []byte, form record.PurgeForm, done *record.Purged) (read int, err error) {
+func (p *Purger) purgeKeys(b *storage.Batch, keys [][]byte, was []byte, form record.PurgeForm, done *record.Purged) (read int, err error) {
 	leaf, ok := record.LeafOf(keys[0])
 	if !ok {
 		return 0, storage.ErrCorrupt
 	}
-	w := storage.NewWalker(r.engine)
+	w := storage.NewWalker(p.engine)
 	if err := w.Begin(storage.WalkRequest{Leaf: leaf, PurgeForm: form}); err != nil {
 		return 0, err
 	}

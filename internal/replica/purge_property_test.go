@@ -257,7 +257,7 @@ func (w *twins) run(t *testing.T, rt *rapid.T, id token.RangeID) {
 	check("rows purged")
 	newer("written after the rows' purge")
 	for key, was := range was {
-		if _, err := w.purged.PurgeHead(t.Context(), id, []byte(key), was, form); err != nil {
+		if _, err := w.purged.Purger.PurgeHead(t.Context(), id, []byte(key), was, form); err != nil {
 			rt.Fatal(err)
 		}
 		check("a head purged")
@@ -267,10 +267,10 @@ func (w *twins) run(t *testing.T, rt *rapid.T, id token.RangeID) {
 
 // rows purges rows, all of them in one call: a second one finds nothing.
 func (w *twins) rows(t *testing.T, rt *rapid.T, id token.RangeID, keys [][]byte, form record.PurgeForm) {
-	if _, err := w.purged.PurgeRows(t.Context(), id, keys, form); err != nil {
+	if _, err := w.purged.Purger.PurgeRows(t.Context(), id, keys, form); err != nil {
 		rt.Fatal(err)
 	}
-	if again, err := w.purged.PurgeRows(t.Context(), id, keys, form); err != nil || again.Keys > 0 {
+	if again, err := w.purged.Purger.PurgeRows(t.Context(), id, keys, form); err != nil || again.Keys > 0 {
 		rt.Fatalf("a second purge drops %+v: %v", again, err)
 	}
 }

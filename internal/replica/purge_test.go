@@ -50,7 +50,7 @@ func (f *fixture) stored(tb testing.TB, key []byte) []byte {
 // purge drops what may go of rows of a partition.
 func (f *fixture) purge(tb testing.TB, partition string, form record.PurgeForm, keys ...[]byte) record.Purged {
 	tb.Helper()
-	done, err := f.PurgeRows(tb.Context(), rangeOf(partition), keys, form)
+	done, err := f.Purger.PurgeRows(tb.Context(), rangeOf(partition), keys, form)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -61,7 +61,7 @@ func (f *fixture) purge(tb testing.TB, partition string, form record.PurgeForm, 
 func (f *fixture) purgeHead(tb testing.TB, partition string, form record.PurgeForm) record.Purged {
 	tb.Helper()
 	key := kit.Rows.HeadKey(partition)
-	done, err := f.PurgeHead(tb.Context(), rangeOf(partition), key, f.stored(tb, key), form)
+	done, err := f.Purger.PurgeHead(tb.Context(), rangeOf(partition), key, f.stored(tb, key), form)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -272,7 +272,7 @@ func TestPurgeKeepsNewerWrites(t *testing.T) {
 		sinks := []*sink{send(key, cells(cell(6, 50, "in front"))), send(revived, cells(cell(6, 50, "in front")))}
 		purged := make(chan error, 1)
 		go func() {
-			_, err := f.PurgeRows(context.Background(), rangeOf("p"), keys, record.PurgeForm{Horizon: 100})
+			_, err := f.Purger.PurgeRows(context.Background(), rangeOf("p"), keys, record.PurgeForm{Horizon: 100})
 			purged <- err
 		}()
 		synctest.Wait() // the purge is queued
@@ -303,7 +303,7 @@ func TestPurgeHeadAsItWas(t *testing.T) {
 	form, key := record.PurgeForm{Horizon: 100}, kit.Rows.HeadKey("p")
 	purge := func(was []byte) record.Purged {
 		t.Helper()
-		done, err := f.PurgeHead(t.Context(), rangeOf("p"), key, was, form)
+		done, err := f.Purger.PurgeHead(t.Context(), rangeOf("p"), key, was, form)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -436,7 +436,7 @@ func TestPurgeOfCorruptData(t *testing.T) {
 			keys = append(keys, kit.Rows.Key(name, n))
 			f.write(t, keys[n], fragment)
 		}
-		done, err := f.PurgeRows(t.Context(), rangeOf(name), keys, form)
+		done, err := f.Purger.PurgeRows(t.Context(), rangeOf(name), keys, form)
 		if !errors.Is(err, storage.ErrCorrupt) || done != (record.Purged{}) {
 			t.Errorf("%s: purged %+v: %v", name, done, err)
 		}
@@ -447,12 +447,12 @@ func TestPurgeOfCorruptData(t *testing.T) {
 	f.write(t, kit.Rows.HeadKey("p"), junk)
 	f.write(t, kit.Rows.HeadKey("p"), deleted.Append(nil)) // merged, it is poison
 	poison := f.stored(t, kit.Rows.HeadKey("p"))
-	done, err := f.PurgeHead(t.Context(), rangeOf("p"), kit.Rows.HeadKey("p"), poison, form)
+	done, err := f.Purger.PurgeHead(t.Context(), rangeOf("p"), kit.Rows.HeadKey("p"), poison, form)
 	if !errors.Is(err, storage.ErrCorrupt) || done.Keys > 0 || !record.IsPoison(poison) || !bytes.Equal(f.stored(t, kit.Rows.HeadKey("p")), poison) {
 		t.Errorf("a poisoned head: purged %+v: %v", done, err)
 	}
 	for _, key := range [][]byte{{1, 2}, kit.Rows.Key("p", 1)[:14]} {
-		if _, err := f.PurgeRows(t.Context(), rangeOf("p"), [][]byte{key}, form); !errors.Is(err, storage.ErrCorrupt) {
+		if _, err := f.Purger.PurgeRows(t.Context(), rangeOf("p"), [][]byte{key}, form); !errors.Is(err, storage.ErrCorrupt) {
 			t.Errorf("a key of %d bytes: %v", len(key), err)
 		}
 	}

@@ -104,6 +104,7 @@ type Replica struct {
 	Leaves     *Leaves
 	Fence      *Fence
 	Watermark  *Watermark
+	Purger     *Purger
 	Sums       *Sums
 	Quarantine *quarantine.Set
 
@@ -231,6 +232,7 @@ func (r *Replica) connectParts() {
 	r.Sums = newSums(&r.env, &r.views, r.Leaves, r.Quarantine)
 	r.Fence = newFence(r.engine, &r.views, r.Leaves, r.metrics.fence)
 	r.Watermark = newWatermark(&r.env, r.Leaves)
+	r.Purger = &Purger{engine: r.engine, views: &r.views, shardIDs: &r.shardIDs, metrics: r.metrics}
 	writers := make([]*names.Writer, len(r.committers))
 	for i := range writers {
 		r.committers[i].sums = r.Sums.committers[i]

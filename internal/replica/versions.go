@@ -50,9 +50,9 @@ func (r *Replica) SearchStored(ctx context.Context, q *storage.SearchRequest, vi
 func (r *Replica) DropVersions(ctx context.Context, keys [][]byte, horizon int64) error {
 	for len(keys) > 0 {
 		// Each key may lie in a pack of its own, and writes wait while the packs are rewritten.
-		some := keys[:min(together(keys), purgeAtOnce)]
+		some := keys[:min(ofFirstLeaf(keys), purgeAtOnce)]
 		leaf, _ := record.LeafOf(some[0]) // PurgeRows refuses a key without a leaf
-		_, err := r.PurgeRows(ctx, leaf.Range, some, record.PurgeForm{Horizon: horizon, Kept: record.KeptAll})
+		_, err := r.Purger.PurgeRows(ctx, leaf.Range, some, record.PurgeForm{Horizon: horizon, Kept: record.KeptAll})
 		if err == nil {
 			err = r.gather(ctx, some)
 		}
