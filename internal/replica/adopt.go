@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
 )
@@ -152,4 +153,17 @@ func (r *Replica) removeTables(ctx context.Context, v *schema.View) error {
 		r.env.Logger.Info("removed the rows of a dropped table", "table", table, "catalog_version", v.Version.Number)
 	}
 	return nil
+}
+
+// takeOver makes this node ready for what it holds by a view, before it serves by it:
+// what is left of earlier ownership epochs is removed, and a node that joins raises its fence.
+func (r *Replica) takeOver(ctx context.Context, v *schema.View) error {
+	if c := v.Ring.Change(); c != nil && c.Phase != ring.Announced {
+		if me, ok := v.Ring.Index(r.env.Self); ok && v.Ring.Member(me).State == ring.Joining {
+			if err := r.Fence.raise(ctx, c.Fence, true); err != nil {
+				return err
+			}
+		}
+	}
+	return r.Ownership.renew(ctx, v)
 }

@@ -60,7 +60,7 @@ func TestWindowsOfOthersCostNothing(t *testing.T) {
 	if err != nil || len(states) != windows {
 		t.Fatalf("%d leaves, %v", len(states), err)
 	}
-	if found, err := f.empty(t.Context(), deferrable, f.View(), token.Of([]byte("odd")).Range(), func(*schema.TableView) bool { return true }); !found || err != nil {
+	if found, err := f.Ownership.empty(t.Context(), deferrable, f.View(), token.Of([]byte("odd")).Range(), func(*schema.TableView) bool { return true }); !found || err != nil {
 		t.Fatal(found, err)
 	}
 	if n := f.looks(func() { f.list(t, kit.Days.ID, 100, nil) }); n > 10 {
@@ -166,7 +166,7 @@ func TestReadsSeeEveryAcknowledgedWindow(t *testing.T) {
 			}
 			// A leaf that never had rows: it is known, read whole, and forgotten.
 			leaf := record.Leaf{Range: id, Table: kit.Days.ID, Space: record.SpaceWindows, Window: uint32(n % 100)}
-			cuts, err := f.disownLeaves(t.Context(), deferrable, id, []record.Leaf{leaf}, nil)
+			cuts, err := f.Ownership.invalidateLeaves(t.Context(), deferrable, id, []record.Leaf{leaf}, nil)
 			if err == nil {
 				_, err = f.Leaves.RecordHashes(t.Context(), cuts)
 			}

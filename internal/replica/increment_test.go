@@ -181,7 +181,7 @@ func TestShardsEndWithTheirRows(t *testing.T) {
 	}
 	for name, lose := range map[string]func(*testing.T, *fixture) error{
 		"a move": func(t *testing.T, f *fixture) error {
-			_, err := f.emptyUnheld(t.Context(), f.View(), f.View().Table(kit.Rows.ID).Placement, id)
+			_, err := f.Ownership.emptyUnheld(t.Context(), f.View(), f.View().Table(kit.Rows.ID).Placement, id)
 			return err
 		},
 		"damage": func(t *testing.T, f *fixture) error {

@@ -146,7 +146,7 @@ func (h *history) act(t *rapid.T, fs vfs.FS) {
 	case 7:
 		h.purge(t, name)
 	case 8: // the range is lost
-		if _, err := h.f.empty(h.f.ctx, deferrable, h.f.View(), id, func(*schema.TableView) bool { return true }); err != nil {
+		if _, err := h.f.Ownership.empty(h.f.ctx, deferrable, h.f.View(), id, func(*schema.TableView) bool { return true }); err != nil {
 			t.Fatal(err)
 		}
 		for other := range h.rows {

@@ -13,7 +13,7 @@ import (
 // held that table, and not on what is stored under the name of the keyspace that it moves to.
 func TestTenuresFollowATable(t *testing.T) {
 	undo := schema.Undo{Now: time.Now(), Window: time.Hour}
-	neverHeld := new(tenures).encode()
+	neverHeld := new(ownershipEpochs).encode()
 	for _, tc := range []struct {
 		name, ended string // the keyspace whose stored tenures have ended
 		rows        int
@@ -35,14 +35,14 @@ func TestTenuresFollowATable(t *testing.T) {
 			}
 			adopt(schema.CreateKeyspace("a", c.Schema.Keyspaces[0].Replication))
 			f.mustApply(t, group(entry("p", 1)))
-			if err := f.engine.Meta().Set(tenurePrefix+tc.ended, neverHeld); err != nil {
+			if err := f.engine.Meta().Set(epochsPrefix+tc.ended, neverHeld); err != nil {
 				t.Fatal(err)
 			}
 			adopt(undo.DropTable(schema.BuiltinKeyspace, kit.Rows.Name), schema.BringOnline(kit.Rows.ID, schema.Naming{Keyspace: "a"}))
 			if got := f.count(t, kit.Rows.ID, "p"); got != tc.rows {
 				t.Fatalf("%d rows after the move, want %d", got, tc.rows)
 			}
-			if err := f.engine.Meta().Set(tenurePrefix+schema.BuiltinKeyspace, neverHeld); err != nil {
+			if err := f.engine.Meta().Set(epochsPrefix+schema.BuiltinKeyspace, neverHeld); err != nil {
 				t.Fatal(err)
 			}
 			adopt(undo.DropKeyspace("a"))
@@ -68,7 +68,7 @@ func TestAdoptSkipsUnchangedKeyspaces(t *testing.T) {
 		if err := f.Adopt(t.Context(), v); err != nil {
 			t.Fatal(err)
 		}
-		if err := f.engine.Meta().Set(tenurePrefix+schema.BuiltinKeyspace, []byte("unreadable")); err != nil {
+		if err := f.engine.Meta().Set(epochsPrefix+schema.BuiltinKeyspace, []byte("unreadable")); err != nil {
 			t.Fatal(err)
 		}
 	}

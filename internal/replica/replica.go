@@ -105,6 +105,7 @@ type Replica struct {
 	Fence      *Fence
 	Watermark  *Watermark
 	Purger     *Purger
+	Ownership  *Ownership
 	Sums       *Sums
 	Quarantine *quarantine.Set
 
@@ -128,7 +129,6 @@ type Replica struct {
 	directory  *directory.Directory
 	indexes    *index.Store
 	removed    map[uint32]uint32 // by table: windows below are gone; belongs to Adopt
-	renewed    *schema.View      // whose tenures are stored; nil: unknown. It belongs to Adopt
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
@@ -224,8 +224,8 @@ func (r *Replica) connectParts() {
 		Parts: r.Leaves.Parts, Leaves: r.Leaves.InRange, HasLeafOf: r.Leaves.hasLeafOf,
 		Narrow:  func(d *storage.Damage) { r.directory.Narrow(d) },
 		Abstain: r.abstentions.Add, InvalidateIndexes: r.invalidateIndexes,
-		Disown: func(ctx context.Context, id token.RangeID, leaves []record.Leaf) error {
-			_, err := r.disownLeaves(ctx, deferrable, id, leaves, nil)
+		InvalidateLeaves: func(ctx context.Context, id token.RangeID, leaves []record.Leaf) error {
+			_, err := r.Ownership.invalidateLeaves(ctx, deferrable, id, leaves, nil)
 			return err
 		},
 	})
@@ -233,6 +233,7 @@ func (r *Replica) connectParts() {
 	r.Fence = newFence(r.engine, &r.views, r.Leaves, r.metrics.fence)
 	r.Watermark = newWatermark(&r.env, r.Leaves)
 	r.Purger = &Purger{engine: r.engine, views: &r.views, shardIDs: &r.shardIDs, metrics: r.metrics}
+	r.Ownership = &Ownership{engine: r.engine, self: r.env.Self, views: &r.views, leaves: r.Leaves, sums: r.Sums, shardIDs: &r.shardIDs}
 	writers := make([]*names.Writer, len(r.committers))
 	for i := range writers {
 		r.committers[i].sums = r.Sums.committers[i]

@@ -8,12 +8,12 @@ import "github.com/dunlindb/dunlin/internal/model/schema"
 func Restored(s *schema.Schema) map[string][]byte {
 	values := map[string][]byte{}
 	for _, k := range s.Keyspaces {
-		values[tenurePrefix+k.Name] = nil
+		values[epochsPrefix+k.Name] = nil
 	}
 	for _, t := range s.Tables {
 		if t.FirstKeyspace != "" {
 			values[movedKey(t.ID)] = nil
-			values[tenurePrefix+t.FirstKeyspace] = nil
+			values[epochsPrefix+t.FirstKeyspace] = nil
 		}
 	}
 	return values

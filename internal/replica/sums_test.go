@@ -59,7 +59,7 @@ func TestBaselines(t *testing.T) {
 			adopt(t, f, f.first.WithSchema(schema.CreateKeyspace("a", f.first.Schema.Keyspaces[0].Replication)(f.first.Schema)))
 		}, true},
 		{"rows are removed", func(t *testing.T, f *fixture) {
-			if _, err := f.empty(t.Context(), deferrable, f.View(), rowsLeaf("p").Range, func(*schema.TableView) bool { return true }); err != nil {
+			if _, err := f.Ownership.empty(t.Context(), deferrable, f.View(), rowsLeaf("p").Range, func(*schema.TableView) bool { return true }); err != nil {
 				t.Fatal(err)
 			}
 		}, false},

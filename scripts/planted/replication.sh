@@ -34,8 +34,8 @@ plant 'reads ask new replicas before these are complete' \
 
 plant 'no wipe at a new tenure' \
   --test ./internal/test/sim TestRejoinAfterAbort \
-  --edit internal/replica/tenure.go 's/^\tfor _, id := range empty {/\tfor _, id := range empty[:0] {/' \
-  --edit internal/replica/tenure.go 's/^\tfor id := from; id < token.Ranges; id++ {/\tfor id := token.RangeID(token.Ranges); id < token.Ranges; id++ {/'
+  --edit internal/replica/ownership.go 's/^\tfor _, id := range empty {/\tfor _, id := range empty[:0] {/' \
+  --edit internal/replica/ownership.go 's/^\tfor id := from; id < token.Ranges; id++ {/\tfor id := token.RangeID(token.Ranges); id < token.Ranges; id++ {/'
 
 plant 'an acceptor is never stored' \
   --test ./internal/cluster/catalog TestCrashBetweenPromiseAndAccept \

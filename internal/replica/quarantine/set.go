@@ -48,7 +48,7 @@ type Env struct {
 
 	// Before a drop, these durably take back the votes, the hashes and the indexes that count on its rows.
 	Abstain           func(parts []storage.Gap) error
-	Disown            func(context.Context, token.RangeID, []record.Leaf) error
+	InvalidateLeaves  func(context.Context, token.RangeID, []record.Leaf) error
 	InvalidateIndexes func(context.Context, storage.Span) error
 }
 

@@ -260,7 +260,7 @@ func (q *Set) disown(ctx context.Context, parts []storage.Gap) error {
 		leaves[p.Leaf.Range] = append(leaves[p.Leaf.Range], p.Leaf)
 	}
 	for id := range rangesOf(parts).All() {
-		if err := q.env.Disown(ctx, id, leaves[id]); err != nil {
+		if err := q.env.InvalidateLeaves(ctx, id, leaves[id]); err != nil {
 			return fmt.Errorf("replica: drop damaged data: %w", err)
 		}
 	}

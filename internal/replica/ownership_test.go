@@ -23,11 +23,11 @@ func TestTenureGoesOn(t *testing.T) {
 	later := &ring.Change{ID: 9, Phase: ring.Streaming}
 	for _, tc := range []struct {
 		name          string
-		before        tenure
+		before        ownershipEpoch
 		change        *ring.Change
 		current, next bool
-		goesOn        bool
-		after         tenure
+		continues     bool
+		after         ownershipEpoch
 	}{
 		{"nothing held", 0, nil, false, false, false, 0},
 		{"settled, and goes on so", settled, nil, true, true, true, settled},
@@ -45,24 +45,24 @@ func TestTenureGoesOn(t *testing.T) {
 		{"was displaced", -7, nil, false, false, false, 0},
 		{"was displaced without hearing of it, and is pending again", settled, later, false, true, false, 9},
 	} {
-		change, phase := tenure(0), ring.Phase("")
+		change, phase := ownershipEpoch(0), ring.Phase("")
 		if tc.change != nil {
-			change, phase = tenure(tc.change.ID), tc.change.Phase
+			change, phase = ownershipEpoch(tc.change.ID), tc.change.Phase
 		}
-		if got := tc.before.goesOn(change, tc.current); got != tc.goesOn {
+		if got := tc.before.continues(change, tc.current); got != tc.continues {
 			t.Errorf("%s: goes on %v", tc.name, got)
 		}
-		if got := tenureIn(change, phase, tc.current, tc.next); got != tc.after {
+		if got := epochIn(change, phase, tc.current, tc.next); got != tc.after {
 			t.Errorf("%s: after it %d", tc.name, got)
 		}
 	}
-	var some tenures
+	var some ownershipEpochs
 	some[3], some[5] = settled, -8
-	again, err := decodeTenures(some.encode())
+	again, err := decodeEpochs(some.encode())
 	if err != nil || again != some {
 		t.Errorf("decoded %v: %v", again, err)
 	}
-	if _, err := decodeTenures([]byte{1}); err == nil {
+	if _, err := decodeEpochs([]byte{1}); err == nil {
 		t.Error("a short record is read")
 	}
 }
@@ -71,11 +71,11 @@ func TestTenureGoesOn(t *testing.T) {
 // forgotten, so a change may have the id of an earlier one.
 func TestTenuresOfGenerations(t *testing.T) {
 	joining := kit.Cluster(t, kit.Members(1), 1).At(6).Announce(ring.Plan{Kind: "join", Join: []ring.Member{kit.Member(2)}})
-	change := func(generation uint64) tenure {
+	change := func(generation uint64) ownershipEpoch {
 		joining.Version.Generation = generation
-		return tenure(joining.View().ChangeNumber())
+		return ownershipEpoch(joining.View().ChangeNumber())
 	}
-	if before := change(0); before != 7 || before.goesOn(change(1), false) || !before.goesOn(change(0), false) {
+	if before := change(0); before != 7 || before.continues(change(1), false) || !before.continues(change(0), false) {
 		t.Errorf("a tenure of change %d goes on", before)
 	}
 }
@@ -85,11 +85,11 @@ func TestTenuresOfGenerations(t *testing.T) {
 func TestTenureGoesOnInARecovery(t *testing.T) {
 	leaving := kit.Cluster(t, kit.Members(3), 1).At(6).Announce(ring.Plan{Kind: "decommission", Leave: []ring.NodeID{kit.Node(1)}}).Advance()
 	self := kit.Node(2)
-	held, _ := (&tenures{}).renew(leaving.View(), 0, self, false)
+	held, _ := (&ownershipEpochs{}).renew(leaving.View(), 0, self, false)
 	announced := leaving.WithLayout(leaving.Layout.Recover(9, "recover", []ring.NodeID{self}, leaving.Schema.Placements()))
 	announced.Version.Generation = 1
 	streaming := announced.Advance()
-	for change, keeps := range map[tenure]bool{7: true, 5: false} {
+	for change, keeps := range map[ownershipEpoch]bool{7: true, 5: false} {
 		was, pulled := held, map[token.RangeID]bool{}
 		for i := range was {
 			if was[i] == 7 {
@@ -110,7 +110,7 @@ func TestTenureGoesOnInARecovery(t *testing.T) {
 	}
 }
 
-// TestTablesChangeNoTenure: a version that is about tables only has this node read the tenures
+// TestTablesChangeNoTenure: a version that is about tables only has this node read the ownershipEpochs
 // of new keyspaces alone, however many there are.
 func TestTablesChangeNoTenure(t *testing.T) {
 	f := start(t, 1, nil)
@@ -118,7 +118,7 @@ func TestTablesChangeNoTenure(t *testing.T) {
 	if err := f.Adopt(t.Context(), first); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.engine.Meta().Set(tenurePrefix+schema.BuiltinKeyspace, []byte("cannot be read")); err != nil {
+	if err := f.engine.Meta().Set(epochsPrefix+schema.BuiltinKeyspace, []byte("cannot be read")); err != nil {
 		t.Fatal(err)
 	}
 	same := *first
@@ -139,7 +139,7 @@ func TestCleanUpByAnOlderView(t *testing.T) {
 	if err := f.Adopt(t.Context(), f.first.At(4).View()); err != nil {
 		t.Fatal(err)
 	}
-	if removed, err := f.emptyUnheld(t.Context(), old, 7, 0); removed || err != nil {
+	if removed, err := f.Ownership.emptyUnheld(t.Context(), old, 7, 0); removed || err != nil {
 		t.Errorf("removed %v, %v", removed, err)
 	}
 }
@@ -152,7 +152,7 @@ func (f *fixture) leaveOutdatedRow(t *testing.T) {
 	if err := f.engine.Sync(); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.engine.Meta().Set(tenurePrefix+schema.BuiltinKeyspace, new(tenures).encode()); err != nil {
+	if err := f.engine.Meta().Set(epochsPrefix+schema.BuiltinKeyspace, new(ownershipEpochs).encode()); err != nil {
 		t.Fatal(err)
 	}
 }
