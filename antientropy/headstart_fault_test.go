@@ -49,7 +49,7 @@ func (j *joining) stored(t *testing.T) int {
 	if len(content) != rows {
 		t.Errorf("%d rows are stored, and %d are in marked leaves", rows, len(content))
 	}
-	names, err := j.gains.StoredNames(t.Context(), kit.Days.ID, nil, nil, 1000)
+	names, err := j.gains.Eraser.StoredNames(t.Context(), kit.Days.ID, nil, nil, 1000)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -119,7 +119,7 @@ func TestHeadStartSendsOnlyUnsealedRowsAsRows(t *testing.T) {
 		if sum, known, err := j.gains.engine.SumLeaf(leaf, 0); !known || sum.Keys != 1 || err != nil {
 			t.Errorf("a received leaf has no sum: %+v, %v", sum, err)
 		}
-		names, err := j.gains.StoredNames(t.Context(), kit.Days.ID, nil, nil, 1000)
+		names, err := j.gains.Eraser.StoredNames(t.Context(), kit.Days.ID, nil, nil, 1000)
 		if err != nil || len(names) != joiningPartitions {
 			t.Errorf("%d names, %v", len(names), err)
 		}

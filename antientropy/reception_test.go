@@ -104,7 +104,7 @@ func TestReceptionKeepsOnlyItsOwnNames(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if left, _, err := j.gains.Left(t.Context(), kit.Days.ID, entry.Name, hlc.FromTime(time.Now())); left || err != nil {
+			if left, _, err := j.gains.Eraser.Left(t.Context(), kit.Days.ID, entry.Name, hlc.FromTime(time.Now())); left || err != nil {
 				t.Fatalf("rows are left: %v", err)
 			}
 			if stored := j.gains.countKeys(t, key, append(key, 0)) > 0; stored != kept {

@@ -65,9 +65,10 @@ func (n *Node) openScrub() (err error) {
 func (n *Node) openSurvey() (err error) {
 	n.survey, err = survey.New(survey.Env{
 		Panics: n.panics,
-		Self:   n.catalog.Self(), View: n.catalog.View, Store: n.replica, Names: n.replica, Wipe: n.engine.Wipe, Horizon: n.Healing.Horizon, Blocked: n.purgeBlocked, Ask: n.transport.ControlTo,
+		Self:   n.catalog.Self(), View: n.catalog.View, Store: n.replica.Eraser, Names: n.replica.Eraser, Heaviest: n.replica.Heaviest,
+		Wipe: n.engine.Wipe, Horizon: n.Healing.Horizon, Blocked: n.purgeBlocked, Ask: n.transport.ControlTo,
 		WindowSizes: n.engine.WindowSizes, Disk: n.disk, Synopses: n.engine.BackfillSynopses, Undelivered: n.custody.UndeliveredUntil,
-		Events: n.replica,
+		Events: n.replica.Eraser,
 		Timestamps: &survey.Timestamps{
 			Clock:   func() hlc.Timestamp { return n.coordinator.Clock() }, // which is built later
 			MaxSkew: n.cfg.Clock.MaxSkew,
@@ -75,7 +76,7 @@ func (n *Node) openSurvey() (err error) {
 				return q.Run(ctx, n.engine)
 			},
 		},
-		Alone: &survey.Alone{DropHidden: n.replica.DropHidden, Lag: n.cfg.AntiEntropy.PurgeLag, Now: n.clock.Physical},
+		Alone: &survey.Alone{DropHidden: n.replica.Eraser.DropHidden, Lag: n.cfg.AntiEntropy.PurgeLag, Now: n.clock.Physical},
 	})
 	return err
 }

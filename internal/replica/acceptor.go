@@ -52,7 +52,7 @@ func (r *Replica) serveVote(ctx context.Context, from ring.NodeID, q *cas.Reques
 	if q.Phase == cas.Inspect {
 		after, err := r.engine.Get(v.key)
 		if err != nil {
-			return cas.Response{}, r.failure("vote", q.Read.Table, v.id, err).Err()
+			return cas.Response{}, r.reads.failure("vote", q.Read.Table, v.id, err).Err()
 		}
 		v.response.Changed = !bytes.Equal(after, v.response.State) || readsInThePast(r.env.Clock, q)
 	}
@@ -138,7 +138,7 @@ func (v *vote) cast(ctx context.Context, from ring.NodeID, q *cas.Request) error
 		return wire.Verdict{Code: wire.Timeout}.Err()
 	}
 	if v.err != nil {
-		return r.failure("vote", q.Read.Table, v.id, v.err).Err()
+		return r.reads.failure("vote", q.Read.Table, v.id, v.err).Err()
 	}
 	return v.verdict.Err()
 }

@@ -156,7 +156,7 @@ func TestErasureWaitsForInheritedEntries(t *testing.T) {
 	heir.Born = 10
 	for _, p := range []cas.Proposal{heir, heir.Finished()} {
 		f.store(t, p)
-		left, spans, err := f.Left(t.Context(), kit.Rows.ID, []byte("p"), 20)
+		left, spans, err := f.Eraser.Left(t.Context(), kit.Rows.ID, []byte("p"), 20)
 		hasVote := func(s storage.Span) bool { return storage.Gaps{s}.Has(votedKey) }
 		if err != nil || left != p.Pending() || !slices.ContainsFunc(spans, hasVote) {
 			t.Errorf("pending %v: left %v, %v, in %v", p.Pending(), left, err, spans)

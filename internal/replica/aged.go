@@ -27,10 +27,10 @@ func (r *Replica) WithRowsBefore(ctx context.Context, t *schema.TableView, parti
 			Shape: &t.Shape, Token: tok, Partition: partition, End: end, Floor: t.Floor, Counts: true, Index: r.directory,
 			MaxRows: 1, MaxBytes: r.cfg.MaxBytes, MaxLooked: r.cfg.MaxLooked, Windows: &leaves.windows, Heads: &leaves.heads,
 		}
-		err := r.beside(&q.Gaps, func() error { return reader.Read(ctx, &q, &slice) })
+		err := r.reads.withGaps(&q.Gaps, func() error { return reader.Read(ctx, &q, &slice) })
 		damaged := errors.Is(err, storage.ErrGap) || errors.Is(err, storage.ErrCorrupt)
 		if damaged {
-			r.failure("read", t.ID, tok.Range(), err)
+			r.reads.failure("read", t.ID, tok.Range(), err)
 		} else if err != nil {
 			return nil, fmt.Errorf("replica: look for old rows: %w", err)
 		}

@@ -82,7 +82,7 @@ func (r *Replica) changes(ctx context.Context, from ring.NodeID, q *wire.Changes
 	r.metrics.lookedRows.Add(float64(s.Looked))
 	r.metrics.readRows.Add(float64(s.Rows))
 	if err != nil {
-		return r.failure("changes", t.ID, rangeAfter(&q.Ranges, s.Last), err)
+		return r.reads.failure("changes", t.ID, rangeAfter(&q.Ranges, s.Last), err)
 	}
 	if r.Quarantine.Reads() != gaps {
 		return wire.Verdict{Code: wire.Quarantined, Detail: "damaged data may have been dropped during the read"}

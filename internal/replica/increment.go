@@ -44,7 +44,7 @@ func (r *Replica) serveIncrement(ctx context.Context, from ring.NodeID, g *wire.
 	select {
 	case v := <-verdicts:
 		if inc.unreadable != nil {
-			r.failure("increment", inc.partition.Table, inc.partition.Token.Range(), inc.unreadable)
+			r.reads.failure("increment", inc.partition.Table, inc.partition.Token.Range(), inc.unreadable)
 			v = wire.Verdict{Code: wire.Quarantined, Detail: "cannot read the counter: " + forClient(inc.unreadable)}
 		}
 		if v.Code != wire.OK {

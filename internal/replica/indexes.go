@@ -74,3 +74,18 @@ func (r *Replica) openSource(ctx context.Context, t *schema.TableView, q *wire.S
 	}
 	return r.engine.Scan(ctx, walk)
 }
+
+// TidyNames does one piece of what keeps the directory right and small. idle: there is nothing
+// left to do for now, or for as long as TidyPause says. Listings are refused until it has been through all rows once, in a
+// store that was written without a directory.
+func (r *Replica) TidyNames(ctx context.Context) (idle bool, err error) { return r.directory.Tidy(ctx) }
+
+// TidyPause is how long TidyNames wants to be left alone; 0: until it is due.
+func (r *Replica) TidyPause() time.Duration { return r.directory.Pause() }
+
+// VisitNames shows the index entries of a windowed table's partitions whose names have a prefix and
+// follow after, until visit returns false. A name comes once for each window that may have rows of
+// it, the newest first, and is valid during the call. VisitNames reads no rows.
+func (r *Replica) VisitNames(table uint32, prefix, after []byte, visit func(name []byte, window uint32) bool) error {
+	return r.directory.Visit(table, prefix, after, visit)
+}

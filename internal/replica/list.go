@@ -65,7 +65,7 @@ func (r *Replica) list(ctx context.Context, from ring.NodeID, q *wire.ListReques
 		err = ctx.Err() // an interrupted program has no valid result
 	}
 	if err != nil {
-		return r.failure("list", t.ID, token.Of(l.entry.Name).Range(), err)
+		return r.reads.failure("list", t.ID, token.Of(l.entry.Name).Range(), err)
 	}
 	_, verdict = r.admitAll(ctx, from, q.Version, q.Table, &q.Ranges) // the ranges may have moved away meanwhile
 	return verdict
@@ -138,7 +138,7 @@ func (l *lister) listUnknown() {
 // unread passes a name of which something cannot be read. Unless it is wanted all the same, this
 // replica does not speak for its range.
 func (l *lister) unread(tok token.Token, err error) (more bool, _ error) {
-	l.r.failure("list", l.t.ID, tok.Range(), err)
+	l.r.reads.failure("list", l.t.ID, tok.Range(), err)
 	if l.q.Unread {
 		l.listUnknown()
 		return l.beyond(), nil
@@ -295,7 +295,7 @@ func (l *lister) look(tok token.Token) (live bool, err error) {
 
 // provesLive reports whether synopses spare the look at a row of the window at hand.
 func (l *lister) provesLive(q *storage.SliceRequest) (live bool) {
-	_ = l.r.beside(&q.Gaps, func() error {
+	_ = l.r.reads.withGaps(&q.Gaps, func() error {
 		live = l.slices.ProvesLive(l.ctx, q, l.entry.Window)
 		return nil
 	})
@@ -312,7 +312,7 @@ func (l *lister) request(tok token.Token, windows *storage.Windows, most int) *s
 }
 
 func (l *lister) read(q *storage.SliceRequest) error {
-	err := l.r.beside(&q.Gaps, func() error { return l.slices.Read(l.ctx, q, &l.slice) })
+	err := l.r.reads.withGaps(&q.Gaps, func() error { return l.slices.Read(l.ctx, q, &l.slice) })
 	l.r.metrics.lookedRows.Add(float64(l.slice.Looked))
 	return err
 }

@@ -387,7 +387,7 @@ func TestNamesOfWhatWasDropped(t *testing.T) {
 	if a.Missing != ranges(leaf.Range) {
 		t.Errorf("%d ranges are left to others: %+v", a.Missing.Len(), a)
 	}
-	if left, _, err := f.Left(t.Context(), kit.Days.ID, []byte("bad"), 1000); !errors.Is(err, storage.ErrGap) {
+	if left, _, err := f.Eraser.Left(t.Context(), kit.Days.ID, []byte("bad"), 1000); !errors.Is(err, storage.ErrGap) {
 		t.Errorf("what is missing here for now: left %v, %v", left, err)
 	}
 }

@@ -258,7 +258,7 @@ func TestAPanicInAVisitorFailsOnlyItsSearch(t *testing.T) {
 				if way == "walk" {
 					visitor = struct{ storage.SearchVisitor }{v} // which takes no columns
 				}
-				_, _, err := f.SearchStored(t.Context(), &q, visitor)
+				_, _, err := f.Eraser.SearchStored(t.Context(), &q, visitor)
 				if err != nil || v.rows+v.batched != queriedEvents || (v.batched > 0) != (way == "batches") {
 					t.Fatalf("%s: %d rows, %d more in batches, %v", way, v.rows, v.batched, err)
 				}

@@ -154,8 +154,8 @@ func TestQuarantineIsLoggedOnce(t *testing.T) {
 		for round := 1; round <= 2; round++ {
 			for n := range 5 {
 				damage.At = kit.Rows.Key("bad", n)
-				x.failure("read", kit.Rows.ID, id, damage)
-				x.failure("read", kit.Rows.ID, id, record.ErrPoison)
+				x.reads.failure("read", kit.Rows.ID, id, damage)
+				x.reads.failure("read", kit.Rows.ID, id, record.ErrPoison)
 			}
 			for _, text := range []string{"refused to serve", "undecodable=false", "undecodable=true"} {
 				if n := strings.Count(log.String(), text); n != round {

@@ -57,7 +57,7 @@ func (r *Replica) query(ctx context.Context, from ring.NodeID, call *round.Call)
 	start := time.Now()
 	var gaps storage.Gaps
 	var waited time.Duration // for requests, which is no work
-	err = r.beside(&gaps, func() (err error) {
+	err = r.reads.withGaps(&gaps, func() (err error) {
 		reply = round.Reply{Damaged: call.Ranges.And(gaps.RangesWithin(&t.Shape, span))}
 		switch {
 		case !reply.Damaged.Empty():
@@ -75,7 +75,7 @@ func (r *Replica) query(ctx context.Context, from ring.NodeID, call *round.Call)
 	r.metrics.queryBusy.Add(busy.Seconds())
 	r.metrics.queryRows.Add(float64(reply.Examined + reply.Skipped))
 	if err != nil {
-		return reply, r.failure("query", t.ID, failedAt(err, storage.SearchFailedAt(err)).Range(), err)
+		return reply, r.reads.failure("query", t.ID, failedAt(err, storage.SearchFailedAt(err)).Range(), err)
 	}
 	// A range may have moved away meanwhile, and its rows with it.
 	_, verdict = r.admitAll(ctx, from, call.Version, call.Table, &call.Ranges)

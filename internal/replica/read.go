@@ -3,8 +3,6 @@ package replica
 import (
 	"bytes"
 	"context"
-	"errors"
-	"fmt"
 	"runtime"
 	"time"
 
@@ -62,12 +60,12 @@ func (r *Replica) read(ctx context.Context, from ring.NodeID, q *wire.ReadReques
 	if q.Digest {
 		b.digester.Now, request.Digest = q.Now, &b.digester
 	}
-	err := r.beside(&request.Gaps, func() error { return r.engine.Slice(ctx, request, s) })
+	err := r.reads.withGaps(&request.Gaps, func() error { return r.engine.Slice(ctx, request, s) })
 	*request = storage.SliceRequest{} // a kept buffer must not keep the client's request
 	r.metrics.lookedRows.Add(float64(s.Looked))
 	a.Live, a.More = s.Live, s.More
 	if err != nil {
-		return r.failure("read", t.ID, tok.Range(), err)
+		return r.reads.failure("read", t.ID, tok.Range(), err)
 	}
 	r.give(from, b, q.Digest, a)
 	// The range may have moved away, or the table was dropped, and the data with it, during
@@ -117,44 +115,4 @@ func (r *Replica) keepBuffer(b *sliceBuffer) {
 	if cap(b.slice.Head)+cap(b.slice.Rows) <= sliceBufferMax {
 		r.slices.Put(b)
 	}
-}
-
-// beside reads with the gaps that there are. If these changed meanwhile, something may
-// have been dropped under the read, which begins again.
-//
-// A panic in the read fails only its request, so the read must close what it opens with defer.
-func (r *Replica) beside(gaps *storage.Gaps, read func() error) (err error) {
-	for {
-		now := r.Quarantine.Reads()
-		*gaps = *now
-		panics.Recoverable(func() { err = read() })
-		if r.Quarantine.Reads() == now {
-			return err
-		}
-	}
-}
-
-// lossAdvice ends the message of a read that damage has failed.
-const lossAdvice = `; if no replica has it, see "dunlin repair accept-loss"`
-
-// failure is the verdict on an error of storage. Corrupt data is never served:
-// the coordinator asks another replica.
-func (r *Replica) failure(op string, table uint32, id token.RangeID, err error) wire.Verdict {
-	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
-		return wire.Verdict{Code: wire.Expired, Detail: "the request was canceled"}
-	}
-	if errors.Is(err, storage.ErrGap) {
-		return wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf("range %d is in quarantine on this replica: data that the %s needs is unreadable%s", id, op, lossAdvice)}
-	}
-	if errors.Is(err, storage.ErrCorrupt) || errors.Is(err, record.ErrCorrupt) || errors.Is(err, record.ErrPoison) {
-		r.metrics.corrupt.Inc()
-		if !r.Quarantine.Has(id) { // a row that cannot be decoded fails every read of it
-			r.env.Logger.Error("refused to serve corrupt data", "range", id, "table", table, "op", op, "error", err)
-		}
-		r.Quarantine.Note(id, err)
-		return wire.Verdict{Code: wire.Failed, Detail: "the data on this replica is corrupt: " + forClient(err) + lossAdvice}
-	}
-	v := wire.VerdictFor(wire.Failed, err)
-	v.Detail = forClient(err)
-	return v
 }

@@ -106,6 +106,7 @@ type Replica struct {
 	Watermark  *Watermark
 	Purger     *Purger
 	Ownership  *Ownership
+	Eraser     *Eraser
 	Sums       *Sums
 	Quarantine *quarantine.Set
 
@@ -119,6 +120,7 @@ type Replica struct {
 	notes *late.Notes // nil: none are kept
 
 	queries *queryShare
+	reads   readGuard
 
 	started   time.Time
 	following atomic.Int32 // who asks for changes now
@@ -229,6 +231,7 @@ func (r *Replica) connectParts() {
 			return err
 		},
 	})
+	r.reads = readGuard{quarantine: r.Quarantine, corrupt: r.metrics.corrupt, logger: r.env.Logger}
 	r.Sums = newSums(&r.env, &r.views, r.Leaves, r.Quarantine)
 	r.Fence = newFence(r.engine, &r.views, r.Leaves, r.metrics.fence)
 	r.Watermark = newWatermark(&r.env, r.Leaves)
@@ -246,6 +249,10 @@ func (r *Replica) connectParts() {
 			return r.Leaves.stage(ctx, committer, func(b *storage.Batch, _ *leafTracker) { run(b) })
 		},
 	})
+	r.Eraser = &Eraser{
+		engine: r.engine, views: &r.views, quarantine: r.Quarantine, directory: r.directory,
+		purger: r.Purger, reads: &r.reads, queries: r.queries, metrics: r.metrics,
+	}
 }
 
 // adoptFirst adopts Env.View's view, if there is one.

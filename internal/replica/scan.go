@@ -46,7 +46,7 @@ func (r *Replica) scan(ctx context.Context, from ring.NodeID, q *wire.ScanReques
 	}
 	var s *sieve.Sieve
 	var gaps storage.Gaps
-	err := r.beside(&gaps, func() error {
+	err := r.reads.withGaps(&gaps, func() error {
 		s = sieve.New(t, q, limit)
 		return r.sift(ctx, t, q, gaps.Ranges(&t.Shape), s)
 	})
@@ -55,7 +55,7 @@ func (r *Replica) scan(ctx context.Context, from ring.NodeID, q *wire.ScanReques
 		return nil, wire.Verdict{Code: wire.Overloaded, Detail: err.Error()}
 	}
 	if err != nil {
-		return nil, r.failure("scan", t.ID, failedAt(err, s.Reached()).Range(), err)
+		return nil, r.reads.failure("scan", t.ID, failedAt(err, s.Reached()).Range(), err)
 	}
 	r.metrics.readRows.Add(float64(s.Cost.Rows))
 	// A range may have moved away, or the table was dropped, and the data with it, meanwhile.
@@ -96,14 +96,4 @@ func (r *Replica) siftStretch(ctx context.Context, t *schema.TableView, q *wire.
 	}
 	defer func() { err = cmp.Or(scanner.Close(), err) }()
 	return s.Sift(ctx, scanner)
-}
-
-// failedAt is the token at which a walk has failed: its cursors are ahead of what it has reached.
-func failedAt(err error, reached token.Token) token.Token {
-	if corrupt, ok := errors.AsType[*storage.CorruptError](err); ok {
-		if t, ok := record.KeyToken(corrupt.At); ok {
-			return t
-		}
-	}
-	return reached
 }

@@ -27,7 +27,7 @@ var errTooManyLeaves = errors.New("the ranges have too many leaves for one respo
 func (r *Replica) sumWindows(ctx context.Context, from ring.NodeID, t *schema.TableView, q *wire.ScanRequest) (*wire.ScanAnswer, wire.Verdict) {
 	answer := &wire.ScanAnswer{}
 	var gaps storage.Gaps
-	err := r.beside(&gaps, func() (err error) {
+	err := r.reads.withGaps(&gaps, func() (err error) {
 		answer.Parts, err = r.sumRanges(ctx, t, q)
 		return err
 	})

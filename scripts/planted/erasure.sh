@@ -3,7 +3,7 @@
 
 plant 'erasure: only listed windows are wiped' \
   --test ./internal/test/sim TestErasureAfterDeparture \
-  --edit internal/replica/footprint.go 's/p.rows, p.unlisted)/p.rows)/'
+  --edit internal/replica/eraser_footprint.go 's/p.rows, p.unlisted)/p.rows)/'
 
 plant 'erasure: undelivered writes are not awaited' \
   --test ./internal/query/survey TestErasureWaitsForUndeliveredWrites \
@@ -11,7 +11,7 @@ plant 'erasure: undelivered writes are not awaited' \
 
 plant 'erasure: a single node drops later events' \
   --test ./internal/replica TestDropHidden \
-  --edit internal/replica/hidden.go 's/record.PurgeForm{})/record.PurgeForm{Deleted: 1 << 32})/'
+  --edit internal/replica/eraser_hidden.go 's/record.PurgeForm{})/record.PurgeForm{Deleted: 1 << 32})/'
 
 plant 'erasure by a query: overwritten versions are overlooked' \
   --test ./internal/query/survey/eventscan TestScanTellsMatchesFromOldVersions \

@@ -23,8 +23,8 @@ func TestWhichPanicsEndTheProcess(t *testing.T) {
 	for _, test := range []struct{ name, stack, want string }{
 		{"a query", evaluator + " storage/internal/runs.ColumnScan.Step storage.search.cover storage.Engine.Search " + served, ""},
 		{"a query in new code", evaluator + " storage/internal/runs.Store.newWay storage.newType.newWay " + served, ""},
-		{"a query below new code", evaluator + " internal/process/panics.Recoverable internal/replica.Replica.beside internal/replica.Replica.NewRead internal/peer/transport.newWay", ""},
-		{"a store outside a read", "internal/model/record.DecodeRow internal/replica.Replica.PurgeRows internal/query/survey.Surveyor.Answer", "internal/replica.Replica.PurgeRows"},
+		{"a query below new code", evaluator + " internal/process/panics.Recoverable internal/replica.readGuard.withGaps internal/replica.Replica.NewRead internal/peer/transport.newWay", ""},
+		{"a store outside a read", "internal/model/record.DecodeRow internal/replica.Purger.PurgeRows internal/query/survey.Surveyor.Answer", "internal/replica.Purger.PurgeRows"},
 		{"a write within a read", "internal/model/record.ParseKey internal/replica.apply.plan " + served, "internal/replica.apply.plan"},
 		{"the catalog within a read", "internal/cluster/catalog.Catalog.CatchUp internal/replica.Replica.admit " + served, "internal/cluster/catalog.Catalog.CatchUp"},
 		{"a read within a repair", "internal/process/panics.Recoverable antientropy.session.pull internal/peer/transport.Register.func1", "antientropy.session.pull"},

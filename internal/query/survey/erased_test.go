@@ -48,7 +48,7 @@ func newNodes(t *testing.T) (nodes []*node) {
 		n := &node{left: true}
 		var err error
 		n.Surveyor, err = New(Env{
-			Self: kit.Node(i + 1), View: func() *schema.View { return view }, Store: n, Wipe: n.wipe,
+			Self: kit.Node(i + 1), View: func() *schema.View { return view }, Store: n, Heaviest: n.Heaviest, Wipe: n.wipe,
 			Horizon: func(token.RangeID) int64 { return n.horizon },
 			Blocked: func() []Waiting { return []Waiting{{Node: kit.Node(3), Why: "does not respond"}} },
 			Ask: func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error) {

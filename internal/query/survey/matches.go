@@ -20,7 +20,7 @@ import (
 
 // This file is the search of an erasure by a query. matches_erased.go is its proof (ADR 91).
 
-// EventStore searches and cleans this node's events: *replica.Replica.
+// EventStore searches and cleans this node's events: *replica.Eraser.
 type EventStore interface {
 	// SearchStored searches all that the node stores, or fails. The caller pauses before the next search.
 	SearchStored(context.Context, *storage.SearchRequest, storage.SearchVisitor) (end []byte, pause time.Duration, err error)

@@ -11,7 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/storage"
 )
 
-// NameStore finds this node's partitions by name: *replica.Replica.
+// NameStore finds this node's partitions by name: *replica.Eraser.
 type NameStore interface {
 	// StoredNames lists, in order, the first partitions with a prefix that follow after, whether
 	// or not they have visible rows. It fails if it may miss one.

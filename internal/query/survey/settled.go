@@ -16,7 +16,7 @@ import (
 // horizon only to show that no other node can bring the rows back. So the node drops the rows that the
 // tombstone hides, and keeps the tombstone. Its clock decides when it reports, and never what it drops.
 type Alone struct {
-	// DropHidden takes the place of Store.Left: *replica.Replica's.
+	// DropHidden takes the place of Store.Left: *replica.Eraser's.
 	DropHidden func(ctx context.Context, table uint32, partition []byte, until hlc.Timestamp) (left bool, spans []storage.Span, err error)
 	// Lag is how long a write may take from its acceptance to a replica, as for the write fence.
 	Lag time.Duration

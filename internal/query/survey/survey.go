@@ -26,13 +26,11 @@ const Call = "survey"
 // askTimeout bounds the wait for members that hang.
 const askTimeout = 5 * time.Second
 
-// Store is this node's rows: *replica.Replica.
+// Store is this node's rows: *replica.Eraser.
 type Store interface {
 	// Left reports whether anything is stored that was written to a partition up to its deletion,
 	// or the deletion, and lists where files may have it still.
 	Left(ctx context.Context, table uint32, partition []byte, until hlc.Timestamp) (left bool, spans []storage.Span, err error)
-	// Heaviest lists the partitions of a table that are written most, or of which most is stored.
-	Heaviest(ctx context.Context, table uint32, written bool, most int) ([]wire.Weight, error)
 }
 
 // Env is what a Surveyor uses of the node around it. Every field is needed unless said otherwise.
@@ -40,6 +38,8 @@ type Env struct {
 	Self  ring.NodeID
 	View  func() *schema.View // nil before this node is a member
 	Store Store
+	// Heaviest lists the partitions of a table that are written most, or of which most is stored.
+	Heaviest func(ctx context.Context, table uint32, written bool, most int) ([]wire.Weight, error)
 	// Names serves the erasure of prefixes. Nil: this node takes no part, and so none succeeds.
 	Names NameStore
 	// Events serves erasures by a query. Nil: this node takes no part, and so none succeeds.
@@ -85,7 +85,8 @@ type Surveyor struct {
 
 // New makes a Surveyor.
 func New(env Env) (*Surveyor, error) {
-	if env.Self == (ring.NodeID{}) || env.View == nil || env.Store == nil || env.Wipe == nil || env.Horizon == nil || env.Blocked == nil || env.Ask == nil {
+	if env.Self == (ring.NodeID{}) || env.View == nil || env.Store == nil || env.Heaviest == nil ||
+		env.Wipe == nil || env.Horizon == nil || env.Blocked == nil || env.Ask == nil {
 		return nil, errors.New("survey: every field of Env is required")
 	}
 	positions, err := eventscan.NewCipher()
@@ -158,7 +159,7 @@ func (k *Surveyor) Answer(ctx context.Context, body []byte) ([]byte, error) {
 	case q.Names != nil && k.env.Names != nil:
 		return encoded(k.localNames(ctx, *q.Names))
 	case q.Heavy != nil:
-		return encoded(k.env.Store.Heaviest(ctx, q.Heavy.Table, q.Heavy.Written, q.Heavy.Most))
+		return encoded(k.env.Heaviest(ctx, q.Heavy.Table, q.Heavy.Written, q.Heavy.Most))
 	case q.Windows != nil && k.env.WindowSizes != nil:
 		return encoded(k.env.WindowSizes(ctx, q.Windows.Table, q.Windows.Below))
 	case q.Disk != nil && k.env.Disk != nil:

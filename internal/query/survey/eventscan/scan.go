@@ -23,7 +23,7 @@ import (
 	"github.com/dunlindb/dunlin/storage"
 )
 
-// Searcher is this node's rows: *replica.Replica.
+// Searcher is this node's rows: *replica.Eraser.
 type Searcher interface {
 	SearchStored(context.Context, *storage.SearchRequest, storage.SearchVisitor) (end []byte, pause time.Duration, err error)
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
@@ -16,32 +15,17 @@ import (
 	"github.com/dunlindb/dunlin/storage"
 )
 
-// TidyNames does one piece of what keeps the directory right and small. idle: there is nothing
-// left to do for now, or for as long as TidyPause says. Listings are refused until it has been through all rows once, in a
-// store that was written without a directory.
-func (r *Replica) TidyNames(ctx context.Context) (idle bool, err error) { return r.directory.Tidy(ctx) }
-
-// TidyPause is how long TidyNames wants to be left alone; 0: until it is due.
-func (r *Replica) TidyPause() time.Duration { return r.directory.Pause() }
-
-// VisitNames shows the index entries of a windowed table's partitions whose names have a prefix and
-// follow after, until visit returns false. A name comes once for each window that may have rows of
-// it, the newest first, and is valid during the call. VisitNames reads no rows.
-func (r *Replica) VisitNames(table uint32, prefix, after []byte, visit func(name []byte, window uint32) bool) error {
-	return r.directory.Visit(table, prefix, after, visit)
-}
-
 // StoredNames lists the first partitions of a windowed table whose names have a prefix and follow
 // after. Unlike List, it includes those of which nothing is visible, and the ranges that this node
 // no longer holds. It fails if it may miss one.
-func (r *Replica) StoredNames(ctx context.Context, table uint32, prefix, after []byte, most int) ([][]byte, error) {
-	found, err := r.directory.Names(table, prefix, after, most)
+func (e *Eraser) StoredNames(ctx context.Context, table uint32, prefix, after []byte, most int) ([][]byte, error) {
+	found, err := e.directory.Names(table, prefix, after, most)
 	if err != nil {
 		return nil, fmt.Errorf("replica: list stored names: %w", err)
 	}
 	// The index knows only partitions with rows. A tombstone or a proposal may be all there is.
 	for _, space := range []record.Space{record.SpaceHeads, record.SpacePaxos} {
-		err := r.eachPartition(ctx, table, space, func(name []byte) {
+		err := e.eachPartition(ctx, table, space, func(name []byte) {
 			if !bytes.HasPrefix(name, prefix) || bytes.Compare(name, after) <= 0 {
 				return
 			}
@@ -58,7 +42,7 @@ func (r *Replica) StoredNames(ctx context.Context, table uint32, prefix, after [
 }
 
 // NamesSpan is where the index has the names with a prefix.
-func (r *Replica) NamesSpan(table uint32, prefix []byte) storage.Span {
+func (e *Eraser) NamesSpan(table uint32, prefix []byte) storage.Span {
 	lower, upper := names.Bounds(table, prefix, nil)
 	return storage.Span{Lower: lower, Upper: upper}
 }
@@ -70,12 +54,12 @@ func firstNames(all [][]byte, most int) [][]byte {
 }
 
 // eachPartition visits the names in a space that has one key for each partition, in token order.
-func (r *Replica) eachPartition(ctx context.Context, table uint32, space record.Space, visit func(name []byte)) error {
+func (e *Eraser) eachPartition(ctx context.Context, table uint32, space record.Space, visit func(name []byte)) error {
 	span := storage.Span{Lower: record.AppendSpacePrefix(nil, table, space), Upper: record.AppendSpacePrefix(nil, table, space+1)}
-	if _, met := r.Quarantine.Before(span, false); met {
+	if _, met := e.quarantine.Before(span, false); met {
 		return storage.ErrGap
 	}
-	cursor, err := r.engine.Cursor(span.Lower, span.Upper)
+	cursor, err := e.engine.Cursor(span.Lower, span.Upper)
 	if err != nil {
 		return err
 	}
@@ -91,20 +75,20 @@ func (r *Replica) eachPartition(ctx context.Context, table uint32, space record.
 
 // Undeleted reports whether a partition of a windowed table has rows that were written up to a
 // time, and no tombstone of that time or later.
-func (r *Replica) Undeleted(ctx context.Context, table uint32, partition []byte, until hlc.Timestamp) (undeleted bool, err error) {
-	v := r.views.adopted.Load()
+func (e *Eraser) Undeleted(ctx context.Context, table uint32, partition []byte, until hlc.Timestamp) (undeleted bool, err error) {
+	v := e.views.adopted.Load()
 	if v == nil || v.Table(table) == nil {
 		return false, fmt.Errorf("replica: there is no table %d", table)
 	}
 	shape, tok := &v.Table(table).Shape, token.Of(partition)
 	// The head is read first: tombstone GC drops a tombstone after the rows that it hides.
-	head, err := r.storedHead(shape.AppendHeadKey(nil, tok, partition))
+	head, err := e.storedHead(shape.AppendHeadKey(nil, tok, partition))
 	if err != nil || head.Deletion.Timestamp >= int64(until) {
 		return false, err
 	}
-	for _, w := range r.engine.Windows(table) {
+	for _, w := range e.engine.Windows(table) {
 		rows := directory.Partition(shape.AppendPartitionPrefix(nil, w, tok, partition))
-		undeleted, err = r.leftIn(ctx, rows, int64(until))
+		undeleted, err = e.leftIn(ctx, rows, int64(until))
 		if undeleted || err != nil {
 			break
 		}
@@ -113,8 +97,8 @@ func (r *Replica) Undeleted(ctx context.Context, table uint32, partition []byte,
 }
 
 // storedHead returns the zero Head if there is none.
-func (r *Replica) storedHead(key []byte) (head record.Head, err error) {
-	cursor, err := r.engine.Cursor(key, append(slices.Clip(key), 0))
+func (e *Eraser) storedHead(key []byte) (head record.Head, err error) {
+	cursor, err := e.engine.Cursor(key, append(slices.Clip(key), 0))
 	if err != nil {
 		return head, err
 	}

@@ -20,7 +20,7 @@ func TestDropHidden(t *testing.T) {
 	f.write(t, later, kit.Fragment(deletedAt+30, "later"))
 	left := func() bool {
 		t.Helper()
-		left, _, err := f.DropHidden(t.Context(), kit.Days.ID, []byte("p"), deletedAt)
+		left, _, err := f.Eraser.DropHidden(t.Context(), kit.Days.ID, []byte("p"), deletedAt)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -35,7 +35,7 @@ func TestDropHidden(t *testing.T) {
 		t.Error("the hidden row is still there")
 	}
 	// A time after the deletion, as from a mistyped --at, deletes nothing either.
-	if left, _, err := f.DropHidden(t.Context(), kit.Days.ID, []byte("p"), deletedAt+20); !left || err != nil {
+	if left, _, err := f.Eraser.DropHidden(t.Context(), kit.Days.ID, []byte("p"), deletedAt+20); !left || err != nil {
 		t.Errorf("the row between the two times is overlooked: %v", err)
 	}
 	for _, key := range [][]byte{between, later, kit.Days.HeadKey("p")} {

@@ -15,17 +15,17 @@ import (
 // DropHidden is Left for an erasure that does not wait for tombstone GC. It drops the rows that the
 // partition's tombstones hide. The tombstones and the ballots of Paxos stay, and do not count as left:
 // they hold no value. No clock decides what is dropped. A call that ctx ends keeps its progress.
-func (r *Replica) DropHidden(ctx context.Context, table uint32, partition []byte, until hlc.Timestamp) (left bool, spans []storage.Span, err error) {
-	p, err := r.footprintOf(table, partition)
+func (e *Eraser) DropHidden(ctx context.Context, table uint32, partition []byte, until hlc.Timestamp) (left bool, spans []storage.Span, err error) {
+	p, err := e.footprintOf(table, partition)
 	if err != nil {
 		return false, nil, err
 	}
-	left, err = r.hasProposal(p.votes, until)
+	left, err = e.hasProposal(p.votes, until)
 	for i := 0; i < len(p.rows) && err == nil; i++ {
-		err = r.dropHiddenIn(ctx, p.tokenRange, p.rows[i], until)
+		err = e.dropHiddenIn(ctx, p.tokenRange, p.rows[i], until)
 	}
 	if !left && err == nil {
-		left, err = r.leftOf(ctx, p, p.rows, until)
+		left, err = e.leftOf(ctx, p, p.rows, until)
 	}
 	if err != nil {
 		return false, nil, fmt.Errorf("replica: drop the rows that a tombstone hides: %w", err)
@@ -34,11 +34,11 @@ func (r *Replica) DropHidden(ctx context.Context, table uint32, partition []byte
 }
 
 // hasProposal reports whether a partition's Paxos state has a pending proposal from up to a time.
-func (r *Replica) hasProposal(votes storage.Span, until hlc.Timestamp) (bool, error) {
-	if _, met := r.Quarantine.Before(votes, false); met {
+func (e *Eraser) hasProposal(votes storage.Span, until hlc.Timestamp) (bool, error) {
+	if _, met := e.quarantine.Before(votes, false); met {
 		return false, storage.ErrGap
 	}
-	state, err := r.engine.Get(votes.Lower)
+	state, err := e.engine.Get(votes.Lower)
 	if state == nil || err != nil {
 		return false, err
 	}
@@ -47,16 +47,16 @@ func (r *Replica) hasProposal(votes storage.Span, until hlc.Timestamp) (bool, er
 
 // dropHiddenIn purges the rows of a span that have anything from up to a time. Without a GC horizon,
 // a purge drops only what tombstones hide.
-func (r *Replica) dropHiddenIn(ctx context.Context, id token.RangeID, s storage.Span, until hlc.Timestamp) error {
-	if _, met := r.Quarantine.Before(s, false); met {
+func (e *Eraser) dropHiddenIn(ctx context.Context, id token.RangeID, s storage.Span, until hlc.Timestamp) error {
+	if _, met := e.quarantine.Before(s, false); met {
 		return storage.ErrGap
 	}
 	for {
-		keys, err := r.keysWrittenUntil(ctx, s, until)
+		keys, err := e.keysWrittenUntil(ctx, s, until)
 		if len(keys) == 0 || err != nil {
 			return err
 		}
-		if _, err := r.Purger.PurgeRows(ctx, id, keys, record.PurgeForm{}); err != nil {
+		if _, err := e.purger.PurgeRows(ctx, id, keys, record.PurgeForm{}); err != nil {
 			return err
 		}
 		s.Lower = spanOfKey(keys[len(keys)-1]).Upper
@@ -64,8 +64,8 @@ func (r *Replica) dropHiddenIn(ctx context.Context, id token.RangeID, s storage.
 }
 
 // keysWrittenUntil returns the first rows of a span that have anything from up to a time.
-func (r *Replica) keysWrittenUntil(ctx context.Context, s storage.Span, until hlc.Timestamp) (keys [][]byte, err error) {
-	cursor, err := r.engine.Cursor(s.Lower, s.Upper)
+func (e *Eraser) keysWrittenUntil(ctx context.Context, s storage.Span, until hlc.Timestamp) (keys [][]byte, err error) {
+	cursor, err := e.engine.Cursor(s.Lower, s.Upper)
 	if err != nil {
 		return nil, err
 	}

@@ -18,8 +18,8 @@ var (
 // SearchStored searches all that this node stores, also in ranges that it does not hold. It fails if
 // damage may hide a row. The visitor may see a row twice. The search counts as a query, so the caller
 // must pause before the next one.
-func (r *Replica) SearchStored(ctx context.Context, q *storage.SearchRequest, visitor storage.SearchVisitor) (end []byte, pause time.Duration, err error) {
-	lease := r.queries.enter(ctx)
+func (e *Eraser) SearchStored(ctx context.Context, q *storage.SearchRequest, visitor storage.SearchVisitor) (end []byte, pause time.Duration, err error) {
+	lease := e.queries.enter(ctx)
 	if lease == nil {
 		return nil, 0, errQueriesCrowded
 	}
@@ -28,18 +28,18 @@ func (r *Replica) SearchStored(ctx context.Context, q *storage.SearchRequest, vi
 	start := time.Now()
 	var gaps storage.Gaps
 	var found storage.SearchResult
-	err = r.beside(&gaps, func() (err error) {
+	err = e.reads.withGaps(&gaps, func() (err error) {
 		if damaged := q.Ranges.And(gaps.RangesWithin(q.Shape, q.Span)); !damaged.Empty() {
 			return errEventsDamaged
 		}
-		found, err = r.engine.Search(ctx, q, visitor)
+		found, err = e.engine.Search(ctx, q, visitor)
 		return err
 	})
 	busy := time.Since(start) - found.Waited
-	r.metrics.queryBusy.Add(busy.Seconds())
-	pause = r.queries.charge(busy, r.engine.WritesWait())
+	e.metrics.queryBusy.Add(busy.Seconds())
+	pause = e.queries.charge(busy, e.engine.WritesWait())
 	if err != nil {
-		return nil, 0, r.failure("erasure", q.Shape.Table, failedAt(err, storage.SearchFailedAt(err)).Range(), err).Err()
+		return nil, 0, e.reads.failure("erasure", q.Shape.Table, failedAt(err, storage.SearchFailedAt(err)).Range(), err).Err()
 	}
 	return found.End, pause, nil
 }
@@ -47,14 +47,14 @@ func (r *Replica) SearchStored(ctx context.Context, q *storage.SearchRequest, vi
 // DropVersions removes the overwritten and deleted versions of some rows, which are in key order. The
 // tombstones stay, so no read changes, and no clock or other node has to agree. It also removes the
 // restricted versions that have had no effect up to a horizon, until which the replica must have every write.
-func (r *Replica) DropVersions(ctx context.Context, keys [][]byte, horizon int64) error {
+func (e *Eraser) DropVersions(ctx context.Context, keys [][]byte, horizon int64) error {
 	for len(keys) > 0 {
 		// Each key may lie in a pack of its own, and writes wait while the packs are rewritten.
 		some := keys[:min(ofFirstLeaf(keys), purgeAtOnce)]
 		leaf, _ := record.LeafOf(some[0]) // PurgeRows refuses a key without a leaf
-		_, err := r.Purger.PurgeRows(ctx, leaf.Range, some, record.PurgeForm{Horizon: horizon, Kept: record.KeptAll})
+		_, err := e.purger.PurgeRows(ctx, leaf.Range, some, record.PurgeForm{Horizon: horizon, Kept: record.KeptAll})
 		if err == nil {
-			err = r.gather(ctx, some)
+			err = e.mergeFragments(ctx, some)
 		}
 		if err != nil {
 			return fmt.Errorf("replica: drop old versions: %s", forClient(err))

@@ -52,7 +52,7 @@ func TestErasureReachesOverwrittenRows(t *testing.T) {
 	later := kit.Fragment(erasedAt+10, "redacted")
 	f.write(t, key, later)
 
-	left, spans, err := f.Left(t.Context(), kit.Days.ID, []byte("p"), erasedAt)
+	left, spans, err := f.Eraser.Left(t.Context(), kit.Days.ID, []byte("p"), erasedAt)
 	if left || err != nil {
 		t.Fatalf("left %v, %v", left, err)
 	}

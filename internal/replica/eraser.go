@@ -10,18 +10,33 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/peer/cas"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/replica/directory"
+	"github.com/dunlindb/dunlin/internal/replica/quarantine"
 	"github.com/dunlindb/dunlin/storage"
 )
+
+// Eraser is this replica's part in erasures: it finds what is still stored of deleted partitions and events,
+// and drops it. Its methods are safe for concurrent use.
+type Eraser struct {
+	engine     *storage.Engine
+	views      *views
+	quarantine *quarantine.Set
+	directory  *directory.Directory
+	purger     *Purger
+	reads      *readGuard
+	queries    *queryShare
+	metrics    *metrics
+}
 
 // Left reports whether anything is stored that was written to a partition up to its deletion, or
 // the deletion itself. If nothing is, the partition's name is removed, and spans cover every key
 // under which a file may still hold its bytes.
-func (r *Replica) Left(ctx context.Context, table uint32, partition []byte, until hlc.Timestamp) (left bool, spans []storage.Span, err error) {
-	p, err := r.footprintOf(table, partition)
+func (e *Eraser) Left(ctx context.Context, table uint32, partition []byte, until hlc.Timestamp) (left bool, spans []storage.Span, err error) {
+	p, err := e.footprintOf(table, partition)
 	if err != nil {
 		return false, nil, err
 	}
-	left, err = r.leftOf(ctx, p, slices.Concat([]storage.Span{p.head}, p.rows, []storage.Span{p.votes}), until)
+	left, err = e.leftOf(ctx, p, slices.Concat([]storage.Span{p.head}, p.rows, []storage.Span{p.votes}), until)
 	if err != nil {
 		return false, nil, fmt.Errorf("replica: look for what was deleted: %w", err)
 	}
@@ -29,31 +44,31 @@ func (r *Replica) Left(ctx context.Context, table uint32, partition []byte, unti
 }
 
 // leftOf looks into some spans of a partition, and removes its name if nothing is left in them.
-func (r *Replica) leftOf(ctx context.Context, p footprint, spans []storage.Span, until hlc.Timestamp) (left bool, err error) {
+func (e *Eraser) leftOf(ctx context.Context, p footprint, spans []storage.Span, until hlc.Timestamp) (left bool, err error) {
 	for _, s := range spans {
-		if left, err = r.leftIn(ctx, s, int64(until)); left || err != nil {
+		if left, err = e.leftIn(ctx, s, int64(until)); left || err != nil {
 			return left, err
 		}
 	}
 	if p.name.Empty() {
 		return false, nil
 	}
-	if _, met := r.Quarantine.Before(p.name, false); met {
+	if _, met := e.quarantine.Before(p.name, false); met {
 		return false, storage.ErrGap
 	}
-	return false, r.directory.Drop(ctx, p.name, r.engine.CommitterOf(p.tokenRange))
+	return false, e.directory.Drop(ctx, p.name, e.engine.CommitterOf(p.tokenRange))
 }
 
 // leftIn looks into one span of keys.
 //
 // A row that was written or deleted again after the deletion shows nothing old, so tombstone GC
 // leaves it alone. But another source may still hold its old version, and a compaction would keep
-// that. leftIn therefore gathers each such row into one fragment.
-func (r *Replica) leftIn(ctx context.Context, s storage.Span, until int64) (left bool, err error) {
-	if _, met := r.Quarantine.Before(s, false); met {
+// that. leftIn therefore merges each such row into one fragment.
+func (e *Eraser) leftIn(ctx context.Context, s storage.Span, until int64) (left bool, err error) {
+	if _, met := e.quarantine.Before(s, false); met {
 		return false, storage.ErrGap // what was lost here comes back from others
 	}
-	cursor, err := r.engine.Cursor(s.Lower, s.Upper)
+	cursor, err := e.engine.Cursor(s.Lower, s.Upper)
 	if err != nil {
 		return false, err
 	}
@@ -73,12 +88,12 @@ func (r *Replica) leftIn(ctx context.Context, s storage.Span, until int64) (left
 			scattered = append(scattered, bytes.Clone(cursor.Key()))
 		}
 		if err == nil && len(scattered) == purgeAtOnce {
-			err = r.gather(ctx, scattered)
+			err = e.mergeFragments(ctx, scattered)
 			scattered = nil
 		}
 	}
 	if err == nil && len(scattered) > 0 {
-		err = r.gather(ctx, scattered)
+		err = e.mergeFragments(ctx, scattered)
 	}
 	return left, errors.Join(err, cursor.Err(), cursor.Close())
 }
@@ -86,19 +101,19 @@ func (r *Replica) leftIn(ctx context.Context, s storage.Span, until int64) (left
 // errRetiring says that a row cannot be rewritten: nobody may write to a window while it is dropped.
 var errRetiring = errors.New("retention is dropping a window")
 
-// gather replaces the fragments of some rows of one leaf by their merged values.
-func (r *Replica) gather(ctx context.Context, keys [][]byte) error {
+// mergeFragments replaces the fragments of some rows of one leaf by their merged values.
+func (e *Eraser) mergeFragments(ctx context.Context, keys [][]byte) error {
 	leaf, ok := record.LeafOf(keys[0])
 	if !ok {
 		return storage.ErrCorrupt
 	}
-	c := r.engine.CommitterOf(leaf.Range)
-	return r.engine.Rewrite(ctx, c, func(b *storage.Batch) error {
-		if v := r.views.committers[c].view; v != nil && retired(v, keys[0]) {
+	c := e.engine.CommitterOf(leaf.Range)
+	return e.engine.Rewrite(ctx, c, func(b *storage.Batch) error {
+		if v := e.views.committers[c].view; v != nil && retired(v, keys[0]) {
 			return errRetiring
 		}
 		for _, key := range keys {
-			value, err := r.engine.Get(key)
+			value, err := e.engine.Get(key)
 			if err != nil {
 				return err
 			}

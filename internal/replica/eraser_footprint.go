@@ -28,8 +28,8 @@ type footprint struct {
 	unlisted []storage.Span
 }
 
-func (r *Replica) footprintOf(table uint32, partition []byte) (footprint, error) {
-	v := r.views.adopted.Load()
+func (e *Eraser) footprintOf(table uint32, partition []byte) (footprint, error) {
+	v := e.views.adopted.Load()
 	if v == nil || v.Table(table) == nil {
 		return footprint{}, fmt.Errorf("replica: there is no table %d", table)
 	}
@@ -41,7 +41,7 @@ func (r *Replica) footprintOf(table uint32, partition []byte) (footprint, error)
 	}
 	windows := []uint32{0}
 	if shape.Window > 0 {
-		windows = r.engine.Windows(table)
+		windows = e.engine.Windows(table)
 		p.unlisted = otherWindows(table, windows)
 		first := names.Entry{Table: table, Name: partition, Window: 1<<32 - 1}
 		p.name = storage.Span{Lower: first.Append(nil), Upper: names.AppendBeyond(nil, table, partition)}

@@ -18,7 +18,7 @@ func (h *history) checkStoredNames(t *rapid.T) {
 	const prefix, pageSize = "a", 2
 	var got []string
 	for after := []byte(nil); ; {
-		page, err := h.f.StoredNames(h.f.ctx, kit.Days.ID, []byte(prefix), after, pageSize)
+		page, err := h.f.Eraser.StoredNames(h.f.ctx, kit.Days.ID, []byte(prefix), after, pageSize)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -47,7 +47,7 @@ func TestUndeleted(t *testing.T) {
 	f.mustApply(t, group(kit.Days.Entry("p", 2, 30, "v")))
 	f.mustApply(t, group(kit.Days.HeadEntry("p", record.Head{Deletion: record.Deletion{Timestamp: 20, Seconds: 20}})))
 	for until, want := range map[hlc.Timestamp]bool{5: false, 20: false, 30: true} {
-		if got, err := f.Undeleted(t.Context(), kit.Days.ID, []byte("p"), until); got != want || err != nil {
+		if got, err := f.Eraser.Undeleted(t.Context(), kit.Days.ID, []byte("p"), until); got != want || err != nil {
 			t.Errorf("up to %d: %v, %v", until, got, err)
 		}
 	}
