@@ -64,7 +64,7 @@ func newQueryCommand() *cobra.Command {
   dunlin query --archive s3://backups/prod '{app="cart"} |= "order 1742"' --since 200d --until 190d`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			query, err := logql.NewestRules.ParseFor(f.tenant, args[0])
+			query, err := logql.ParseFor(f.tenant, args[0])
 			if err != nil {
 				return &usageError{explainSyntax(args[0], err)}
 			}

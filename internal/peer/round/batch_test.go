@@ -116,7 +116,7 @@ func TestBatchesReadOnlyWhatTheResultNeeds(t *testing.T) {
 		{fmt.Sprintf(grafana, all+` |= "absent"`), "a", "a", object, "", "data times types", "data types"},
 		{fmt.Sprintf(grafana, `{app="a"}`), app, "", `"text"`, "", "streams times types", "ids streams types"},
 		{fmt.Sprintf(grafana, `{app="a"}`), app, "", withIDs, "", "data streams times types", "data ids streams types"},
-		{`sum by (detected_level) (rate({app="a"}[1s]))`, app, "", withIDs, columns.Form, "times types", "ids streams types"},
+		{`sum by (detected_level) (rate({app="a"}[1s]))`, app, "", withIDs, columns.Form, "streams times types", "ids streams types"},
 		{`sum by (app) (rate({app="a"}[1s]))`, app, "", withIDs, columns.Form, "streams times", "ids streams"},
 		{`sum by (status) (rate(` + all + ` | json [1s]))`, "a", "a", object, "took", "times", "ids streams"},
 		{`sum by (status) (rate(` + all + ` | json [1s]))`, "a", "a", object, "status", "data times", "data ids streams"},

@@ -54,7 +54,7 @@ func (o *Options) CheckQuery() error {
 	case !utf8.ValidString(o.Query): // JSON would change the text, and nothing would match
 		return errors.New("the query is not valid UTF-8")
 	}
-	query, err := logql.NewestRules.ParseFor(o.Tenant, o.Query)
+	query, err := logql.ParseFor(o.Tenant, o.Query)
 	syntax, isSyntax := errors.AsType[*logql.Error](err)
 	switch {
 	case isSyntax && !o.ShowText:
@@ -79,7 +79,7 @@ func (o *Options) checkEmpty(matches int) error {
 	if matches > 0 {
 		return nil
 	}
-	query, err := logql.NewestRules.ParseFor(o.Tenant, o.Query)
+	query, err := logql.ParseFor(o.Tenant, o.Query)
 	if err != nil {
 		return errors.New("the query is invalid") // CheckQuery has the reason, which may quote it
 	}
@@ -110,7 +110,7 @@ func (o *Options) warnings(plan client.EventErasure) (texts []string) {
 
 // remarks are about what a valid query leaves out.
 func (o *Options) remarks(matches int) (remarks []string) {
-	query, err := logql.NewestRules.ParseFor(o.Tenant, o.Query)
+	query, err := logql.ParseFor(o.Tenant, o.Query)
 	if err == nil && query.OnLabels() && o.Tenant == "" {
 		remarks = append(remarks, "Only the lines of the tenant default were searched: --tenant selects another.")
 	}
