@@ -177,7 +177,7 @@ planted: ## tests must find planted bugs: SET=cluster, clients, package or chang
 	SET='$(SET)' PART='$(PART)' MINUTES='$(MINUTES)' scripts/planted.sh '$(ONLY)'
 
 .PHONY: compat
-compat: ## hold this tree against each release: Go programs, surface, rolling upgrade; RELEASE=0.4 picks one
+compat: ## hold this tree against each release: Go programs, surface, upgrade; RELEASE=0.4 picks one
 	$(LAZY_GC) bash scripts/compat/check.sh
 
 MIGRATED = 0.1:96b2979 $(shell awk '/^[0-9]/ { print $$1 ":" $$2 }' scripts/compat/releases)

@@ -5,7 +5,7 @@
 #
 #   programs the Go programs in the release's manual and in its client's examples build against this tree
 #   surface  every command, flag, setting, variable, metric, label, route and parameter is still there
-#   upgrade  a cluster of the release is upgraded node by node, and keeps all that it holds
+#   upgrade  a cluster of the release is upgraded, node by node or after a full stop, and keeps all that it holds
 #
 # Needs the git history, and for the clients Python and npm. Releases are unpacked and built in bin/releases.
 set -euo pipefail
@@ -136,13 +136,16 @@ install_clients() {
 
 prepare_upgrade() {
   go test ./internal/test/e2e -vet=off -c -o "$out/e2e.test"
-  # Go does not look into a directory whose name begins with a dot.
-  install_clients "$root" "$out/.clients"
-  local name tree
+  local name tree previous
+  previous=$(tail -n 1 scripts/compat/releases | cut -d ' ' -f 1)
   for name in "${names[@]}"; do
     tree=${tree_of[$name]}
     go build -C "$tree" -buildvcs=false -ldflags "-w $linker_flags" -o bin/dunlin ./cmd/dunlin
-    [[ ! -d $tree/sdk ]] || install_clients "$tree" "$tree/bin/clients"
+    # Programs run only during a rolling upgrade.
+    [[ $name == "$previous" ]] || continue
+    install_clients "$tree" "$tree/bin/clients"
+    # Go does not look into a directory whose name begins with a dot.
+    install_clients "$root" "$out/.clients"
   done
 }
 

@@ -132,7 +132,7 @@ func (c *oldCluster) fill() {
 	c.send("PUT", fmt.Sprintf("/v1/kv/b/leased?w=all&ttl=%.0fs", longTTL.Seconds()), "text/plain", "for years")
 	c.send("PUT", "/v1/kv/b/expired?w=all&ttl=1s", "text/plain", "for a second")
 	if c.hasCQL {
-		await(c.t, upgradePatience, "CQL", func() bool { return metric(c.nodes[0], "dunlin_catalog_format") >= document.Format })
+		await(c.t, upgradePatience, "CQL", func() bool { return metric(c.nodes[0], "dunlin_catalog_format") >= float64(document.FormatOf(1)) })
 		c.execute(wire.Quorum, strings.ReplaceAll(releaseTables, "'replication_factor': 5", "'replication_factor': 3"))
 		c.execute(wire.All, strings.ReplaceAll(releaseRows, "TTL 86400", fmt.Sprintf("TTL %.0f", longTTL.Seconds())))
 		c.changeAccess("user", "add", "tugs", "--read", "s*")

@@ -67,13 +67,17 @@ func TestMigrateFixtures(t *testing.T) {
 	}
 	for _, fixture := range fixtures {
 		t.Run(filepath.Base(fixture), func(t *testing.T) {
-			root := t.TempDir()
-			if out, err := exec.Command("tar", "-xzf", fixture, "-C", root).CombinedOutput(); err != nil {
-				t.Fatalf("tar: %v\n%s", err, out)
-			}
-			migrate(t, root, 146)
+			migrate(t, unpackFixture(t, fixture), 146)
 		})
 	}
+}
+
+func unpackFixture(t *testing.T, fixture string) (root string) {
+	root = t.TempDir()
+	if out, err := exec.Command("tar", "-xzf", fixture, "-C", root).CombinedOutput(); err != nil {
+		t.Fatalf("tar: %v\n%s", err, out)
+	}
+	return root
 }
 
 // fillOldCluster returns a stopped cluster, and a directory with copies of its nodes' directories
@@ -110,10 +114,7 @@ func fillOldCluster(t *testing.T, program string) (c *oldCluster, root string) {
 // migrate backs up the directories under root, and restores them into a new node at an address.
 func migrate(t *testing.T, root string, address int) {
 	c := &oldCluster{releaseCluster: &releaseCluster{t: t}}
-	var want served
-	text, err := os.ReadFile(filepath.Join(root, servedFile))
-	c.must(err)
-	c.must(json.Unmarshal(text, &want))
+	want := c.readServed(root)
 	dirs, err := filepath.Glob(filepath.Join(root, "n?"))
 	c.must(err)
 
@@ -126,20 +127,32 @@ func migrate(t *testing.T, root string, address int) {
 	succeed(t, "backup", "verify", "--read", location)
 
 	n := startNodes(t, address, 1)[0]
-	_, hasCQL := want["SELECT JSON k FROM single.hinted"]
 	restore := []string{"restore", location, "--yes", "--data-dir", n.dir}
-	if hasCQL {
+	if c.hasCQL {
 		restore = append(restore, "--users", "--replication", "1")
 	}
 	succeed(t, restore...)
+	c.checkServed(n, want)
+}
+
+func (c *oldCluster) readServed(root string) (want served) {
+	text, err := os.ReadFile(filepath.Join(root, servedFile))
+	c.must(err)
+	c.must(json.Unmarshal(text, &want))
+	_, c.hasCQL = want["SELECT JSON k FROM single.hinted"]
+	return want
+}
+
+// checkServed wants a node to respond as the old cluster did.
+func (c *oldCluster) checkServed(n *node, want served) {
 	for question, response := range want {
 		if got := c.ask(n, question); got.String() != response.String() {
-			t.Errorf("%s:\n got %s\nwant %s", question, got, response)
+			c.t.Errorf("%s:\n got %s\nwant %s", question, got, response)
 		}
 	}
 	c.checkLease(n, want["/v1/kv/b/leased"])
-	if users := succeed(t, "user", "list", "--data-dir", n.dir); hasCQL && !strings.Contains(users, "tugs") {
-		t.Errorf("the user tugs is missing:\n%s", users)
+	if users := succeed(c.t, "user", "list", "--data-dir", n.dir); c.hasCQL && !strings.Contains(users, "tugs") {
+		c.t.Errorf("the user tugs is missing:\n%s", users)
 	}
 }
 

@@ -4,17 +4,15 @@ package e2e
 
 import (
 	"errors"
-	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 )
 
-// This file has the features that TestUpgradeFromRelease finds refused while a member runs
-// release 0.2, and working afterwards: conditional writes, counters and secondary indexes.
+// This file has the features that TestUpgradeFromRelease uses on what release 0.2 has stored,
+// and that later releases use themselves: conditional writes, counters and secondary indexes.
 
 const (
 	insertIfAbsent = "INSERT INTO fleet.emptied (k) VALUES (2) IF NOT EXISTS"
@@ -33,32 +31,7 @@ func (r *releaseCluster) conditionalRequests(through *node) [2]error {
 	return [2]error{put, appended}
 }
 
-// checkFeaturesWait wants an upgraded node to name the upgrade as the reason for its refusals.
-// A node of the release must not take a conditional write for a plain one.
-func (r *releaseCluster) checkFeaturesWait(upgraded, old *node) {
-	for statement, level := range map[string]wire.Consistency{
-		insertIfAbsent: wire.Quorum, createCounters: wire.Quorum, createIndex: wire.Quorum,
-		"SELECT k FROM fleet.emptied WHERE k = 2": wire.Serial,
-	} {
-		_, err := r.query(upgraded, upgraded.login, level, statement)
-		refusal, ok := errors.AsType[*wire.Error](err)
-		if !ok || refusal.Code != wire.CodeInvalid || !strings.Contains(refusal.Message, "upgrade") {
-			r.t.Errorf("during the upgrade: %s: %v, want Invalid because of the upgrade", statement, err)
-		}
-	}
-	for _, err := range r.conditionalRequests(upgraded) {
-		if httpStatus(err) != http.StatusNotImplemented || !strings.Contains(err.Error(), "upgrade") || errors.Is(err, client.ErrOutcomeUnknown) {
-			r.t.Errorf("during the upgrade: a conditional request: %v, want 501 because of the upgrade", err)
-		}
-	}
-	for _, err := range r.conditionalRequests(old) {
-		if err == nil || errors.Is(err, client.ErrOutcomeUnknown) {
-			r.t.Errorf("a conditional request to the release: %v, want a refusal", err)
-		}
-	}
-}
-
-// useFeatures uses them on what the release has stored. None of the refused requests has left anything.
+// useFeatures uses them on what the release has stored.
 func (r *releaseCluster) useFeatures(through *node) {
 	for _, err := range r.conditionalRequests(through) {
 		r.must(err)

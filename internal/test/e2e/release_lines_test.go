@@ -8,12 +8,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"os/exec"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/cluster/document"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // This file has what TestUpgradeFromRelease adds for releases from 0.5 on: lines that were pushed
@@ -34,7 +35,7 @@ type storedLines struct {
 }
 
 func (r *releaseCluster) releaseHasSynopses() bool {
-	return document.LevelOf(int(r.format)) >= schema.FeatureSynopses
+	return r.level() >= release05
 }
 
 func (r *releaseCluster) storeLines() {
@@ -120,13 +121,12 @@ func (r *releaseCluster) checkLines(while string, through ...*node) {
 // checkSynopses wants the nodes of this version to search by the synopses that the release has
 // written. A node that could not read them would give the same results, and only be slow.
 func (r *releaseCluster) checkSynopses(while string) {
-	mixed := slices.ContainsFunc(r.running(), func(n *node) bool { return n.program != binary })
 	for _, n := range r.running() {
 		if n.program != binary {
 			continue
 		}
-		// Once all nodes are upgraded, the release's synopses count as outdated.
-		if missing := awaitMetric(n, "dunlin_storage_missing_synopses_bytes"); missing != 0 && mixed {
+		// The synopses of 0.5 count as outdated.
+		if missing := awaitMetric(n, "dunlin_storage_missing_synopses_bytes"); missing != 0 && r.level() >= release06 {
 			r.t.Errorf("%s: %s has %v bytes of runs without synopses", while, n.host, missing)
 		}
 		const filtered = `dunlin_storage_searched_rows_total{way="filter"}`
@@ -139,5 +139,35 @@ func (r *releaseCluster) checkSynopses(while string) {
 			}
 			return awaitMetric(n, filtered) > before
 		})
+	}
+}
+
+// checkErasures erases by a query with each version's command, through a node of each version. Every
+// member must search, also for text that JSON has escaped, and only the match may go.
+func (r *releaseCluster) checkErasures(upgraded, old *node) {
+	c := connect(r.t, 27, upgraded)
+	for i, program := range []string{binary, r.release} {
+		for _, n := range []*node{upgraded, old} {
+			stream := fmt.Sprintf("erased/%d/%s", i, n.host)
+			for _, data := range []string{`"salt \u0026 tea"`, `"salt"`} {
+				_, err := c.Append(r.t.Context(), stream, client.Event{Data: json.RawMessage(data)}, "all")
+				r.must(err)
+			}
+			erase := exec.Command(program, "event", "erase", fmt.Sprintf(`{stream=%q} |= "salt & tea"`, stream), "--yes", "--http", n.url())
+			erase.Env = append(os.Environ(), "DUNLIN_USER="+n.login.User, "DUNLIN_PASSWORD="+n.login.Password)
+			out, err := erase.CombinedOutput()
+			// This version's command exits with 1, because only an upgraded cluster finishes an erasure.
+			if (err != nil && program == r.release) || strings.Contains(string(out), "Not searched") {
+				r.t.Errorf("%s erases through %s: %v\n%s", program, n.host, err, out)
+			}
+			var left []string
+			for ev, err := range c.Events(r.t.Context(), stream, client.ReadOptions{Level: "all"}) {
+				r.must(err)
+				left = append(left, string(ev.Data))
+			}
+			if !slices.Equal(left, []string{`"salt"`}) {
+				r.t.Errorf("%s erases through %s, and leaves %q:\n%s", program, n.host, left, out)
+			}
+		}
 	}
 }

@@ -7,8 +7,6 @@ import (
 	"fmt"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/cluster/document"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // This file has the unsealed rows that TestUpgradeFromRelease adds for releases from 0.6 on. Those
@@ -18,17 +16,13 @@ import (
 const loggedEvents = 2000
 
 func (r *releaseCluster) releaseLogsRows() bool {
-	return document.LevelOf(int(r.format)) >= schema.FeatureLoggedRows
+	return r.level() >= release06
 }
 
 // switchOver is restart for a node that has unsealed rows. After a stop, Pebble has pointers to
 // those rows. After a crash, only the log has them.
 func (r *releaseCluster) switchOver(n *node, program string, crash bool) {
 	r.t.Helper()
-	if !r.releaseLogsRows() {
-		r.restart(n, program)
-		return
-	}
 	r.appendLogged(n)
 	if crash {
 		n.kill()

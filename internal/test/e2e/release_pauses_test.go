@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/cluster/document"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // This file has what TestUpgradeFromRelease adds for releases from 0.7 on: a paused group that knows its
@@ -23,7 +21,7 @@ const pausedGroup, pausedLetters = "paused", "failed/paused"
 const heldEvent = `"held"`
 
 func (r *releaseCluster) releaseHasPauses() bool {
-	return document.LevelOf(int(r.format)) >= schema.FeatureGroupPauses
+	return r.level() >= release07
 }
 
 // storePause has the release write two dead letters, dismiss one of them, and pause the group for a day.

@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/cluster/document"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // This file has what TestUpgradeFromRelease adds for releases from 0.4 on: a consumer group with
@@ -30,7 +28,7 @@ type storedPolicies struct {
 }
 
 func (r *releaseCluster) releaseHasPolicies() bool {
-	return document.LevelOf(int(r.format)) >= schema.FeatureConsumerGroups
+	return r.level() >= release04
 }
 
 func (r *releaseCluster) storePolicies() {

@@ -16,13 +16,13 @@ import (
 	"github.com/dunlindb/dunlin/client"
 )
 
-// This file has the programs in Python and Node that TestUpgradeFromRelease adds for releases from
-// 0.5 on. They are the release's own clients/program.py and program.mjs, and each runs twice:
+// This file has the programs in Python and Node that TestUpgradeFromRelease runs during a rolling
+// upgrade. They are the release's own clients/program.py and program.mjs, and each runs twice:
 //
 //   - with the release's client, which must keep working against upgraded nodes;
 //   - with this tree's client, which must keep the release's interface, and work against its nodes.
 //
-// From 0.6 on, the release's program in Go runs too, with the release's client.
+// The release's program in Go runs too, with the release's client.
 
 // releaseProgram appends to its stream throughout the upgrade, tails the stream, and consumes it.
 type releaseProgram struct {
@@ -43,14 +43,10 @@ type releasePrograms struct {
 	writers sync.WaitGroup
 }
 
-// startPrograms starts nothing for a release without clients.
 func (r *releaseCluster) startPrograms() *releasePrograms {
 	ps := &releasePrograms{r: r, stop: make(chan struct{})}
-	if !exists(filepath.Join(*releaseDir, "sdk")) {
-		return ps
-	}
 	if *clientsDir == "" {
-		r.t.Fatal("the release has clients, so -clients must name where this tree's clients are installed")
+		r.t.Fatal("-clients must name where this tree's clients are installed")
 	}
 	commands := map[string][]string{}
 	for version, dir := range map[string]string{"release": filepath.Join(*releaseDir, "bin", "clients"), "tree": *clientsDir} {
@@ -58,9 +54,7 @@ func (r *releaseCluster) startPrograms() *releasePrograms {
 			commands[language+"-"+version] = r.programCommand(language, dir)
 		}
 	}
-	if r.releaseHasSizeLimits() {
-		commands["go-release"] = []string{r.buildGoProgram(), "0", "0"}
-	}
+	commands["go-release"] = []string{r.buildGoProgram(), "0", "0"}
 	for name, command := range commands {
 		p := r.startProgram(name, command)
 		ps.all = append(ps.all, p)

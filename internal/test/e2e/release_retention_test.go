@@ -12,10 +12,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // This file has what TestUpgradeFromRelease adds for releases from 0.6 on: windows of an hour, a size
@@ -38,7 +36,7 @@ type storedArchive struct {
 }
 
 func (r *releaseCluster) releaseHasSizeLimits() bool {
-	return document.LevelOf(int(r.format)) >= schema.FeatureSizeLimits
+	return r.level() >= release06
 }
 
 // narrowWindows returns the flags of the first node. The release's level is not known yet.

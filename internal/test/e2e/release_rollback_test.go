@@ -4,26 +4,113 @@ package e2e
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
-// TestRollbackToRelease moves one node back and forth between this tree and a release. Releases before 0.5
-// leave the marks of a clean stop and the checkpoints as they find them. No start may take that for damage,
-// or for an older copy. The other node stays on the release, so that the feature level permits the rollback.
-// This tree runs at its largest default budget, and the release at its own default.
+// TestRollbackToRelease puts a node of this tree beside nodes of a release, and takes it back to the release.
 func TestRollbackToRelease(t *testing.T) {
 	if *releaseDir == "" {
 		t.Skip("make compat runs it")
 	}
-	release := filepath.Join(*releaseDir, "bin", "dunlin")
-	releaseKnowsMarks := exists(filepath.Join(*releaseDir, "storage", "internal", "stopmark"))
-	nodes := newNodes(t, *releaseAddress, 2, "--antientropy-purge-lag", "10s")
-	for _, n := range nodes {
-		n.program = release
-		n.start()
+	r := &releaseCluster{t: t, release: filepath.Join(*releaseDir, "bin", "dunlin")}
+	r.nodes = newNodes(t, *releaseAddress, 4, "--antientropy-purge-lag", "10s")
+	founder := r.nodes[0]
+	founder.program = r.release
+	founder.start()
+	founder.awaitReady()
+	await(t, upgradePatience, "the release's feature level", func() bool {
+		r.format = awaitMetric(founder, "dunlin_catalog_format")
+		return r.level() > 0
+	})
+	if r.level() < schema.OldestFeatureLevel {
+		r.waitBesideOlderRelease()
+	} else {
+		r.alternate()
 	}
+}
+
+// waitBesideOlderRelease wants a node of this tree to serve nothing and change nothing, whether it is a
+// member or wants to join. At the end all nodes stop during a join, which this tree must finish.
+func (r *releaseCluster) waitBesideOlderRelease() {
+	t, members, joiner := r.t, r.nodes[:3], r.nodes[3]
+	old, n := members[0], members[2]
+	startWith := func(program string, nodes []*node) {
+		for _, m := range nodes {
+			m.program = program
+			m.start()
+		}
+	}
+	awaitMembers := func(nodes []*node) {
+		for _, m := range nodes {
+			m.awaitReady()
+			m.awaitMembers(len(nodes))
+		}
+	}
+	startWith(r.release, members[1:])
+	awaitMembers(members)
+	events, c := newJournal(), connect(t, 1, old)
+	write := func(level string) {
+		for i := range 20 {
+			await(t, upgradePatience, "a write at "+level, func() bool {
+				_, err := events.append(t.Context(), c, fmt.Sprint("beside/", i), `"`+level+`"`, level)
+				return err == nil
+			})
+		}
+	}
+	write("all")
+	version := r.status(old).CatalogVersion
+
+	r.stop(n)
+	startWith(binary, []*node{n, joiner})
+	n.expectWait("runs an older release")
+	write("quorum")
+	for _, seed := range []*node{old, n} {
+		joiner.kill()
+		joiner.args[len(joiner.args)-1] = seed.host
+		joiner.start()
+		joiner.awaitUnready("docs/upgrade.md")
+		joiner.awaitLog("docs/upgrade.md")
+	}
+	joiner.kill()
+	if s := r.status(old); s.CatalogVersion != version || len(s.Members) != len(members) {
+		t.Errorf("the catalog went from version %d to %d, and has %d members", version, s.CatalogVersion, len(s.Members))
+	}
+
+	t.Log("the node goes back to the release, and misses the beginning of a join")
+	r.stop(n)
+	startWith(r.release, []*node{n})
+	awaitMembers(members)
+	write("all")
+	events.check(t, connect(t, 2, n), "after the rollback", "all", events.names()...)
+	r.stop(n)
+	r.must(os.RemoveAll(joiner.dir))
+	joiner.args[len(joiner.args)-1] = old.host
+	startWith(r.release, []*node{joiner})
+	joiner.awaitReady()
+	if s := r.status(old); s.Change == nil {
+		t.Fatal("the join has ended although a member is down")
+	}
+	for _, m := range r.running() {
+		m.kill()
+	}
+	startWith(binary, r.nodes)
+	awaitMembers(r.nodes)
+	write("all")
+	events.check(t, connect(t, 3, joiner), "after the upgrade", "all", events.names()...)
+}
+
+// alternate moves one node back and forth between this tree and the previous release. No start may take the
+// other version's marks of a clean stop or its checkpoints for damage, or for an older copy. The founder stays
+// on the release, so that the feature level permits the rollback, and the node joins it with this tree.
+// This tree runs at its largest default budget, and the release at its own default.
+func (r *releaseCluster) alternate() {
+	t, release, nodes := r.t, r.release, r.nodes[:2]
+	nodes[1].start()
 	for _, n := range nodes {
 		n.awaitReady()
 		n.awaitMembers(len(nodes))
@@ -58,8 +145,7 @@ func TestRollbackToRelease(t *testing.T) {
 		events.check(t, c, fmt.Sprintf("run %d", i), "one", events.names()...)
 		n.signal(run.end)
 		n.awaitEnd(readyDeadline)
-		// A release that knows the marks removes them at its start, so its crash leaves none.
-		want := run.end == syscall.SIGTERM || !releaseKnowsMarks
+		want := run.end == syscall.SIGTERM
 		if marked := exists(filepath.Join(n.dir, "rows", "STOPPED")); marked != want {
 			t.Fatalf("after run %d the row store has a mark, valid or outdated: %t, want %t", i, marked, want)
 		}

@@ -11,9 +11,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // This file has what TestUpgradeFromRelease adds for releases from 0.3 on: the release itself writes
@@ -48,7 +46,7 @@ type storedFeatures struct {
 }
 
 func (r *releaseCluster) releaseHasFeatures() bool {
-	return document.LevelOf(int(r.format)) >= schema.FeatureConditionalWrites
+	return r.level() >= release03
 }
 
 // storeFeatures must run before the writers start: a node seals a small run only while it is idle.

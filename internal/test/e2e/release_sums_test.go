@@ -12,7 +12,6 @@ import (
 
 	"github.com/dunlindb/dunlin/antientropy/tree"
 	"github.com/dunlindb/dunlin/coordinator/rows"
-	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/kit"
@@ -24,7 +23,7 @@ import (
 // that the release has stored with its sealed runs must stand in for the rows, and equal their hash.
 // No response of a node would show a lost or wrong sum: anti-entropy reads the rows then.
 func (r *releaseCluster) checkSums(where string, stopped *node) {
-	if document.LevelOf(int(r.format)) < schema.FeatureExtendedRuns {
+	if r.level() < release04 {
 		return
 	}
 	cfg := storage.DefaultConfig()

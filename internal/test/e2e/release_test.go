@@ -29,6 +29,15 @@ var releaseDir = flag.String("release", "", "the source tree of a release, with 
 
 var releaseAddress = flag.Int("release-address", 211, "the first of six addresses in 127.0.77.0/24 that TestUpgradeFromRelease uses")
 
+// The feature levels of the releases.
+const (
+	release03 schema.FeatureLevel = 5 + iota
+	release04
+	release05
+	release06
+	release07
+)
+
 // releaseCluster is a protected cluster that a release has founded, and what clients have stored in it.
 // It has five nodes and five replicas, so that a quorum is left while one node is away and another restarts.
 type releaseCluster struct {
@@ -53,15 +62,14 @@ type releaseCluster struct {
 	rows   []string          // of fleet.log, as JSON
 }
 
-// TestUpgradeFromRelease upgrades a cluster of a release node by node, while clients write over
-// HTTP and CQL. The cluster holds events, values, tables, users, tombstones and pending hints.
+// TestUpgradeFromRelease upgrades a cluster of the previous release node by node, and that of an older
+// release after a full stop. The cluster holds events, values, tables, users, tombstones and pending hints.
 // From 0.3 on it also holds sealed runs, counters, indexes, Paxos state and offline tables, and
 // the release's backup of it must restore. From 0.4 on it also holds a consumer group, retention
 // rules, a user's limit and the sums of runs. From 0.5 on it also holds synopses, pushed lines and
-// dead letters, and programs in Python and Node use it throughout. From 0.6 on it also has narrow windows,
-// a size limit, unsealed rows in its logs, an archive, and a program in Go. From 0.7 on it also has a
-// paused group, a dismissed dead letter, and an erasure in its archive. No write fails, nothing is lost
-// or comes back, and the feature level, with the features that need it, waits for the last node.
+// dead letters. From 0.6 on it also has narrow windows, a size limit, unsealed rows in its logs, and an
+// archive. From 0.7 on it also has a paused group, a dismissed dead letter, and an erasure in its archive.
+// Nothing is lost or comes back.
 func TestUpgradeFromRelease(t *testing.T) {
 	if *releaseDir == "" {
 		t.Skip("make compat runs it")
@@ -69,16 +77,76 @@ func TestUpgradeFromRelease(t *testing.T) {
 	r := foundRelease(t)
 	first, last := r.nodes[0], r.nodes[4]
 	r.storeAll()
+	if r.level() < schema.OldestFeatureLevel {
+		r.upgradeAfterFullStop()
+	} else {
+		r.upgradeNodeByNode()
+	}
+	r.checkPolicies("after the upgrade", last)
+	r.checkLines("after the upgrade", r.nodes...)
+	r.checkDeadLetters("after the upgrade", last)
+	r.passDeadLetters(last)
+	r.endPause(last)
+	r.checkWritten()
+	r.checkFeatures("after the upgrade", last)
+	r.undropNext("after the upgrade", last)
+	r.checkReleaseBackup()
+	r.checkExtract(last)
+	r.awaitRetention()
+	r.buildSynopses(last)
+	r.stop(first)
+	r.checkSums("after the upgrade", first)
+}
+
+func (r *releaseCluster) level() schema.FeatureLevel { return document.LevelOf(int(r.format)) }
+
+// leaveBehind stops a node, which then misses deletions and writes. It returns the number of counted hints.
+func (r *releaseCluster) leaveBehind(n *node) int64 {
+	r.stop(n)
+	r.checkSums("as the release has left it", n)
+	r.deleteData()
+	r.storeOnlyAsHints()
+	return r.awaitCountedHints()
+}
+
+// upgradeAfterFullStop stops all nodes while hints are pending. The new release waits for the node that was down.
+func (r *releaseCluster) upgradeAfterFullStop() {
+	others, last := r.nodes[:4], r.nodes[4]
+	r.leaveBehind(last)
+	if r.releaseLogsRows() {
+		r.appendLogged(others[1])
+	}
+	others[1].kill()
+	for _, n := range r.running() {
+		r.stop(n)
+	}
+	for _, n := range others {
+		n.program = binary
+		n.start()
+	}
+	for _, n := range others {
+		n.awaitUnready(last.host + ":7481 does not respond")
+	}
+	last.program = binary
+	last.start()
+	r.awaitAlive()
+	await(r.t, upgradePatience, "the hints to be replayed", func() bool { return r.countedHints() == 0 })
+	if !r.releaseHasFeatures() {
+		r.useFeatures(others[2])
+	}
+	r.checkStored("all nodes are upgraded", r.nodes...)
+}
+
+// upgradeNodeByNode runs while clients write over HTTP and CQL, and programs in Python, Node and Go use
+// the cluster. No write fails, and the feature level waits for the last node.
+func (r *releaseCluster) upgradeNodeByNode() {
+	t, first, last := r.t, r.nodes[0], r.nodes[4]
 	stopWriters := r.startWriters()
 	defer stopWriters()
 	programs := r.startPrograms()
 
 	t.Log("one node misses deletions and writes; the others, which hold hints for it, are upgraded")
-	r.stop(last)
-	r.checkSums("as the release has left it", last)
-	r.deleteData()
-	r.storeOnlyAsHints()
-	held := r.awaitCountedHints()
+	held := r.leaveBehind(last)
 	for _, n := range r.nodes[:4] {
 		r.switchOver(n, binary, n == r.nodes[1])
 	}
@@ -94,15 +162,13 @@ func TestUpgradeFromRelease(t *testing.T) {
 	r.checkStored("both versions run", last, first)
 	r.checkPolicies("both versions run", first)
 	r.checkLines("both versions run", last, first)
+	r.checkErasures(first, last)
 	r.checkDeadLetters("both versions run", first)
 	programs.check("both versions run")
 	r.undropNext("both versions run", first)
-	r.execute(wire.Quorum, "CREATE TABLE fleet.brief (k int PRIMARY KEY)\nTRUNCATE fleet.brief\nDROP TABLE fleet.brief") // 0.2 has no undo
+	r.execute(wire.Quorum, "CREATE TABLE fleet.brief (k int PRIMARY KEY)\nTRUNCATE fleet.brief\nDROP TABLE fleet.brief")
 	r.restart(last, binary)
 	r.requireLevelUnchanged("one node runs the release")
-	if !r.releaseHasFeatures() {
-		r.checkFeaturesWait(first, r.nodes[2])
-	}
 
 	t.Log("the last node is upgraded")
 	r.restart(r.nodes[2], binary)
@@ -111,9 +177,6 @@ func TestUpgradeFromRelease(t *testing.T) {
 			s := r.status(n)
 			return s.FeatureLevel > 0 && s.FeatureLevel == s.SupportedFeatureLevel
 		})
-	}
-	if !r.releaseHasFeatures() {
-		r.useFeatures(r.nodes[2])
 	}
 	r.awaitWrites()
 	stopWriters()
@@ -125,21 +188,7 @@ func TestUpgradeFromRelease(t *testing.T) {
 	r.appendAroundCutoff()
 	r.crashAll()
 	r.checkStored("all nodes have crashed", r.nodes...)
-	r.checkPolicies("all nodes have crashed", last)
-	r.checkLines("all nodes have crashed", r.nodes...)
-	r.checkDeadLetters("all nodes have crashed", last)
-	r.passDeadLetters(last)
-	r.endPause(last)
 	programs.check("all nodes have crashed")
-	r.checkWritten()
-	r.checkFeatures("after the upgrade", last)
-	r.undropNext("after the upgrade", last)
-	r.checkReleaseBackup()
-	r.checkExtract(last)
-	r.awaitRetention()
-	r.buildSynopses(last)
-	r.stop(first)
-	r.checkSums("after the upgrade", first)
 }
 
 // storeAll has the release store something with each feature that it has.
@@ -173,7 +222,7 @@ func (r *releaseCluster) storeAll() {
 // rollBackAfterUpgrade takes a node back to the release, if the feature level has not risen. The
 // node's next start is with this version again.
 func (r *releaseCluster) rollBackAfterUpgrade(n *node) {
-	if document.LevelOf(int(r.format)) < schema.NewestFeatureLevel() {
+	if r.level() < schema.NewestFeatureLevel() {
 		return
 	}
 	r.stop(n)
