@@ -100,6 +100,24 @@ const (
 	subjectTableHead = "| folder | job |\n|---|---|\n"
 )
 
+func TestThePictureShowsTheLayers(t *testing.T) {
+	picture := strings.Split(readText(t, architecturePage), "```")[1]
+	var got, want []string
+	for _, row := range slices.Backward(strings.Split(strings.TrimSpace(picture), "\n")) {
+		got = append(got, strings.Fields(row)[1:]...) // after the row's title
+	}
+	for _, s := range subjects {
+		name, isInternal := strings.CutPrefix(s.folder, "internal/")
+		if !isInternal {
+			name += "*"
+		}
+		want = append(want, name)
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("from the bottom up, the picture in docs/ARCHITECTURE.md has %q, want %q", got, want)
+	}
+}
+
 func TestTheArchitecturePageShowsTheSubjects(t *testing.T) {
 	table := subjectTableHead
 	for _, s := range slices.Backward(subjects) {
