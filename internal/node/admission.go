@@ -61,16 +61,16 @@ func (n *Node) awaitAdmission(ctx context.Context, g *group) error {
 }
 
 // hello is what this node says of itself on each connection.
-func (n *Node) hello() wire.Hello { return n.admission.Hello() }
+func (s *server) hello() wire.Hello { return s.admission.Hello() }
 
 // admit decides whether a connection with a node is wanted. The catalog goes on to decide by
 // the version before while this node begins to serve by the next and tells transport of
 // its peers: who is none any more must not come back in between.
-func (n *Node) admit(h wire.Hello) error {
-	if err := n.admission.Check(h); err != nil {
+func (s *server) admit(h wire.Hello) error {
+	if err := s.admission.Check(h); err != nil {
 		return err
 	}
-	switch err := n.catalog.Admit(h); {
+	switch err := s.catalog.Admit(h); {
 	case errors.Is(err, catalog.ErrNoCatalog):
 		// This node is joining. That says nothing against the sender, which must not count it.
 		return wire.Refuse(copyguard.KindStarting, "%v", err)
@@ -81,10 +81,10 @@ func (n *Node) admit(h wire.Hello) error {
 	case err != nil:
 		return err
 	}
-	if v := n.replica.View(); v != nil && !roster.IsPeer(v, h.Node) {
+	if v := s.Replica.View(); v != nil && !roster.IsPeer(v, h.Node) {
 		return fmt.Errorf("node %s is %w %s", h.Node, errNotInView, v.Version)
 	}
-	return n.admission.Accept(h)
+	return s.admission.Accept(h)
 }
 
 // kindRecovered refuses the connections of a node that a recovery has given up.
@@ -109,15 +109,15 @@ func transientRefusal(err error) bool {
 }
 
 // screen checks the other end of a call by address, which admit does not see.
-func (n *Node) screen(h wire.Hello) error { return n.admission.Check(h) }
+func (s *server) screen(h wire.Hello) error { return s.admission.Check(h) }
 
 // screenCaller checks who makes a control call. On a peer's connection admit has done that.
-func (n *Node) screenCaller(from wire.Hello) error {
+func (s *server) screenCaller(from wire.Hello) error {
 	switch {
 	case from.Purpose != wire.Once:
 		return nil
 	case from.Start == uuid.Nil:
 		return wire.Refuse(copyguard.KindStarting, "node %s is not admitted yet", from.Node)
 	}
-	return n.screen(from)
+	return s.screen(from)
 }

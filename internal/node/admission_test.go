@@ -27,7 +27,7 @@ func TestJoiningNodeBlamesNobody(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = n.admit(wire.Hello{Node: uuid.New(), Cluster: uuid.New()})
+	err = n.newServer().admit(wire.Hello{Node: uuid.New(), Cluster: uuid.New()})
 	if wire.RefusalKind(err) != copyguard.KindStarting {
 		t.Errorf("a member's hello is refused with kind %q: %v", wire.RefusalKind(err), err)
 	}
@@ -40,18 +40,18 @@ func TestJoiningNodeBlamesNobody(t *testing.T) {
 // release 0.5. The node's own hello stands in for a member's, so that only the catalog judges it.
 func TestOlderDirectoryIsRefusedByKindAndWords(t *testing.T) {
 	n := runSingleNode(t)
-	later := n.hello()
+	later := n.admission.Hello()
 	later.Boot++
 	if err := n.catalog.Admit(later); err != nil {
 		t.Fatal(err)
 	}
-	err := n.admit(n.hello())
+	err := n.newServer().admit(n.admission.Hello())
 	if wire.RefusalKind(err) != copyguard.KindOlderDirectory || !oldtext.OlderDirectory(err.Error()) {
 		t.Errorf("an earlier start is refused with kind %q: %v", wire.RefusalKind(err), err)
 	}
 
 	later.Store = uuid.Nil
-	if err := n.admit(later); err == nil || wire.RefusalKind(err) == copyguard.KindOlderDirectory {
+	if err := n.newServer().admit(later); err == nil || wire.RefusalKind(err) == copyguard.KindOlderDirectory {
 		t.Errorf("a hello without a store id is refused with kind %q: %v", wire.RefusalKind(err), err)
 	}
 }

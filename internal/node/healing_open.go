@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/antientropy"
@@ -124,43 +123,3 @@ func (n *Node) openHints(store *storage.Hints) (err error) {
 	})
 	return err
 }
-
-// onlyMembers refuses a call of anybody else.
-func onlyMembers(v *schema.View, from wire.Hello) error {
-	if _, member := v.Ring.Index(from.Node); !member || from.Cluster != v.Cluster {
-		return wire.Refuse("refused", "node %s is not a member of this cluster", from.Node)
-	}
-	return nil
-}
-
-// compare answers a member's anti-entropy; nobody else is shown rows.
-func (n *Node) compare(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
-	v := n.View()
-	if v == nil || n.Healing.antientropy == nil {
-		return nil, wire.Refuse("off", "anti-entropy is turned off on this node")
-	}
-	if err := onlyMembers(v, from); err != nil {
-		return nil, err
-	}
-	return n.Healing.antientropy.Handle(ctx, from.Node, kind, body)
-}
-
-// changes answers a member that follows a table.
-func (n *Node) changes(ctx context.Context, from wire.Hello, body []byte) ([]byte, error) {
-	v := n.View()
-	if v == nil {
-		return nil, wire.Refuse("off", "this node has not joined a cluster yet")
-	}
-	if err := onlyMembers(v, from); err != nil {
-		return nil, err
-	}
-	var q wire.ChangesRequest
-	if err := wire.DecodeChangesRequest(body, &q); err != nil {
-		return nil, err
-	}
-	a := n.replica.Changes(ctx, from.Node, &q)
-	return wire.AppendChangesAnswer(make([]byte, 0, len(a.Rows)+128), &a), nil
-}
-
-// isAntiEntropy reports whether a control call is anti-entropy's.
-func isAntiEntropy(kind string) bool { return strings.HasPrefix(kind, "antientropy.") }

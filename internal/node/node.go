@@ -25,7 +25,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/erasures"
 	"github.com/dunlindb/dunlin/internal/frontend/login"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/node/cqlports"
 	"github.com/dunlindb/dunlin/internal/node/crashes"
 	"github.com/dunlindb/dunlin/internal/node/credentials"
 	"github.com/dunlindb/dunlin/internal/node/custody"
@@ -38,7 +37,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/node/topology"
 	"github.com/dunlindb/dunlin/internal/node/undo"
 	"github.com/dunlindb/dunlin/internal/peer/transport"
-	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/conc"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
@@ -157,7 +155,7 @@ func (n *Node) build() error {
 	if err := n.openCatalog(caller, found); err != nil {
 		return err
 	}
-	server := &server{node: n}
+	server := &server{}
 	if err := n.openTransport(server); err != nil {
 		return err
 	}
@@ -179,11 +177,9 @@ func (n *Node) build() error {
 	if err != nil {
 		return err
 	}
-	server.Replica = n.replica
 	if err := errors.Join(n.openAdmission(), n.openHealing(), n.openRebalance()); err != nil {
 		return err
 	}
-	server.custody = n.custody
 	if err := n.openCoordinator(); err != nil {
 		return err
 	}
@@ -207,8 +203,11 @@ func (n *Node) build() error {
 	if n.doors, err = n.openFrontDoors(); err != nil {
 		return err
 	}
-	n.cql, err = n.openCQL(n.doors.keeper)
-	return err
+	if n.cql, err = n.openCQL(n.doors.keeper); err != nil {
+		return err
+	}
+	*server = *n.newServer()
+	return nil
 }
 
 func (n *Node) openCoordinator() (err error) {
@@ -256,7 +255,7 @@ func (n *Node) openCatalog(caller catalog.Caller, ceiling hlc.Timestamp) error {
 	return nil
 }
 
-func (n *Node) openTransport(handler transport.Handler) error {
+func (n *Node) openTransport(server *server) error {
 	listener, err := n.listen(n.cfg.Listen.InternodePort, "listen.internode_port")
 	if err != nil {
 		return err
@@ -270,8 +269,8 @@ func (n *Node) openTransport(handler transport.Handler) error {
 		cfg.DataConnections = n.env.DataConnections
 	}
 	n.transport, err = transport.New(cfg, transport.Env{
-		Self: n.catalog.Self(), Listener: listener, Dial: n.env.Network.Dial, Handshake: handshake, Handler: handler,
-		Member: n.catalog.MemberOf, Admit: n.admit, Transient: transientRefusal, Screen: n.screen, Hello: n.hello, Clock: n.clock, Machine: n.env.Physical,
+		Self: n.catalog.Self(), Listener: listener, Dial: n.env.Network.Dial, Handshake: handshake, Handler: server,
+		Member: n.catalog.MemberOf, Admit: server.admit, Transient: transientRefusal, Screen: server.screen, Hello: server.hello, Clock: n.clock, Machine: n.env.Physical,
 		Wall: n.wall.Now, CatalogVersion: n.catalog.Version, OnPeerVersion: n.catalog.Learn, Compresses: n.compresses,
 		Synced: syncedPosition(n.catalog, n.engine.LogPosition()),
 		Rand:   n.env.random(3), Logger: n.log, Registerer: n.env.Registry, Panics: n.panics,
@@ -284,90 +283,6 @@ func (n *Node) handshake() (transport.Handshake, error) {
 		return n.env.Handshake(n.key)
 	}
 	return transport.NewTLS(n.key)
-}
-
-// server is this node as other nodes see it: a transport.Handler.
-type server struct {
-	*replica.Replica                 // set before anything is served
-	custody          *custody.Holder // the same
-	node             *Node
-}
-
-// Apply stores a group here, or holds it: for another replica that is not alive, or as a logged batch.
-func (s *server) Apply(from ring.NodeID, g wire.Group, deadline time.Time, sink wire.Sink, tag uint32) {
-	switch g.Action() {
-	case wire.StoreRows, wire.AwaitCatalog:
-		s.Replica.Apply(from, g, deadline, sink, tag)
-	case wire.HoldHint, wire.LogBatch, wire.ForgetBatch:
-		awaitCatalog := wire.Group{Version: g.Version}
-		s.Replica.Apply(from, awaitCatalog, deadline, s.custody.Pending(g, deadline, sink), tag)
-	}
-}
-
-// Control answers rare calls: anti-entropy's and the catalog's.
-func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
-	if kind == copyguard.CallInquire {
-		return s.node.admission.Handle(ctx, from, kind, body)
-	}
-	if err := s.node.screenCaller(from); err != nil {
-		return nil, err
-	}
-	switch {
-	case kind == copyguard.CallStep:
-		return s.node.admission.Handle(ctx, from, kind, body)
-	case isAntiEntropy(kind):
-		return s.node.compare(ctx, from, kind, body)
-	case kind == rebalance.Call:
-		return s.node.move(from)
-	case kind == survey.Call:
-		return s.forMember(from, func() ([]byte, error) { return s.node.survey.Answer(ctx, body) })
-	case kind == erasures.Call:
-		return s.forMember(from, func() ([]byte, error) { return s.node.erasures.Respond(ctx, body) })
-	case kind == replica.LateCall:
-		return s.forMember(from, func() ([]byte, error) { return s.node.late.Respond(ctx, body) })
-	case kind == reopen.Call:
-		return s.forMember(from, func() ([]byte, error) { return s.node.reopener.Respond(ctx, body) })
-	case kind == sizelimit.Call:
-		return s.forMember(from, func() ([]byte, error) { return s.node.sizeLimiter.Respond(ctx, body) })
-	case kind == report.CallDoctor, kind == report.CallStaleness, kind == report.CallTraffic, kind == report.CallQueries, kind == report.CallRejections:
-		return s.forMember(from, func() ([]byte, error) { return s.node.Reporter.Respond(kind, body) })
-	case kind == fitness.CallClock:
-		return s.forMember(from, func() ([]byte, error) { return s.node.fitness.Respond(ctx, body) })
-	case kind == fitness.CallSyncTime:
-		return s.forMember(from, s.node.Readiness.outlier.Respond)
-	case kind == cqlports.CallAccepts || kind == cqlports.CallCloses:
-		s.node.cql.ports.Hear(from, kind == cqlports.CallCloses)
-		return nil, nil
-	case kind == wire.ChangesKind:
-		return s.node.changes(ctx, from, body)
-	}
-	return s.node.catalog.Handle(ctx, from, kind, body)
-}
-
-// forMember responds to a call only if both this node and the caller are members.
-func (s *server) forMember(from wire.Hello, respond func() ([]byte, error)) ([]byte, error) {
-	v := s.node.View()
-	if v == nil {
-		return nil, wire.Refuse("refused", "this node is not a member yet")
-	}
-	if err := onlyMembers(v, from); err != nil {
-		return nil, err
-	}
-	return respond()
-}
-
-// Stranger answers calls of nodes that are no members: they may join.
-func (s *server) Stranger(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
-	if kind == copyguard.CallInquire {
-		return s.node.admission.Handle(ctx, from, kind, body) // one that is joining again knows no members yet
-	}
-	if err := s.node.screen(from); err != nil {
-		return nil, err
-	}
-	if kind == catalog.CallJoin && s.node.Healing.antientropy == nil {
-		return nil, wire.Refuse("refused", "%v", errNoJoin)
-	}
-	return s.node.catalog.Stranger(ctx, from, kind, body)
 }
 
 // lateCaller breaks the circle between catalog, which calls through transport,

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/cluster/rebalance"
-	"github.com/dunlindb/dunlin/internal/node/topology"
-	"github.com/dunlindb/dunlin/internal/peer/wire"
 )
 
 // rebalanceEvery is how often it is looked whether a change of the layout can go on.
@@ -46,18 +44,6 @@ func (n *Node) pace() float64 {
 		return 1
 	}
 	return n.coordinator.Pace()
-}
-
-// move answers a member's call about the change on its way.
-func (n *Node) move(from wire.Hello) ([]byte, error) {
-	v := n.View()
-	if v == nil || n.rebalance == nil {
-		return nil, wire.Refuse("off", "%v", topology.ErrStill)
-	}
-	if err := onlyMembers(v, from); err != nil {
-		return nil, err
-	}
-	return n.rebalance.Handle()
 }
 
 // onGone hears that this node is no member any more: Run ends with why.
