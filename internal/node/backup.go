@@ -3,18 +3,24 @@ package node
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/source"
 	"github.com/dunlindb/dunlin/internal/cluster/catalog"
 	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/node/fitness"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/storage"
 )
 
 // backupSource is what a backup reads of this node: an admin.BackupSource.
 type backupSource struct {
 	*source.Reader
-	node *Node
+	catalog *catalog.Catalog
+	engine  *storage.Engine
+	fitness *fitness.Monitor
+	now     func() time.Time
 }
 
 func (n *Node) newBackupSource() *backupSource {
@@ -22,30 +28,29 @@ func (n *Node) newBackupSource() *backupSource {
 		View: n.catalog.View, Refresh: n.catalog.Refresh, Scan: n.coordinator.Scan, Pace: n.coordinator.Pace, ClockFault: n.fitness.Fault,
 		Sums: n.coordinator.Sums, Now: n.wall.Now, GivesWay: n.env.Yield != nil,
 	}
-	return &backupSource{Reader: source.New(env, n.cfg.Storage.MemoryBudget), node: n}
+	return &backupSource{Reader: source.New(env, n.cfg.Storage.MemoryBudget), catalog: n.catalog, engine: n.engine, fitness: n.fitness, now: n.wall.Now}
 }
 
 // Catalog returns the schema and the users, with every change that was acknowledged before the call.
 func (b *backupSource) Catalog(ctx context.Context, q protocol.CatalogRequest) (*protocol.Catalog, error) {
-	n := b.node
-	now := n.wall.Now()
-	if n.View() == nil {
+	now := b.now()
+	if b.catalog.View() == nil {
 		return nil, catalog.ErrNoCatalog
 	}
-	if err := n.fitness.Fault(); err != nil && !q.AllowStale {
+	if err := b.fitness.Fault(); err != nil && !q.AllowStale {
 		return nil, fmt.Errorf("this node cannot date a backup: %w", err)
 	}
-	err := n.catalog.Refresh(ctx)
+	err := b.catalog.Refresh(ctx)
 	if err != nil && !q.AllowStale {
 		return nil, fmt.Errorf("cannot confirm that this node has the newest schema: %w", err)
 	}
-	view := n.View()
+	view := b.catalog.View()
 	c := &protocol.Catalog{
 		Cluster: view.Cluster, Version: view.Version.Number, Time: now, Unconfirmed: err != nil,
-		Users: n.catalog.Document().Users, Skips: view.Features >= schema.FeatureSkippingBackups,
+		Users: b.catalog.Document().Users, Skips: view.Features >= schema.FeatureSkippingBackups,
 	}
-	c.Events = n.catalog.Document().Completeness() // read after the view, so it knows every loss that the view shows
-	if last := n.LastBackup(); last != nil {
+	c.Events = b.catalog.Document().Completeness() // read after the view, so it knows every loss that the view shows
+	if last := b.catalog.Document().LastBackup; last != nil {
 		c.LastReport = last.Finished
 	}
 	for _, k := range view.Keyspaces() {
@@ -56,7 +61,7 @@ func (b *backupSource) Catalog(ctx context.Context, q protocol.CatalogRequest) (
 		c.Tables = append(c.Tables, t.Table)
 	}
 	for i := range view.Ring.Members() {
-		if m := view.Ring.Member(uint16(i)); m.ID != n.Self() && m.State != ring.Dead {
+		if m := view.Ring.Member(uint16(i)); m.ID != b.catalog.Self() && m.State != ring.Dead {
 			c.Peers = append(c.Peers, m.Admin)
 		}
 	}
@@ -71,7 +76,7 @@ func (b *backupSource) sizes(view *schema.View) map[uint32]int64 {
 	for _, t := range view.OnlineTables() {
 		ids = append(ids, t.ID)
 	}
-	stats, err := b.node.engine.Stats(ids)
+	stats, err := b.engine.Stats(ids)
 	if err != nil {
 		return nil
 	}

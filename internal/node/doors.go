@@ -50,7 +50,8 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.exportLastBackup()
+	n.Backups = BackupLog{catalog: n.catalog, unfit: n.Readiness.unfit, now: n.wall.Now}
+	n.Backups.export(n.env.Registry)
 	api, err := n.openHTTP(cfg)
 	if err != nil {
 		return nil, err
@@ -59,7 +60,7 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 	web := n.newConsole(api, guard)
 	connections := bounds.New("connections", int64(places(1)), bounds.Patience)
 	restoreMemory := n.newRestoreMemory()
-	limiters := bounds.Collector("dunlin_admin", connections, web.Statements, n.backups.Permits, restoreMemory)
+	limiters := bounds.Collector("dunlin_admin", connections, web.Statements, n.backupSource.Permits, restoreMemory)
 	if err := n.env.Registry.Register(limiters); err != nil {
 		return nil, fmt.Errorf("node: register metrics: %w", err)
 	}
@@ -67,7 +68,7 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 	ops, err := admin.New(admin.Env{
 		Node: n, Readiness: n.Readiness, Healing: n.Healing, Topology: n.Topology, Joining: n.Credentials, Access: n.Credentials,
 		Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: guard, Connections: connections, PublicMetrics: n.cfg.MetricsPublic,
-		Data: n.Healing, Tables: n, Undo: n.Undo, BackupSource: n.backups, Backups: n, Examiner: n.Reporter, Staleness: n.Reporter,
+		Data: n.Healing, Tables: n, Undo: n.Undo, BackupSource: n.backupSource, Backups: n.Backups, Examiner: n.Reporter, Staleness: n.Reporter,
 		Restores: n.newRestores(), RestoreMemory: restoreMemory, Retention: n.expirer, Catalog: n.catalog,
 		Console: web, Traffic: n.Reporter, Queries: n.Reporter, Synopses: n.survey, Clocks: clockplan.New(n.fitness, n.catalog, n.survey), Panics: n.panics,
 	})

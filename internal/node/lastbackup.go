@@ -4,46 +4,56 @@ import (
 	"context"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/internal/cluster/catalog"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/process/metric"
 )
 
+// BackupLog keeps the last backup in the catalog: an admin.BackupRecorder.
+type BackupLog struct {
+	catalog *catalog.Catalog
+	unfit   func() error
+	now     func() time.Time
+}
+
 // RecordBackup records in the catalog that a backup of the whole cluster has just finished.
-func (n *Node) RecordBackup(ctx context.Context, r apitypes.BackupReport) error {
+func (l BackupLog) RecordBackup(ctx context.Context, r apitypes.BackupReport) error {
 	// A time in the future would silence the alert on old backups.
-	if err := n.Readiness.unfit(); err != nil {
+	if err := l.unfit(); err != nil {
 		return document.Conflictf("report the backup to another node: %v", err)
 	}
-	backup := document.Backup{ID: r.ID, Destination: r.Destination, Endpoint: r.Endpoint, Finished: n.wall.Now().UTC()}
+	backup := document.Backup{ID: r.ID, Destination: r.Destination, Endpoint: r.Endpoint, Finished: l.now().UTC()}
 	if r.LeftDamage {
 		backup.DamageFound = backup.Finished
 	}
-	return n.catalog.Propose(ctx, func(d document.Document) (document.Document, error) {
+	return l.catalog.Propose(ctx, func(d document.Document) (document.Document, error) {
 		return d.RecordBackup(backup)
 	})
 }
 
 // LastBackup is the last backup of the whole cluster, or nil if none was recorded.
-func (n *Node) LastBackup() *apitypes.LastBackup {
-	doc := n.catalog.Document()
+func (l BackupLog) LastBackup() *apitypes.LastBackup {
+	doc := l.catalog.Document()
 	if doc == nil || doc.LastBackup == nil {
 		return nil
 	}
 	return new(apitypes.LastBackup(*doc.LastBackup))
 }
 
-func (n *Node) exportLastBackup() {
+func (l BackupLog) export(registry prometheus.Registerer) {
 	seconds := func(of func(*apitypes.LastBackup) time.Time) func() float64 {
 		return func() float64 {
-			last := n.LastBackup()
+			last := l.LastBackup()
 			if last == nil || of(last).IsZero() {
 				return 0
 			}
 			return float64(of(last).Unix())
 		}
 	}
-	set := metric.MustSet(n.env.Registry, "dunlin_backup_")
+	set := metric.MustSet(registry, "dunlin_backup_")
 	set.GaugeFunc("last_success_seconds",
 		"Unix time at which the last backup of the whole cluster finished; 0 if there has been none. It is the same on all nodes.",
 		seconds(func(b *apitypes.LastBackup) time.Time { return b.Finished }))

@@ -56,6 +56,7 @@ type Node struct {
 	Credentials *credentials.Issuer
 	Undo        *undo.Policy
 	Reporter    *report.Reporter
+	Backups     BackupLog
 
 	cfg     Config
 	env     Env
@@ -65,39 +66,39 @@ type Node struct {
 	started time.Time
 	crashes *crashes.Record
 
-	diskWatch   *diskwatch.Watch
-	figures     figures
-	space       *nospace.Watch
-	engine      *storage.Engine
-	key         ed25519.PrivateKey
-	wall        *hlc.Wall
-	clock       *hlc.Clock
-	ceiling     *fitness.Ceiling
-	fitness     *fitness.Monitor
-	transport   *transport.Transport
-	peers       *roster.Roster
-	catalog     *catalog.Catalog
-	admission   *copyguard.Guard
-	replica     *replica.Replica
-	coordinator *coordinator.Coordinator
-	batches     *batchlog.Log
-	custody     *custody.Holder
-	survey      *survey.Surveyor
-	erasures    *erasures.Finisher
-	late        *replica.LateResolver
-	reopener    *reopen.Reopener
-	sizeLimiter *sizelimit.Limiter
-	expirer     *expiry.Expirer
-	consumers   *groupstore.Monitor
-	rejects     *rejects.Recorder
-	staleness   *staleness.Recorder
-	backups     *backupSource
-	rebalance   *rebalance.Driver // nil: anti-entropy is switched off
-	logins      *login.Logins
-	ids         *event.IDs // of all doors
-	doors       *frontDoors
-	cql         *cqlDoor
-	listeners   []net.Listener
+	diskWatch    *diskwatch.Watch
+	figures      figures
+	space        *nospace.Watch
+	engine       *storage.Engine
+	key          ed25519.PrivateKey
+	wall         *hlc.Wall
+	clock        *hlc.Clock
+	ceiling      *fitness.Ceiling
+	fitness      *fitness.Monitor
+	transport    *transport.Transport
+	peers        *roster.Roster
+	catalog      *catalog.Catalog
+	admission    *copyguard.Guard
+	replica      *replica.Replica
+	coordinator  *coordinator.Coordinator
+	batches      *batchlog.Log
+	custody      *custody.Holder
+	survey       *survey.Surveyor
+	erasures     *erasures.Finisher
+	late         *replica.LateResolver
+	reopener     *reopen.Reopener
+	sizeLimiter  *sizelimit.Limiter
+	expirer      *expiry.Expirer
+	consumers    *groupstore.Monitor
+	rejects      *rejects.Recorder
+	staleness    *staleness.Recorder
+	backupSource *backupSource
+	rebalance    *rebalance.Driver // nil: anti-entropy is switched off
+	logins       *login.Logins
+	ids          *event.IDs // of all doors
+	doors        *frontDoors
+	cql          *cqlDoor
+	listeners    []net.Listener
 
 	gone      chan error    // one slot: why this node is no member any more
 	adopted   chan struct{} // one slot: the catalog has changed
@@ -188,7 +189,7 @@ func (n *Node) build() error {
 	}
 	n.Topology = topology.New(topology.Env{Catalog: n.catalog, Driver: n.rebalance, Alive: n.peers.AliveOrSelf, Now: n.wall.Now})
 	n.Credentials = n.newIssuer()
-	n.backups = n.newBackupSource()
+	n.backupSource = n.newBackupSource()
 	n.late = replica.NewLateResolver(n.replica, replica.LatePeers{Alive: n.peers.Alive, Ask: n.transport.ControlTo, AppendAgain: n.coordinator.AppendAgain})
 	n.reopener = n.newReopener()
 	n.consumers = n.newConsumerGroups()

@@ -142,10 +142,12 @@ func testPanicsOfBackups(t *testing.T, restore *restoreTest) {
 	memory := n.newRestoreMemory()
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(bounds.Collector("restore", memory))
+	backups := n.newBackupSource()
+	backups.Reader = source.New(reads, 1<<20) // with a single permit
 	service := *restore.service
 	server, err := admin.New(admin.Env{
 		Node: n, Access: n.Credentials, Logins: n.logins, Key: "key", Gatherer: registry, Panics: n.panics, Restores: &service, RestoreMemory: memory,
-		BackupSource: &backupSource{Reader: source.New(reads, 1<<20), node: n}, // with a single permit
+		BackupSource: backups,
 	})
 	if err != nil {
 		t.Fatal(err)

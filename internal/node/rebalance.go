@@ -34,7 +34,7 @@ func (n *Node) moving() bool {
 
 // keepPace tells the coordinator whether data moves, or a backup reads.
 func (n *Node) keepPace(context.Context) (idle bool, err error) {
-	n.coordinator.KeepPace(n.backups.Active() || n.moving())
+	n.coordinator.KeepPace(n.backupSource.Active() || n.moving())
 	return true, nil
 }
 

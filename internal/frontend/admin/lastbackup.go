@@ -11,7 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/client/apitypes"
 )
 
-// BackupRecorder keeps the record of the last backup of the whole cluster: *node.Node.
+// BackupRecorder keeps the record of the last backup of the whole cluster.
 type BackupRecorder interface {
 	RecordBackup(ctx context.Context, report apitypes.BackupReport) error
 	// LastBackup is nil if there has been none.

@@ -124,15 +124,15 @@ func TestLastBackupOutlivesNodes(t *testing.T) {
 
 		o.c.Kill(2, true, 0) // it misses the report
 		report := dunlin.BackupReport{ID: "first", Destination: "/backups"}
-		if err := o.node(0).RecordBackup(t.Context(), report); err != nil {
+		if err := o.node(0).Backups.RecordBackup(t.Context(), report); err != nil {
 			t.Fatal(err)
 		}
-		want := float64(o.node(0).LastBackup().Finished.Unix())
-		if age := time.Since(o.node(0).LastBackup().Finished); age.Abs() > 5*time.Second {
+		want := float64(o.node(0).Backups.LastBackup().Finished.Unix())
+		if age := time.Since(o.node(0).Backups.LastBackup().Finished); age.Abs() > 5*time.Second {
 			t.Errorf("the backup is recorded as %s old", age)
 		}
 		time.Sleep(10 * time.Second)
-		if err := o.node(1).RecordBackup(t.Context(), report); err != nil { // a repeat is no new backup
+		if err := o.node(1).Backups.RecordBackup(t.Context(), report); err != nil { // a repeat is no new backup
 			t.Fatal(err)
 		}
 
