@@ -13,7 +13,3 @@ func (n *Node) newConsumerGroups() *groupstore.Monitor {
 	n.env.Registry.MustRegister(monitor)
 	return monitor
 }
-
-func (n *Node) consumerGroupsJob() job {
-	return job{name: "consumer groups", every: groupstore.MonitorEvery, step: n.consumers.Step}
-}

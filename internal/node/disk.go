@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
+	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/storage"
 )
 
@@ -20,8 +21,7 @@ type figures struct {
 	certificate *diskwatch.Figure[*tls.Certificate]
 }
 
-func (n *Node) newFigures() figures {
-	w, guard := n.diskWatch, n.panics
+func newFigures(w *diskwatch.Watch, guard *panics.Guard) figures {
 	return figures{
 		volume:      diskwatch.NewFigure[storage.DiskUsage](w, guard),
 		stored:      diskwatch.NewFigure[uint64](w, guard),

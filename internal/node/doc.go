@@ -25,7 +25,13 @@
 //
 // A stop that outlasts stop_timeout by 30 s ends the process (stopping.go).
 //
-// A Group owns every goroutine started here and waits for it. The network, the
+// Node builds the parts and runs their jobs. Callers use the parts directly. Three types join several:
+//
+//	Readiness  whether the node should be sent requests, and which it may coordinate
+//	Healing    hints, anti-entropy and the scrub, of which the first two may be switched off
+//	server     the calls and connections of other nodes
+//
+// A group owns every goroutine started here and waits for it. The network, the
 // file system, the physical clock and randomness are passed in, so that the
 // simulator runs exactly this code in virtual time.
 package node

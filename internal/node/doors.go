@@ -59,7 +59,7 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 	guard := httpapi.NewGuard(cfg.Hosts)
 	web := n.newConsole(api, guard)
 	connections := bounds.New("connections", int64(places(1)), bounds.Patience)
-	restoreMemory := n.newRestoreMemory()
+	restoreMemory := newRestoreMemory(n.cfg.Storage.MemoryBudget)
 	limiters := bounds.Collector("dunlin_admin", connections, web.Statements, n.backupSource.Permits, restoreMemory)
 	if err := n.env.Registry.Register(limiters); err != nil {
 		return nil, fmt.Errorf("node: register metrics: %w", err)

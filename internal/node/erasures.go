@@ -3,7 +3,7 @@ package node
 import "github.com/dunlindb/dunlin/internal/erasures"
 
 // newFinisher builds what finishes erasures without their clients.
-func newFinisher(n *Node) (*erasures.Finisher, error) {
+func (n *Node) newFinisher() (*erasures.Finisher, error) {
 	return erasures.New(erasures.Env{
 		Self: n.catalog.Self(), View: n.catalog.View, Meta: n.engine.Meta(), Survey: n.survey, Groups: n.consumers.Store,
 		Coordinator: n.coordinator, MaxSkew: n.cfg.Clock.MaxSkew, Ask: n.transport.ControlTo, Panics: n.panics,

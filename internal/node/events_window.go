@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/input/units"
@@ -19,17 +20,17 @@ func checkEventsWindow(width time.Duration) error {
 
 // logEventsWindow states the cluster's width if the setting names a width, and warns if the two differ.
 // The node serves all the same: an edit of a shared configuration must not stop every node.
-func (n *Node) logEventsWindow() {
-	events := n.View().Builtin(schema.EventsTable)
-	if events == nil || n.cfg.EventsWindow == 0 {
+func logEventsWindow(log *slog.Logger, v *schema.View, setting time.Duration) {
+	events := v.Builtin(schema.EventsTable)
+	if events == nil || setting == 0 {
 		return
 	}
 	width := events.Window.Duration()
-	if width != n.cfg.EventsWindow {
-		n.log.Warn("events.window differs from the cluster's width, and is ignored: to change the width, restore a backup into a new cluster",
-			"setting", units.FormatDuration(n.cfg.EventsWindow), "cluster", units.FormatDuration(width))
+	if width != setting {
+		log.Warn("events.window differs from the cluster's width, and is ignored: to change the width, restore a backup into a new cluster",
+			"setting", units.FormatDuration(setting), "cluster", units.FormatDuration(width))
 		return
 	}
 	longest := ((schema.WindowsMax - 1) * width).Truncate(24 * time.Hour)
-	n.log.Info("time windows of dunlin.events", "width", units.FormatDuration(width), "longest_retention", units.FormatDuration(longest))
+	log.Info("time windows of dunlin.events", "width", units.FormatDuration(width), "longest_retention", units.FormatDuration(longest))
 }

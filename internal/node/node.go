@@ -122,7 +122,7 @@ func Open(cfg Config, env Env) (*Node, error) {
 	n.log = slog.New(n.space.Quiet(limitRepeats(env.Logger.Handler())))
 	n.republish = make(chan struct{}, 1)
 	n.panics = panics.New(n.log)
-	n.figures = n.newFigures()
+	n.figures = newFigures(watch, n.panics)
 	err := errors.Join(env.Registry.Register(n.panics), watch.Export(env.Registry))
 	if err != nil {
 		return nil, fmt.Errorf("node: register metrics: %w", err)
@@ -193,7 +193,7 @@ func (n *Node) build() error {
 	n.late = replica.NewLateResolver(n.replica, replica.LatePeers{Alive: n.peers.Alive, Ask: n.transport.ControlTo, AppendAgain: n.coordinator.AppendAgain})
 	n.reopener = n.newReopener()
 	n.consumers = n.newConsumerGroups()
-	if n.erasures, err = newFinisher(n); err != nil {
+	if n.erasures, err = n.newFinisher(); err != nil {
 		return err
 	}
 	n.Reporter = n.newReporter()

@@ -139,7 +139,7 @@ func testPanicsOfBackups(t *testing.T, restore *restoreTest) {
 	n := restore.node
 	faulty := &faultyCoordinator{Coordinator: n.coordinator}
 	reads := source.Env{View: n.View, Refresh: n.catalog.Refresh, Scan: faulty.Scan, Pace: n.coordinator.Pace, ClockFault: n.fitness.Fault}
-	memory := n.newRestoreMemory()
+	memory := newRestoreMemory(n.cfg.Storage.MemoryBudget)
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(bounds.Collector("restore", memory))
 	backups := n.newBackupSource()

@@ -22,6 +22,6 @@ func (n *Node) newRestores() *target.Service {
 }
 
 // newRestoreMemory limits what the requests of all restores hold, to a part of the memory budget.
-func (n *Node) newRestoreMemory() *bounds.Bound {
-	return bounds.New("bytes of restores", n.cfg.Storage.MemoryBudget/budgetParts, restoreWait)
+func newRestoreMemory(budget int64) *bounds.Bound {
+	return bounds.New("bytes of restores", budget/budgetParts, restoreWait)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dunlindb/dunlin/hinted/batchlog"
 	"github.com/dunlindb/dunlin/internal/cluster/membership"
+	"github.com/dunlindb/dunlin/internal/consumers/groupstore"
 	"github.com/dunlindb/dunlin/internal/diagnose/nospace"
 	"github.com/dunlindb/dunlin/internal/erasures"
 	"github.com/dunlindb/dunlin/internal/node/expiry"
@@ -81,7 +82,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	if err := n.enter(ctx); err != nil {
 		return err
 	}
-	n.logEventsWindow()
+	logEventsWindow(n.log, n.View(), n.cfg.EventsWindow)
 	if lost := n.insecurity(); lost != "" {
 		n.log.Warn(lost)
 	}
@@ -118,7 +119,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	n.startUpkeep(g)
 	g.start("history", n.job(job{name: "history", every: report.HistoryEvery, step: n.Reporter.SampleHistory}))
 	n.startCoordinator(g)
-	g.start("consumer groups", n.job(n.consumerGroupsJob()))
+	g.start("consumer groups", n.job(job{name: "consumer groups", every: groupstore.MonitorEvery, step: n.consumers.Step}))
 	g.start("http", n.doors.runHTTP)
 	g.start("console", n.doors.console.Open())
 	n.cql.start(g)
