@@ -213,5 +213,5 @@ func (e *Engine) HandleAcceptedLogs(handle func(logs []string) error) error {
 	if err := handle(logs); err != nil {
 		return err
 	}
-	return e.facts.Set(keyAcceptedLogs, nil)
+	return e.metadata.Set(keyAcceptedLogs, nil)
 }

@@ -38,7 +38,7 @@ type Batch struct {
 
 func (e *Engine) newBatch() *Batch {
 	b := e.rows.NewBatch()
-	return &Batch{b: b, keys: e.runs.Batch(b), windows: e.windows, store: e, failed: e.stopped()}
+	return &Batch{b: b, keys: e.runs.Batch(b), windows: e.windows, store: e, failed: e.fault.err()}
 }
 
 // staged is about how many bytes the batch adds to the log. Inserted keys count although they are not

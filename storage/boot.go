@@ -12,7 +12,7 @@ func OpenTentative(cfg Config, env Env) (*Engine, error) { return open(cfg, env,
 // CountBoot makes the boot number of this start durable. It must precede showing that number to
 // another node.
 func (e *Engine) CountBoot() error {
-	return e.facts.Set(keyBoot, binary.AppendUvarint(nil, e.dir.identity.Boot))
+	return e.metadata.Set(keyBoot, binary.AppendUvarint(nil, e.dir.identity.Boot))
 }
 
 // Exists reports whether a directory holds the stores of a node.

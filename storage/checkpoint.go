@@ -28,21 +28,21 @@ func (m *Meta) SetAfterRows(key string, value []byte) error {
 	defer func() { <-m.checkpointing }()
 	m.checkpoint++
 	number := binary.AppendUvarint(nil, m.checkpoint)
-	if err := m.engine.syncCheckpoint(number); err != nil {
+	if err := m.syncCheckpoint(number); err != nil {
 		return err
 	}
 	return m.SetAll(map[string][]byte{key: value, keyCheckpoint: number})
 }
 
-func (e *Engine) syncCheckpoint(number []byte) error {
-	if !e.gate.enter() {
+func (m *Meta) syncCheckpoint(number []byte) error {
+	if !m.gate.enter() {
 		return ErrClosed
 	}
-	defer e.gate.leave()
-	if err := e.stopped(); err != nil {
+	defer m.gate.leave()
+	if err := m.fault.err(); err != nil {
 		return err
 	}
-	if err := e.rows.Set([]byte(keyRowCheckpoint), number, pebble.Sync); err != nil {
+	if err := m.rows.Set([]byte(keyRowCheckpoint), number, pebble.Sync); err != nil {
 		return fmt.Errorf("storage: sync the log: %w", err)
 	}
 	return nil
@@ -55,7 +55,7 @@ func (m *Meta) loadCheckpoint() error {
 		return err
 	}
 	reported, _ := binary.Uvarint(value)
-	value, _, err = get(m.engine.rows, []byte(keyRowCheckpoint))
+	value, _, err = get(m.rows, []byte(keyRowCheckpoint))
 	if errors.Is(err, ErrCorrupt) { // a damaged block does not show that the log has lost anything
 		m.checkpoint = reported
 		return nil

@@ -107,7 +107,7 @@ func (c *committer) submit(it Item, bounded bool) error {
 	switch {
 	case c.closed:
 		c.mu.Unlock()
-		if fault := c.engine.stopped(); fault != nil {
+		if fault := c.engine.fault.err(); fault != nil {
 			return fmt.Errorf("%w after a fatal error: %w", ErrClosed, fault)
 		}
 		return ErrClosed
@@ -203,7 +203,7 @@ func (c *committer) finish() {
 	c.close()
 	queue, _ := c.drain()
 	if rest := append(slices.Clone(c.items[c.handed:]), queue...); len(rest) > 0 {
-		c.batches = append(c.batches, committed{items: rest, err: cmp.Or(c.engine.stopped(), ErrClosed)})
+		c.batches = append(c.batches, committed{items: rest, err: cmp.Or(c.engine.fault.err(), ErrClosed)})
 	}
 	c.answer()
 }
@@ -351,7 +351,7 @@ func (c *committer) answer() {
 			c.engine.countSyncer.dirty()
 		}
 		if err == nil {
-			err = c.engine.stopped()
+			err = c.engine.fault.err()
 		}
 		if err != nil {
 			c.engine.metrics.commitFailures.Inc()
@@ -397,7 +397,7 @@ func (e *Engine) settle(b *pebble.Batch, synced bool) error {
 	}
 	err := b.SyncWait()
 	if err != nil {
-		e.fatal(fmt.Errorf("storage: sync the log: %w", err))
+		e.fault.raise(fmt.Errorf("storage: sync the log: %w", err))
 	}
 	return err
 }

@@ -50,7 +50,7 @@ type Engine struct {
 	runs              *runs.Store // all reads and writes of rows go through it
 	barrier           runs.Barrier
 	format            uint64 // of the directory, at the start
-	facts             *Meta
+	metadata          *Meta
 	windows           *Windows
 	newest            newest
 	arrivals          arrivals
@@ -70,8 +70,8 @@ type Engine struct {
 	hot               *hotKeys
 	heads             *headCache
 	running           sync.WaitGroup
-	gate              *gate                 // around every call into the stores but the committers'
-	fault             atomic.Pointer[error] // the fatal error, after which nothing is acknowledged
+	gate              *gate // around every call into the stores but the committers'
+	fault             fault
 	closing           sync.Once
 
 	written  atomic.Uint64 // fragments staged since the start
@@ -115,7 +115,7 @@ func newEngine(cfg Config, env Env) *Engine {
 	memory := cfg.memoryOn(env.FS)
 	cfg.DiskReserve = cfg.leastReserve(memory)
 	e := &Engine{
-		cfg: cfg, env: env, gate: newGate(),
+		cfg: cfg, env: env, gate: newGate(), fault: fault{fatal: env.Fatal},
 		memory: memory, metrics: newMetrics(env.Registerer),
 	}
 	e.pressure.measure, e.pressure.wake = e.measureStrain, make(chan struct{}, 1)
@@ -123,19 +123,19 @@ func newEngine(cfg Config, env Env) *Engine {
 		env.Logger.Warn("storage: compactions or sealing are behind", "writes_refused", shedding, "sublevels", sublevels)
 	}
 	e.disk.engine = e
-	e.counts = synccount.New(env.FS, filepath.Join(cfg.Dir, metaDir), e.fatal)
+	e.counts = synccount.New(env.FS, filepath.Join(cfg.Dir, metaDir), e.fault.raise)
 	e.reclaimer = newReclaimer(e)
 	e.hot = newHotKeys(e)
 	e.heads = newHeadCache(e)
-	e.facts = &Meta{engine: e, turn: make(chan struct{}, 1), checkpointing: make(chan struct{}, 1)}
+	e.metadata = newMeta(e.gate, &e.fault)
 	e.files = pebblefs.New(pebblefs.Env{
 		FS: env.FS, Dir: cfg.Dir, RowStore: rowsDir, Logger: env.Logger,
-		Slow: e.diskSlow, Fatal: e.fatal, Simulated: env.Simulated,
+		Slow: e.diskSlow, Fatal: e.fault.raise, Simulated: env.Simulated,
 	})
 	e.env.FS = e.files.Disk
 	e.dir = &dataDir{fs: e.files.Disk, path: cfg.Dir}
 	e.recovery = &recovery{
-		dir: e.dir, replay: e.files.Replay, meta: e.facts,
+		dir: e.dir, replay: e.files.Replay, meta: e.metadata,
 		logger: env.Logger, corruption: e.metrics.corruption, flags: env.AcceptDamagedLogs,
 	}
 	metric.Add(metric.MustSet(env.Registerer, "dunlin_storage_"), readErrorCollector{e.files.Sectors})
@@ -184,10 +184,11 @@ func (e *Engine) openStores() error {
 			return e.dir.openError(s.dir, err)
 		}
 		*s.db = db
+		e.metadata.db, e.metadata.rows = e.meta, e.rows
 		if s.dir != metaDir {
 			continue
 		}
-		if err := errors.Join(e.checkFormat(), e.newest.load(e.meta), e.arrivals.load(e.facts)); err != nil {
+		if err := errors.Join(e.checkFormat(), e.newest.load(e.meta), e.arrivals.load(e.metadata)); err != nil {
 			return err
 		}
 		if err := e.recovery.acceptLogs(accepted); err != nil {
@@ -217,7 +218,7 @@ const (
 )
 
 func (e *Engine) checkFormat() error {
-	value, ok, err := e.facts.Get(keyFormat)
+	value, ok, err := e.metadata.Get(keyFormat)
 	if err != nil || !ok {
 		return err
 	}
@@ -231,7 +232,7 @@ func (e *Engine) checkFormat() error {
 
 // begin settles identity and starts the goroutines. tentative leaves the boot number to CountBoot.
 func (e *Engine) begin(tentative bool) error {
-	if err := e.dir.identify(e.stores(), e.facts); err != nil {
+	if err := e.dir.identify(e.stores(), e.metadata); err != nil {
 		return err
 	}
 	if !tentative && !e.dir.identity.New {
@@ -239,7 +240,7 @@ func (e *Engine) begin(tentative bool) error {
 			return err
 		}
 	}
-	if err := e.facts.loadCheckpoint(); err != nil {
+	if err := e.metadata.loadCheckpoint(); err != nil {
 		return fmt.Errorf("storage: open %s: %w", e.cfg.Dir, err)
 	}
 	counts := syncCounts{e.rows}
@@ -298,20 +299,6 @@ func (e *Engine) Identity() Identity { return e.dir.identity }
 
 // CommitterOf is the committer that writes a range.
 func (e *Engine) CommitterOf(r token.RangeID) int { return int(r) % len(e.committers) }
-
-// fatal stops all acknowledgements and passes the error on. It may return.
-func (e *Engine) fatal(err error) {
-	e.fault.CompareAndSwap(nil, &err)
-	e.env.Fatal(err)
-}
-
-// stopped is the fatal error, if there was one.
-func (e *Engine) stopped() error {
-	if p := e.fault.Load(); p != nil {
-		return *p
-	}
-	return nil
-}
 
 // Close commits what is queued, answers it, waits for reads in progress, and
 // closes the stores. Whatever is asked of the engine after it gets ErrClosed.

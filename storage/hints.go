@@ -85,7 +85,7 @@ func (h *Hints) write(op string, sync bool, stage func(*pebble.Batch) error) err
 	defer h.engine.gate.leave()
 	h.turn <- struct{}{}
 	defer func() { <-h.turn }()
-	if err := h.engine.stopped(); err != nil {
+	if err := h.engine.fault.err(); err != nil {
 		return err
 	}
 	b := h.engine.hints.NewBatch()

@@ -309,7 +309,7 @@ func (h *hotKeys) replaceByMerge(key []byte) error {
 // exclusively runs f while nobody else changes the keys of a committer.
 func (h *hotKeys) exclusively(ctx context.Context, committer int, f func() error) error {
 	return h.engine.Between(ctx, committer, func() error {
-		if err := h.engine.stopped(); err != nil {
+		if err := h.engine.fault.err(); err != nil {
 			return err
 		}
 		h.turn <- struct{}{}

@@ -148,11 +148,11 @@ func (e *Engine) closeStores() error {
 
 // closeStore closes a store, and marks the stop as clean if it is.
 func (e *Engine) closeStore(s store) error {
-	if e.files == nil || e.stopped() != nil { // a Workspace, or a fatal error
+	if e.files == nil || e.fault.err() != nil { // a Workspace, or a fatal error
 		return s.db.Close()
 	}
 	liveLogs := int(s.db.Metrics().WAL.Files)
-	if err := s.db.Close(); err != nil || e.stopped() != nil {
+	if err := s.db.Close(); err != nil || e.fault.err() != nil {
 		return err
 	}
 	// Without the mark, the store is as safe as after a crash. So a full disk does not fail the stop.

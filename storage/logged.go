@@ -26,7 +26,7 @@ func (e *Engine) LogRows() error {
 	if !e.runs.KeepsSynopses() {
 		return errors.New("storage: LogRows must follow KeepSynopses")
 	}
-	if err := e.facts.Set(keyFormat, binary.AppendUvarint(nil, formatVersion)); err != nil {
+	if err := e.metadata.Set(keyFormat, binary.AppendUvarint(nil, formatVersion)); err != nil {
 		return err
 	}
 	e.runs.LogRows()
@@ -92,7 +92,7 @@ func (e *Engine) evictAtStop() {
 	done := make(chan struct{})
 	go func() { // a fatal error would end the caller's goroutine
 		defer close(done)
-		if err := e.runs.EvictAll(ctx); err != nil && e.stopped() == nil {
+		if err := e.runs.EvictAll(ctx); err != nil && e.fault.err() == nil {
 			e.env.Logger.Warn("storage: the next start has to replay the unsealed rows", "error", err)
 		}
 	}()

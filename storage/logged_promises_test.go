@@ -22,7 +22,7 @@ func TestFenceIsNotAheadOfLoggedRows(t *testing.T) {
 		cfg.Durability, cfg.SyncInterval = Periodic, time.Hour
 		e := fillLogged(t, cfg, disk)
 		defer e.Close()
-		succeed(t, e.facts.SetAfterRows("fence", []byte("1")))
+		succeed(t, e.metadata.SetAfterRows("fence", []byte("1")))
 		again := mustOpen(t, cfg, disk.CrashClone(vfs.CrashCloneCfg{}))
 		defer again.Close()
 		expectSealed(t, RowReader{again}, unwritten)

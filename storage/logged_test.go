@@ -224,7 +224,7 @@ func TestPowerLossAfterAKillLosesNoReplayedRow(t *testing.T) {
 		logRows(t, e)
 		writeSealed(t, e, 0, 10)
 		succeed(t, e.Sync()) // which only writes here
-		e.fault.Store(new(errors.New("killed")))
+		e.fault.first.Store(new(errors.New("killed")))
 		_ = e.Close()
 
 		fs.armed.Store(true)

@@ -31,11 +31,11 @@ func (e *Engine) replaceLogMarks(ctx context.Context) error {
 	newest := e.files.Logs.Newest() // Salvage flushes this log
 	salvage := func() error { return e.runs.Salvage(ctx, logMarks, func([]byte) bool { return true }) }
 	err := e.Quiesce(ctx, func() error {
-		e.facts.checkpointing <- struct{}{}
-		defer func() { <-e.facts.checkpointing }()
+		e.metadata.checkpointing <- struct{}{}
+		defer func() { <-e.metadata.checkpointing }()
 		// The file may have the newest marks. Without them, a start would take the store for an older
 		// copy. So they are written again first, and Salvage keeps them through any crash.
-		if err := writeSyncedMarks(e.rows, e.facts.checkpoint, e.committers); err != nil {
+		if err := writeSyncedMarks(e.rows, e.metadata.checkpoint, e.committers); err != nil {
 			return err
 		}
 		return e.replace(logMarks, salvage)

@@ -33,7 +33,7 @@ func TestDamagedLogMarksAreWrittenAgain(t *testing.T) {
 		synctest.Wait()
 		succeed(t, e.rows.Excise(t.Context(), pebble.KeyRange{Start: []byte(keyRowCheckpoint), End: []byte(keyRowStore)}))
 		succeed(t, e.rows.Set(syncCountKey(0), []byte{1}, nil))
-		succeed(t, e.facts.SetAfterRows("fence", []byte{1}))
+		succeed(t, e.metadata.SetAfterRows("fence", []byte{1}))
 		succeed(t, compact())
 		synctest.Wait()
 		damaged := map[string]bool{}

@@ -44,7 +44,7 @@ func (s syncCounts) atStart(committer int) (uint64, error) {
 // takes a count in a damaged block for no proof.
 func (s *Stopped) lacksSyncedBatch() (bool, error) {
 	e := s.engine
-	switch err := e.facts.loadCheckpoint(); {
+	switch err := e.metadata.loadCheckpoint(); {
 	case errors.Is(err, errOlderRows):
 		return true, nil
 	case err != nil:
@@ -66,12 +66,12 @@ func (r *recovery) recordLostWrites() error {
 // HandleLostWrites calls handle if the row store has lost a batch that asked for Batch.Sync, and with
 // it all later writes, as when its log was damaged. Every start does so until handle has succeeded.
 func (e *Engine) HandleLostWrites(handle func() error) error {
-	_, lost, err := e.facts.Get(keyLostWrites)
+	_, lost, err := e.metadata.Get(keyLostWrites)
 	if err != nil || !lost {
 		return err
 	}
 	if err := handle(); err != nil {
 		return err
 	}
-	return e.facts.Set(keyLostWrites, nil)
+	return e.metadata.Set(keyLostWrites, nil)
 }

@@ -12,23 +12,30 @@ import (
 // Meta is the node's small synced facts: identity, catalog, Paxos state, clock
 // ceiling. It is safe for concurrent use.
 type Meta struct {
-	engine *Engine
-	turn   chan struct{} // one slot, held by the one that writes
+	gate  *gate
+	fault *fault
+	db    *pebble.DB    // set when the meta store has opened
+	rows  *pebble.DB    // for checkpoints; set when the row store has opened
+	turn  chan struct{} // one slot, held by the one that writes
 
 	checkpointing chan struct{} // one slot, which guards checkpoint
 	checkpoint    uint64        // the last number that the row store was given
 }
 
+func newMeta(gate *gate, fault *fault) *Meta {
+	return &Meta{gate: gate, fault: fault, turn: make(chan struct{}, 1), checkpointing: make(chan struct{}, 1)}
+}
+
 // Meta returns the engine's meta store.
-func (e *Engine) Meta() *Meta { return e.facts }
+func (e *Engine) Meta() *Meta { return e.metadata }
 
 // Get returns the value of a key; ok is false if there is none.
 func (m *Meta) Get(key string) (value []byte, ok bool, err error) {
-	if !m.engine.gate.enter() {
+	if !m.gate.enter() {
 		return nil, false, ErrClosed
 	}
-	defer m.engine.gate.leave()
-	return get(m.engine.meta, []byte(key))
+	defer m.gate.leave()
+	return get(m.db, []byte(key))
 }
 
 // Set writes a key and returns when it is on disk, whatever the durability of rows.
@@ -39,16 +46,16 @@ func (m *Meta) Set(key string, value []byte) error {
 // SetAll is Set for several keys, all or none of them; a nil value removes its key.
 // Writers take turns: Pebble would let them wait for a slow disk on its mutexes.
 func (m *Meta) SetAll(values map[string][]byte) error {
-	if !m.engine.gate.enter() {
+	if !m.gate.enter() {
 		return ErrClosed
 	}
-	defer m.engine.gate.leave()
+	defer m.gate.leave()
 	m.turn <- struct{}{}
 	defer func() { <-m.turn }()
-	if err := m.engine.stopped(); err != nil {
+	if err := m.fault.err(); err != nil {
 		return err
 	}
-	batch := m.engine.meta.NewBatch()
+	batch := m.db.NewBatch()
 	defer batch.Close()
 	for key, value := range values {
 		write := func() error { return batch.Set([]byte(key), value, nil) }

@@ -66,7 +66,7 @@ func (c *committer) noteNewest(b *Batch) {
 	}
 	// From now at least: an import of history, with its own timestamps, would pass the bound in every batch.
 	bound := min(max(b.newest, time.Now().UnixMicro()), math.MaxInt64-newestAhead) + newestAhead
-	if b.failed = c.engine.facts.Set(newestPrefix+strconv.Itoa(c.number), binary.BigEndian.AppendUint64(nil, uint64(bound))); b.failed == nil {
+	if b.failed = c.engine.metadata.Set(newestPrefix+strconv.Itoa(c.number), binary.BigEndian.AppendUint64(nil, uint64(bound))); b.failed == nil {
 		c.bound = bound
 	}
 }

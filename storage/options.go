@@ -128,6 +128,6 @@ func (l *pebbleLogger) Errorf(format string, args ...any) {
 
 // Fatalf ends the node. It does not return: Pebble must not go on.
 func (l *pebbleLogger) Fatalf(format string, args ...any) {
-	l.engine.fatal(fmt.Errorf("storage: "+format, args...))
+	l.engine.fault.raise(fmt.Errorf("storage: "+format, args...))
 	runtime.Goexit()
 }

@@ -118,5 +118,5 @@ func (e *Engine) noteReceived(newest int64) error {
 		return nil
 	}
 	bound := min(e.newest.at.Load(), math.MaxInt64-newestAhead) + newestAhead
-	return e.facts.Set(newestPrefix+"received", binary.BigEndian.AppendUint64(nil, uint64(bound)))
+	return e.metadata.Set(newestPrefix+"received", binary.BigEndian.AppendUint64(nil, uint64(bound)))
 }

@@ -102,7 +102,7 @@ func newReclaimer(e *Engine) *reclaimer {
 
 // load finds out whether the last run has left deletions behind.
 func (r *reclaimer) load() error {
-	_, recorded, err := r.engine.facts.Get(keyReclaimed)
+	_, recorded, err := r.engine.metadata.Get(keyReclaimed)
 	r.recorded.Store(recorded)
 	if !recorded {
 		r.searchAll()
@@ -154,7 +154,7 @@ func (r *reclaimer) run(ctx context.Context) {
 	defer close(r.done)
 	e := r.engine
 	failing := false
-	for ctx.Err() == nil && e.stopped() == nil {
+	for ctx.Err() == nil && e.fault.err() == nil {
 		err := r.cycle(ctx)
 		if err != nil && ctx.Err() == nil {
 			if !failing {
@@ -210,7 +210,7 @@ func (r *reclaimer) record(reclaimed bool) error {
 	if reclaimed {
 		value = []byte{1}
 	}
-	if err := r.engine.facts.Set(keyReclaimed, value); err != nil {
+	if err := r.engine.metadata.Set(keyReclaimed, value); err != nil {
 		return err
 	}
 	r.recorded.Store(reclaimed)
@@ -283,7 +283,7 @@ func (r *reclaimer) newSweep(store int) *sweep {
 // full. After a start that is not needed, since Pebble flushes what it has replayed.
 func (r *reclaimer) flushIfFull(ctx context.Context, store int) {
 	e := r.engine
-	if r.policy() != reclaimFull || e.disk.checkFreeing() != nil || e.stopped() != nil {
+	if r.policy() != reclaimFull || e.disk.checkFreeing() != nil || e.fault.err() != nil {
 		return
 	}
 	if m := r.db(store).Metrics(); m.MemTable.Count > 1 || m.WAL.Size == 0 {
@@ -321,7 +321,7 @@ func (r *reclaimer) rest(ctx context.Context, began time.Time, policy reclaimPol
 // compact runs a compaction if there is room for it.
 func (r *reclaimer) compact(store int, found garbage, run func() error) error {
 	e := r.engine
-	if err := e.stopped(); err != nil {
+	if err := e.fault.err(); err != nil {
 		return err
 	}
 	// A manual compaction takes along all that overlaps it in level 0, however much that is.
@@ -352,7 +352,7 @@ func (r *reclaimer) releaseLogs(ctx context.Context) error {
 	r.mu.Unlock()
 	// This begins new logs. A disk that refuses deletes may have no room for those, and they would not cure it.
 	due := deleted || (newFull && e.disk.checkFreeing() == nil)
-	if !full || !due || e.stopped() != nil {
+	if !full || !due || e.fault.err() != nil {
 		return nil
 	}
 	m := e.rows.Metrics()

@@ -45,7 +45,7 @@ func (e *Engine) Sync() error {
 		return ErrClosed
 	}
 	defer e.gate.leave()
-	if err := e.stopped(); err != nil {
+	if err := e.fault.err(); err != nil {
 		return err
 	}
 	if err := e.rows.LogData(nil, pebble.Sync); err != nil {
@@ -57,7 +57,7 @@ func (e *Engine) Sync() error {
 // flushForEstimate has the memtable written to files, which are all that estimates see. It does
 // not add to the work of a store that is behind or full.
 func (e *Engine) flushForEstimate(ctx context.Context) error {
-	if e.stopped() != nil || e.disk.check() != nil || e.Pressure().Memtables > 1 {
+	if e.fault.err() != nil || e.disk.check() != nil || e.Pressure().Memtables > 1 {
 		return nil
 	}
 	flushed, err := e.rows.AsyncFlush()

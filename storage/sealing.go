@@ -21,7 +21,7 @@ func (e *Engine) StartSealing() error {
 	if e.runs.Sealing() {
 		return nil
 	}
-	if err := e.facts.Set(keyFormat, binary.AppendUvarint(nil, formatSealed)); err != nil {
+	if err := e.metadata.Set(keyFormat, binary.AppendUvarint(nil, formatSealed)); err != nil {
 		return err
 	}
 	e.runs.Seal()
@@ -34,7 +34,7 @@ func (e *Engine) ExtendRuns() error {
 	if e.runs.Extended() {
 		return nil
 	}
-	if err := e.facts.Set(keyFormat, binary.AppendUvarint(nil, formatExtended)); err != nil {
+	if err := e.metadata.Set(keyFormat, binary.AppendUvarint(nil, formatExtended)); err != nil {
 		return err
 	}
 	e.runs.Extend()
@@ -75,7 +75,7 @@ func (e *Engine) openRuns(options *pebble.Options) (err error) {
 		Reader:   options.MakeReaderOptions(),
 		Merger:   options.Merger,
 		Arrival:  func() uint64 { return uint64(e.arrivals.bound()) },
-		Stopped:  e.stopped,
+		Stopped:  e.fault.err,
 		DiskFull: e.disk.check,
 		Room:     e.disk.room,
 		Wrote:    e.disk.wrote,

@@ -115,6 +115,7 @@ func (w *Workspace) open(dir string, salvage bool) (*Stopped, error) {
 	if e.rows, s.LostRows, err = w.openStore(s, rowsDir, e.merger(), salvage); err != nil {
 		return nil, err
 	}
+	e.metadata.rows = e.rows
 	if err := e.openRunsToRead(len(s.Salvaged()) > 0 || s.LostFiles); err != nil {
 		return nil, err
 	}
@@ -122,7 +123,7 @@ func (w *Workspace) open(dir string, salvage bool) (*Stopped, error) {
 		return nil, err
 	}
 	if !salvage {
-		if err := e.facts.loadCheckpoint(); err != nil {
+		if err := e.metadata.loadCheckpoint(); err != nil {
 			return nil, fmt.Errorf("storage: %w", err)
 		}
 	}
@@ -181,6 +182,7 @@ func (w *Workspace) openMeta(s *Stopped, salvage bool) (err error) {
 	if e.meta, s.LostMeta, err = w.openStore(s, metaDir, nil, salvage); err != nil {
 		return err
 	}
+	e.metadata.db = e.meta
 	// An earlier state of the meta store would pass for the present one, with its catalog and horizons.
 	if s.LostMeta && !salvage {
 		return fmt.Errorf("storage: the log of the store %s: %w", metaDir, ErrCorrupt)
@@ -305,7 +307,7 @@ func linkFiles(parent, source string, files []os.DirEntry) (dir string, err erro
 
 // storedFormat reads the format version, and refuses one that is newer than this release.
 func (e *Engine) storedFormat() (uint64, error) {
-	value, _, err := e.facts.Get(keyFormat)
+	value, _, err := e.metadata.Get(keyFormat)
 	if err != nil {
 		return 0, err
 	}

@@ -21,7 +21,7 @@ func (e *Engine) KeepSynopses(eventTables []uint32) error {
 	for _, table := range eventTables {
 		encoded = binary.BigEndian.AppendUint32(encoded, table)
 	}
-	stored, _, err := e.facts.Get(keyEventTables)
+	stored, _, err := e.metadata.Get(keyEventTables)
 	if err != nil || e.runs.KeepsSynopses() && bytes.Equal(stored, encoded) {
 		return err
 	}
@@ -29,7 +29,7 @@ func (e *Engine) KeepSynopses(eventTables []uint32) error {
 	if e.runs.LogsRows() {
 		format = formatVersion
 	}
-	err = e.facts.SetAll(map[string][]byte{keyFormat: binary.AppendUvarint(nil, format), keyEventTables: encoded})
+	err = e.metadata.SetAll(map[string][]byte{keyFormat: binary.AppendUvarint(nil, format), keyEventTables: encoded})
 	if err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func (e *Engine) KeepSynopses(eventTables []uint32) error {
 
 // resumeSynopses repeats the last KeepSynopses of an earlier process.
 func (e *Engine) resumeSynopses() error {
-	encoded, _, err := e.facts.Get(keyEventTables)
+	encoded, _, err := e.metadata.Get(keyEventTables)
 	if err != nil {
 		return fmt.Errorf("storage: read the tables that have synopses: %w", err)
 	}

@@ -276,7 +276,7 @@ func TestReadErrorDuringExciseLosesNothing(t *testing.T) {
 				span := pebble.KeyRange{Start: []byte{1, 50}, End: []byte{1, 150}}
 				ended <- fmt.Errorf("the excise has ended: %v", e.hints.Excise(t.Context(), span))
 			}()
-			if err := <-ended; !errors.Is(err, syscall.EIO) || e.stopped() == nil {
+			if err := <-ended; !errors.Is(err, syscall.EIO) || e.fault.err() == nil {
 				t.Fatalf("the engine has not stopped: %v", err)
 			}
 		})

@@ -129,7 +129,7 @@ func (w *Workspace) options(merger *pebble.Merger) *pebble.Options {
 func (w *Workspace) newEngine(dir string) *Engine {
 	e := &Engine{cfg: Config{Dir: dir}, env: Env{FS: vfs.Default}, gate: newGate(), metrics: w.metrics}
 	e.dir = &dataDir{fs: vfs.Default, path: dir}
-	e.facts = &Meta{engine: e, turn: make(chan struct{}, 1)}
+	e.metadata = newMeta(e.gate, &e.fault)
 	w.closers = append(w.closers, e.closeStores)
 	return e
 }
