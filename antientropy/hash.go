@@ -75,7 +75,7 @@ func (a *AntiEntropy) tend(ctx context.Context) (idle time.Duration, err error) 
 		a.refresh(v)
 		return 0, errors.Join(a.env.Marks.Rotate(ctx), a.saveRests(v))
 	}
-	h.full = a.env.Engine.DiskShortfall() > 0
+	h.full = a.env.Engine.Disk.Shortfall() > 0
 	worked, err := a.hash(ctx, v)
 	if worked || err != nil {
 		return 0, err

@@ -245,7 +245,7 @@ func (c *committer) commitAll() {
 // newBatch is a batch that takes writes, or that has failed already: after a
 // fatal error.
 func (c *committer) newBatch() *Batch {
-	c.full = c.engine.disk.check()
+	c.full = c.engine.Disk.check()
 	b := c.engine.newBatch()
 	b.rows, b.engine, b.counter = c.rows, c.engine, &c.counter
 	return b
@@ -274,9 +274,9 @@ func (c *committer) refused(it Item) error {
 		return nil
 	}
 	if _, ok := it.(reclaiming); ok {
-		err = c.engine.disk.checkReclaiming()
+		err = c.engine.Disk.checkReclaiming()
 	} else if f, ok := it.(Freeing); ok && f.Frees() {
-		err = c.engine.disk.checkFreeing()
+		err = c.engine.Disk.checkFreeing()
 	}
 	if err != nil {
 		c.engine.metrics.diskFull.Inc()
@@ -319,7 +319,7 @@ func (c *committer) commit(b *Batch, end int) {
 	if rows, size := b.keys.Logged(); done.err == nil && (!b.b.Empty() || rows > 0) {
 		c.engine.metrics.batchBytes.Observe(float64(b.b.Len() + size))
 		c.engine.written.Add(uint64(b.b.Count()) + uint64(min(rows, 1))) // logged rows have one key together
-		c.engine.disk.wrote(b.b.Len() + size)
+		c.engine.Disk.wrote(b.b.Len() + size)
 		c.engine.pressure.ask()
 		if err := c.engine.applyBatch(b, apply); err != nil {
 			done.err = fmt.Errorf("storage: commit: %w", err)

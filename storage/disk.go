@@ -2,6 +2,7 @@ package storage
 
 import (
 	"fmt"
+	"log/slog"
 	"math"
 	"sync/atomic"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/dunlindb/dunlin/internal/process/diskfault"
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
 )
 
 const (
@@ -65,29 +67,6 @@ func (c Config) reserveFor(stored, volume uint64) uint64 {
 	return max(least, min(stored/reserveStoreShare, volume/reserveVolumeShare))
 }
 
-// reserve is the present one, on a volume of a given size.
-func (e *Engine) reserve(volume uint64) uint64 {
-	return e.cfg.reserveFor(e.storedBytes(e.rows.Metrics()), volume)
-}
-
-// storedBytes is the size of the stores that a reserve follows, given the row store's metrics.
-func (e *Engine) storedBytes(rows *pebble.Metrics) uint64 {
-	return e.rowStoreBytes(rows) + e.hints.Metrics().DiskSpaceUsage()
-}
-
-// rowStoreBytes is the disk space of the row store, given its metrics. Those have only the lengths of
-// logs, and lack the kept ones.
-func (e *Engine) rowStoreBytes(m *pebble.Metrics) uint64 {
-	return m.DiskSpaceUsage() - m.WAL.PhysicalSize - m.WAL.ObsoletePhysicalSize + e.files.Logs.AllBytes()
-}
-
-// deleteReserve is how many bytes must be free for a delete, which is a write to the log too. Deletes
-// may use half of the reserve, and of a large one all but half of what an empty store reserves: a node
-// that has filled its disk by itself must be able to delete its way out.
-func (e *Engine) deleteReserve(reserve uint64) uint64 {
-	return min(reserve, uint64(e.memory.scaled(defaultReserve))) / 2
-}
-
 // diskState is one measurement of the disk, and what follows from it. It is immutable.
 type diskState struct {
 	free, reserve uint64
@@ -104,72 +83,104 @@ func (s diskState) next(now time.Time, free, reserve uint64) diskState {
 	return diskState{free: free, reserve: reserve, short: s.short, full: settling}
 }
 
-// diskGuard refuses writes before the disk is full: a log that cannot be written ends the
-// node, and compactions need room to give space back. It is safe for concurrent use.
-type diskGuard struct {
-	engine  *Engine
+// Disk measures the data directory's volume, and refuses writes before it is full: a log that cannot be
+// written ends the node, and compactions need room to give space back. It is safe for concurrent use.
+type Disk struct {
+	cfg          Config
+	fs           FS
+	logger       *slog.Logger
+	gate         *gate
+	logs         *logfile.Keeper
+	rows, hints  *pebble.DB // set when they have opened
+	emptyReserve uint64     // the default reserve of an empty store
+
+	refreshStored func() // has stored updated soon; it must not block
+	filled        func() // hears that the disk has become full; it must not block
+
 	due     atomic.Int64              // of the next measurement, Unix nanoseconds
 	written atomic.Int64              // bytes since the last one
 	stored  atomic.Uint64             // storedBytes, when the pressure guard last measured
 	state   atomic.Pointer[diskState] // nil: not measured, or the file system cannot tell
 }
 
-// wrote counts bytes that were written.
-func (g *diskGuard) wrote(bytes int) { g.written.Add(int64(bytes)) }
-
-// look returns the disk's state, measured again if that is due. The stores must be open.
-func (g *diskGuard) look() *diskState {
-	now := time.Now()
-	due := g.due.Load()
-	stale := now.UnixNano() >= due || g.written.Load() >= diskCheckBytes
-	if stale && g.due.CompareAndSwap(due, now.Add(diskCheckEvery).UnixNano()) {
-		g.written.Store(0)
-		g.measure(now)
-	}
-	return g.state.Load()
+// reserve is the present one, on a volume of a given size.
+func (d *Disk) reserve(volume uint64) uint64 {
+	return d.cfg.reserveFor(d.storedBytes(d.rows.Metrics()), volume)
 }
 
-func (g *diskGuard) measure(now time.Time) {
-	e := g.engine
-	e.pressure.ask() // for the next measurement: a committer may be taking this one
-	usage, err := e.env.FS.GetDiskUsage(e.cfg.Dir)
+// storedBytes is the size of the stores that a reserve follows, given the row store's metrics.
+func (d *Disk) storedBytes(rows *pebble.Metrics) uint64 {
+	return d.rowStoreBytes(rows) + d.hints.Metrics().DiskSpaceUsage()
+}
+
+// rowStoreBytes is the disk space of the row store, given its metrics. Those have only the lengths of
+// logs, and lack the kept ones.
+func (d *Disk) rowStoreBytes(m *pebble.Metrics) uint64 {
+	return m.DiskSpaceUsage() - m.WAL.PhysicalSize - m.WAL.ObsoletePhysicalSize + d.logs.AllBytes()
+}
+
+// deleteReserve is how many bytes must be free for a delete, which is a write to the log too. Deletes
+// may use half of the reserve, and of a large one all but half of what an empty store reserves: a node
+// that has filled its disk by itself must be able to delete its way out.
+func (d *Disk) deleteReserve(reserve uint64) uint64 {
+	return min(reserve, d.emptyReserve) / 2
+}
+
+// wrote counts bytes that were written.
+func (d *Disk) wrote(bytes int) { d.written.Add(int64(bytes)) }
+
+// current returns the disk's state, measured again if that is due. The stores must be open.
+func (d *Disk) current() *diskState {
+	now := time.Now()
+	due := d.due.Load()
+	stale := now.UnixNano() >= due || d.written.Load() >= diskCheckBytes
+	if stale && d.due.CompareAndSwap(due, now.Add(diskCheckEvery).UnixNano()) {
+		d.written.Store(0)
+		d.measure(now)
+	}
+	return d.state.Load()
+}
+
+func (d *Disk) measure(now time.Time) {
+	d.refreshStored() // for the next measurement: a committer may be taking this one
+	usage, err := d.fs.GetDiskUsage(d.cfg.Dir)
 	if err != nil {
-		g.state.Store(nil)
+		d.state.Store(nil)
 		return
 	}
 	var before diskState
-	if s := g.state.Load(); s != nil {
+	if s := d.state.Load(); s != nil {
 		before = *s
 	}
-	after := before.next(now, usage.AvailBytes, e.cfg.reserveFor(g.stored.Load(), usage.TotalBytes))
-	g.state.Store(&after)
-	deletes := e.deleteReserve(after.reserve)
+	after := before.next(now, usage.AvailBytes, d.cfg.reserveFor(d.stored.Load(), usage.TotalBytes))
+	d.state.Store(&after)
+	deletes := d.deleteReserve(after.reserve)
 	switch {
 	case after.full && !before.full:
-		e.env.Logger.WarnContext(diskfault.Symptom(), "storage: the disk is full: writes are refused; reads continue, and deletes while their smaller reserve is free",
+		d.logger.WarnContext(diskfault.Symptom(), "storage: the disk is full: writes are refused; reads continue, and deletes while their smaller reserve is free",
 			"free_bytes", after.free, "reserve_bytes", after.reserve, "delete_reserve_bytes", deletes)
-		e.reclaimer.diskFilled()
+		d.filled()
 	case before.full && !after.full:
-		e.env.Logger.Info("storage: the disk has room again: writes are accepted", "free_bytes", after.free)
+		d.logger.Info("storage: the disk has room again: writes are accepted", "free_bytes", after.free)
 	}
-	if after.free < deletes && before.free >= e.deleteReserve(before.reserve) {
-		e.env.Logger.WarnContext(diskfault.Symptom(), "storage: deletes are refused too: first grow the volume, or remove other files from it",
+	if after.free < deletes && before.free >= d.deleteReserve(before.reserve) {
+		d.logger.WarnContext(diskfault.Symptom(), "storage: deletes are refused too: first grow the volume, or remove other files from it",
 			"free_bytes", after.free, "delete_reserve_bytes", deletes)
 	}
 }
 
 // check returns a *DiskFullError while the disk is full. A file system that cannot tell
 // never is.
-func (g *diskGuard) check() error {
-	if s := g.look(); s != nil && s.full {
-		return g.refusal(s)
+func (d *Disk) check() error {
+	if s := d.current(); s != nil && s.full {
+		return d.refusal(s)
 	}
 	return nil
 }
 
 // room is how many bytes are free beyond the reserve.
-func (g *diskGuard) room() int64 {
-	s := g.look()
+func (d *Disk) room() int64 {
+	s := d.current()
 	if s == nil {
 		return math.MaxInt64
 	}
@@ -177,43 +188,43 @@ func (g *diskGuard) room() int64 {
 }
 
 // checkFreeing is check for writes that lead to space being freed.
-func (g *diskGuard) checkFreeing() error {
-	if s := g.look(); s != nil && s.free < g.engine.deleteReserve(s.reserve) {
-		return g.refusal(s)
+func (d *Disk) checkFreeing() error {
+	if s := d.current(); s != nil && s.free < d.deleteReserve(s.reserve) {
+		return d.refusal(s)
 	}
 	return nil
 }
 
 // checkReclaiming is check for the writes that carry out deletes. Their limit is lower, or a delete
 // that was accepted just above its own limit would use up the room for freeing its rows.
-func (g *diskGuard) checkReclaiming() error {
-	if s := g.look(); s != nil && s.free < g.engine.deleteReserve(s.reserve)/2 {
-		return g.refusal(s)
+func (d *Disk) checkReclaiming() error {
+	if s := d.current(); s != nil && s.free < d.deleteReserve(s.reserve)/2 {
+		return d.refusal(s)
 	}
 	return nil
 }
 
 // checkSealing is check for a small seal, which may use nearly all that is free. So what was written
 // since the last measurement counts too.
-func (g *diskGuard) checkSealing() error {
-	s := g.look()
-	if s == nil || s.free >= g.engine.deleteReserve(s.reserve)/2 {
+func (d *Disk) checkSealing() error {
+	s := d.current()
+	if s == nil || s.free >= d.deleteReserve(s.reserve)/2 {
 		return nil
 	}
-	if s.free < sealMargin+uint64(g.written.Load()) {
-		return g.refusal(s)
+	if s.free < sealMargin+uint64(d.written.Load()) {
+		return d.refusal(s)
 	}
 	return nil
 }
 
-func (g *diskGuard) refusal(s *diskState) error {
-	return &DiskFullError{Dir: g.engine.cfg.Dir, Free: s.free, Reserve: s.reserve, deleteReserve: g.engine.deleteReserve(s.reserve)}
+func (d *Disk) refusal(s *diskState) error {
+	return &DiskFullError{Dir: d.cfg.Dir, Free: s.free, Reserve: s.reserve, deleteReserve: d.deleteReserve(s.reserve)}
 }
 
 // compactions is how many of at most limit compactions fit on the disk side by side. Pebble
 // asks under its mutex, so it goes by the last measurement.
-func (g *diskGuard) compactions(limit int) int {
-	s := g.state.Load()
+func (d *Disk) compactions(limit int) int {
+	s := d.state.Load()
 	if s == nil {
 		return limit
 	}

@@ -46,7 +46,7 @@ func TestReserve(t *testing.T) {
 }
 
 func TestCompactionsShareTheFreeSpace(t *testing.T) {
-	var g diskGuard
+	var g Disk
 	for _, c := range []struct {
 		free, reserve uint64
 		want          int

@@ -36,6 +36,8 @@ const (
 
 // Engine is a node's stores. Make it with Open, end it with Close.
 type Engine struct {
+	Disk *Disk // free space, and the reserve
+
 	cfg     Config
 	env     Env
 	memory  memory
@@ -62,7 +64,6 @@ type Engine struct {
 	countSyncer       *syncer
 	position          LogPosition
 	pressure          pressureGuard
-	disk              diskGuard
 	reclaimer         *reclaimer
 	allowance         allowance
 	openedRuns        atomic.Pointer[runs.Store] // runs, for Pebble's goroutines, which start earlier
@@ -122,7 +123,6 @@ func newEngine(cfg Config, env Env) *Engine {
 	e.pressure.tell = func(shedding bool, sublevels int) {
 		env.Logger.Warn("storage: compactions or sealing are behind", "writes_refused", shedding, "sublevels", sublevels)
 	}
-	e.disk.engine = e
 	e.counts = synccount.New(env.FS, filepath.Join(cfg.Dir, metaDir), e.fault.raise)
 	e.reclaimer = newReclaimer(e)
 	e.hot = newHotKeys(e)
@@ -133,6 +133,10 @@ func newEngine(cfg Config, env Env) *Engine {
 		Slow: e.diskSlow, Fatal: e.fault.raise, Simulated: env.Simulated,
 	})
 	e.env.FS = e.files.Disk
+	e.Disk = &Disk{
+		cfg: cfg, fs: e.files.Disk, logger: env.Logger, gate: e.gate, logs: e.files.Logs,
+		emptyReserve: uint64(memory.scaled(defaultReserve)), refreshStored: e.pressure.ask, filled: e.reclaimer.diskFilled,
+	}
 	e.dir = &dataDir{fs: e.files.Disk, path: cfg.Dir}
 	e.recovery = &recovery{
 		dir: e.dir, replay: e.files.Replay, meta: e.metadata,
@@ -200,6 +204,7 @@ func (e *Engine) openStores() error {
 			}
 		}
 	}
+	e.Disk.rows, e.Disk.hints = e.rows, e.hints
 	e.position.open(e.rows, e.recovery.hasAccepted())
 	if err := errors.Join(e.recovery.restoreOwnKeys(e.stores()), e.bulkKeys.load(e.rows), e.openRuns(rowOptions)); err != nil {
 		return err
@@ -264,8 +269,8 @@ func (e *Engine) begin(tentative bool) error {
 	if err := e.reclaimer.load(); err != nil {
 		return err
 	}
-	e.disk.stored.Store(e.storedBytes(e.rows.Metrics()))
-	e.disk.look() // now, so that no write passes while another goroutine takes the first measurement
+	e.Disk.stored.Store(e.Disk.storedBytes(e.rows.Metrics()))
+	e.Disk.current() // now, so that no write passes while another goroutine takes the first measurement
 	if err := e.startRuns(); err != nil {
 		return err
 	}

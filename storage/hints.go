@@ -26,13 +26,13 @@ func (e *Engine) Hints() *Hints {
 // Write puts all pairs or none: with sync they are on disk when it returns,
 // without they may stay in memory until Sync. A *DiskFullError wrote nothing.
 func (h *Hints) Write(pairs []HintPair, sync bool) error {
-	return h.put(pairs, sync, h.engine.disk.check)
+	return h.put(pairs, sync, h.engine.Disk.check)
 }
 
 // WriteFreeing is Write, with a sync, for what leads to space being freed. A full disk takes it
 // as it takes deletions of rows.
 func (h *Hints) WriteFreeing(pairs []HintPair) error {
-	return h.put(pairs, true, h.engine.disk.checkFreeing)
+	return h.put(pairs, true, h.engine.Disk.checkFreeing)
 }
 
 func (h *Hints) put(pairs []HintPair, sync bool, checkDisk func() error) error {
@@ -43,7 +43,7 @@ func (h *Hints) put(pairs []HintPair, sync bool, checkDisk func() error) error {
 		for _, p := range pairs {
 			_ = b.Set(p.Key, p.Value, nil) // a batch that is open takes everything
 		}
-		h.engine.disk.wrote(b.Len())
+		h.engine.Disk.wrote(b.Len())
 		return nil
 	})
 }

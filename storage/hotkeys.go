@@ -266,7 +266,7 @@ func collapsible(key, value []byte) bool {
 func (h *hotKeys) collapse(ctx context.Context, byCommitter [][][]byte) {
 	e := h.engine
 	for committer, keys := range byCommitter {
-		if len(keys) == 0 || e.disk.check() != nil {
+		if len(keys) == 0 || e.Disk.check() != nil {
 			continue
 		}
 		_ = h.exclusively(ctx, committer, func() error { // may be skipped: see above
@@ -301,7 +301,7 @@ func (h *hotKeys) replaceByMerge(key []byte) error {
 	if err := e.rows.Set(key, value, pebble.NoSync); err != nil {
 		return err
 	}
-	e.disk.wrote(len(key) + len(value))
+	e.Disk.wrote(len(key) + len(value))
 	h.collapsed.Inc()
 	return nil
 }

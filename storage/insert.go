@@ -29,7 +29,7 @@ func (b *Batch) applyInserts() {
 	}
 	if b.failed == nil {
 		b.store.written.Add(uint64(b.inserts.Count()))
-		b.store.disk.wrote(b.inserts.Len())
+		b.store.Disk.wrote(b.inserts.Len())
 		b.keep(b.store.rows.Apply(b.inserts, pebble.NoSync))
 	}
 	_ = b.inserts.Close() // closing only returns it to its pool

@@ -100,7 +100,7 @@ func TestEvictionWaitsForRoomOnTheDisk(t *testing.T) {
 		fs.free.Store(1)
 		// While one goroutine measures the disk, the others go by the last measurement.
 		synctest.Wait()
-		e.disk.measure(time.Now())
+		e.Disk.measure(time.Now())
 		time.Sleep(time.Minute)
 		if files.Load() > 0 {
 			t.Errorf("%d files were begun with one free byte", files.Load())

@@ -168,7 +168,7 @@ func (c *pebbleCollector) Collect(ch chan<- prometheus.Metric) {
 	if usage, err := e.env.FS.GetDiskUsage(e.cfg.Dir); err == nil { // not every file system can tell
 		ch <- prometheus.MustNewConstMetric(c.free, prometheus.GaugeValue, float64(usage.AvailBytes))
 		ch <- prometheus.MustNewConstMetric(c.total, prometheus.GaugeValue, float64(usage.TotalBytes))
-		ch <- prometheus.MustNewConstMetric(c.reserve, prometheus.GaugeValue, float64(e.reserve(usage.TotalBytes)))
+		ch <- prometheus.MustNewConstMetric(c.reserve, prometheus.GaugeValue, float64(e.Disk.reserve(usage.TotalBytes)))
 	}
 	for _, s := range e.stores() {
 		m := s.db.Metrics()

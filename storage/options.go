@@ -54,7 +54,7 @@ func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options 
 	o.L0CompactionFileThreshold = 500 // many disjoint files are normal with windows
 	o.LBaseMaxBytes = e.memory.scaled(baseLevelBytes)
 	o.CompactionConcurrencyRange = func() (int, int) {
-		return 1, e.disk.compactions(e.memory.compactions(runtime.GOMAXPROCS(0)))
+		return 1, e.Disk.compactions(e.memory.compactions(runtime.GOMAXPROCS(0)))
 	}
 	o.WALBytesPerSync = 512 << 10
 	for i := range o.Levels {

@@ -69,7 +69,7 @@ func (e *Engine) Receive() (*Reception, error) {
 
 // CanReceive reports whether another run may begin. Writes are refused if merges fall too far behind,
 // and received runs must not cause that.
-func (e *Engine) CanReceive() bool { return e.disk.check() == nil && !e.runs.Stats().Crowded }
+func (e *Engine) CanReceive() bool { return e.Disk.check() == nil && !e.runs.Stats().Crowded }
 
 // Add checks a pack that lies after the last one, and adds it to the open piece. see gets each row,
 // and may refuse the pack. After ErrBadPack nothing was added. A full disk yields a *DiskFullError.

@@ -101,7 +101,7 @@ func (e *Engine) startPressure() {
 // path needs of Pebble's Metrics. The stores must be open.
 func (e *Engine) measureStrain() strain {
 	m := e.rows.Metrics()
-	e.disk.stored.Store(e.storedBytes(m))
+	e.Disk.stored.Store(e.Disk.storedBytes(m))
 	e.chargeFiles(m.Total().TablesCount)
 	sealing := e.runs.Stats()
 	return strain{
@@ -117,7 +117,7 @@ func (e *Engine) WritesWait() bool {
 
 // cramped reports whether the backlog of level 0 has outgrown the free space.
 func (e *Engine) cramped(m *pebble.Metrics) bool {
-	s := e.disk.look()
+	s := e.Disk.current()
 	// A full disk refuses writes by itself, and must go on taking deletions.
 	return s != nil && !s.full && s.reserve > 0 && backlogExceeds(m, e.memory.memtable, s.free)
 }

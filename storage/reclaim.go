@@ -224,7 +224,7 @@ func (r *reclaimer) policy() reclaimPolicy {
 		r.active = time.Now()
 	}
 	switch {
-	case r.engine.disk.check() != nil:
+	case r.engine.Disk.check() != nil:
 		return reclaimFull
 	case time.Since(r.active) < reclaimDelay:
 		return reclaimBusy
@@ -283,7 +283,7 @@ func (r *reclaimer) newSweep(store int) *sweep {
 // full. After a start that is not needed, since Pebble flushes what it has replayed.
 func (r *reclaimer) flushIfFull(ctx context.Context, store int) {
 	e := r.engine
-	if r.policy() != reclaimFull || e.disk.checkFreeing() != nil || e.fault.err() != nil {
+	if r.policy() != reclaimFull || e.Disk.checkFreeing() != nil || e.fault.err() != nil {
 		return
 	}
 	if m := r.db(store).Metrics(); m.MemTable.Count > 1 || m.WAL.Size == 0 {
@@ -329,7 +329,7 @@ func (r *reclaimer) compact(store int, found garbage, run func() error) error {
 	if m.Levels[0].Sublevels >= l0CompactionThreshold || m.MemTable.Count >= memtableStop {
 		return diskfault.ErrNoRoom
 	}
-	if s := e.disk.look(); s != nil && s.free < found.of-found.bytes+m.WAL.Size {
+	if s := e.Disk.current(); s != nil && s.free < found.of-found.bytes+m.WAL.Size {
 		return diskfault.ErrNoRoom
 	}
 	if err := run(); err != nil {
@@ -351,13 +351,13 @@ func (r *reclaimer) releaseLogs(ctx context.Context) error {
 	r.logs, r.newFull = false, false
 	r.mu.Unlock()
 	// This begins new logs. A disk that refuses deletes may have no room for those, and they would not cure it.
-	due := deleted || (newFull && e.disk.checkFreeing() == nil)
+	due := deleted || (newFull && e.Disk.checkFreeing() == nil)
 	if !full || !due || e.fault.err() != nil {
 		return nil
 	}
 	m := e.rows.Metrics()
 	logs := e.files.Logs.AllBytes()
-	if s := e.disk.look(); s == nil || s.free < m.WAL.Size || logs < e.memory.memtable/2 {
+	if s := e.Disk.current(); s == nil || s.free < m.WAL.Size || logs < e.memory.memtable/2 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, reclaimRestMax)

@@ -57,7 +57,7 @@ func (e *Engine) Sync() error {
 // flushForEstimate has the memtable written to files, which are all that estimates see. It does
 // not add to the work of a store that is behind or full.
 func (e *Engine) flushForEstimate(ctx context.Context) error {
-	if e.fault.err() != nil || e.disk.check() != nil || e.Pressure().Memtables > 1 {
+	if e.fault.err() != nil || e.Disk.check() != nil || e.Pressure().Memtables > 1 {
 		return nil
 	}
 	flushed, err := e.rows.AsyncFlush()

@@ -76,13 +76,13 @@ func (e *Engine) openRuns(options *pebble.Options) (err error) {
 		Merger:   options.Merger,
 		Arrival:  func() uint64 { return uint64(e.arrivals.bound()) },
 		Stopped:  e.fault.err,
-		DiskFull: e.disk.check,
-		Room:     e.disk.room,
-		Wrote:    e.disk.wrote,
+		DiskFull: e.Disk.check,
+		Room:     e.Disk.room,
+		Wrote:    e.Disk.wrote,
 		Worker:   e.writingWorker,
 
 		Logs: e.files.Logs, Charge: e.allowance.reserve, Damaged: e.noteDamagedRow, Flushed: e.noteFlushedLog,
-		NoRoomToFree: e.disk.checkReclaiming, NoRoomToSeal: e.disk.checkSealing, EvictionWorker: e.newWorker,
+		NoRoomToFree: e.Disk.checkReclaiming, NoRoomToSeal: e.Disk.checkSealing, EvictionWorker: e.newWorker,
 	})
 	if err != nil {
 		return corrupted("storage: find sealed runs", err)

@@ -30,7 +30,7 @@ func (e *Engine) Stats(tables []uint32) (Stats, error) {
 		return s, ErrClosed
 	}
 	defer e.gate.leave()
-	s.Bytes = e.storedBytes(e.rows.Metrics()) + e.meta.Metrics().DiskSpaceUsage()
+	s.Bytes = e.Disk.storedBytes(e.rows.Metrics()) + e.meta.Metrics().DiskSpaceUsage()
 	for _, id := range tables {
 		windows := len(e.windows.of(id))
 		n, err := e.tableBytes(id, windows > 0)

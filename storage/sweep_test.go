@@ -264,7 +264,7 @@ func TestFullDiskFreesSmallRuns(t *testing.T) {
 				fill := func() {
 					disk.full.Store(true)
 					time.Sleep(2 * diskCheckEvery)
-					if e.disk.check() == nil {
+					if e.Disk.check() == nil {
 						t.Fatal("the disk is not full")
 					}
 					time.Sleep(time.Minute)

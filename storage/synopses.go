@@ -68,7 +68,7 @@ func (e *Engine) BackfillSynopses(rate int64) (m backfill.Member, err error) {
 	m.Runs, m.Bytes = left.Runs, left.Bytes
 	switch {
 	case left.Runs == 0:
-	case e.disk.check() != nil || left.Cramped > 0 && left.Cramped+left.Held == left.Runs:
+	case e.Disk.check() != nil || left.Cramped > 0 && left.Cramped+left.Held == left.Runs:
 		m.Blocked = "the disk has too little free space for a copy; free some space"
 	case left.Failure != nil:
 		m.Blocked = fmt.Sprintf("new runs cannot be written: %v; check the disk and the node's limits", left.Failure)

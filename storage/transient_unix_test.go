@@ -57,7 +57,7 @@ func TestNoLogPassesForLastingData(t *testing.T) {
 		transient, err := e.TransientBytes(t.Context(), false)
 		succeed(t, err)
 		expect("transient", transient, logs[rowsDir]+logs[hintsDir]+logs[metaDir])
-		expect("stored", e.storedBytes(e.rows.Metrics()), logs[rowsDir])
+		expect("stored", e.Disk.storedBytes(e.rows.Metrics()), logs[rowsDir])
 		expect("stored, for a start", storedBytes(fs, "data"), logs[rowsDir]+logs[hintsDir])
 		if kept := e.files.Logs.Bytes(); kept == 0 || kept%preallocated != 0 || kept >= logs[rowsDir] {
 			t.Errorf("of logs of %d bytes, %d are kept", logs[rowsDir], kept)

@@ -200,7 +200,7 @@ func (e *Engine) Excise(table, below uint32) error {
 // the last start, and synopses that release 0.5 only marked as deleted. No read depends on that, so a
 // failure must not keep the node from serving.
 func (e *Engine) exciseRemnants(s Span) {
-	if e.disk.check() != nil || !e.runs.Stores(runs.Span(s)) {
+	if e.Disk.check() != nil || !e.runs.Stores(runs.Span(s)) {
 		return // on a full disk the reclaimer searches all files
 	}
 	if err := e.Cut(s.Lower, s.Upper); err != nil {

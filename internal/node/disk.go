@@ -44,7 +44,7 @@ type reportedDisk struct {
 
 // DiskUsage is the last known state of the volume. Its Total is 0 if there is none.
 func (d reportedDisk) DiskUsage() (storage.DiskUsage, error) {
-	usage, _, err := d.volume.Get(d.Engine.DiskUsage)
+	usage, _, err := d.volume.Get(d.Engine.Disk.Usage)
 	return usage, err
 }
 

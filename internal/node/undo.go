@@ -18,10 +18,10 @@ func (n *Node) newUndo() *undo.Policy {
 // fullVolume is undo.Env.FullVolume.
 func (n *Node) fullVolume() undo.Volume {
 	// With no space at all, this node could not drop a table. Ending an undo for it would free nothing.
-	if n.engine.DiskShortfall() == 0 || n.space.Check() != nil {
+	if n.engine.Disk.Shortfall() == 0 || n.space.Check() != nil {
 		return undo.Volume{}
 	}
-	usage, _ := n.engine.DiskUsage() // a disk that cannot be measured is not full
+	usage, _ := n.engine.Disk.Usage() // a disk that cannot be measured is not full
 	return undo.Volume{Free: usage.Free, Reserve: usage.Reserve}
 }
 

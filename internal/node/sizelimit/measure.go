@@ -62,7 +62,7 @@ func (l *Limiter) measureVolume(v *schema.View) (measurement, error) {
 	if err != nil {
 		return measurement{}, err
 	}
-	volume, err := l.env.Store.DiskUsage()
+	volume, err := l.env.Store.Disk.Usage()
 	return measurement{
 		disk: disk{Version: v.Version, Total: volume.Total, Used: volume.Total - min(volume.Total, volume.Free), Reserve: volume.Reserve, Checks: true},
 		room: int64(volume.Free + stores),
