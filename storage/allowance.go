@@ -2,6 +2,7 @@ package storage
 
 import (
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/internal/process/metric"
 	"github.com/dunlindb/dunlin/internal/process/panics"
@@ -29,24 +30,26 @@ func fileMemory(files, openMax int64) int64 {
 	return withGarbage(files*fileBytes + min(files, openMax)*openFileBytes)
 }
 
-// allowance accounts for that memory. It is safe for concurrent use.
-type allowance struct {
-	cache   *pebble.Cache // the stores keep it alive
-	memory  int64         // Config.Memory
-	openMax int64         // files of the row store that may be open
+// Allowance accounts for the heap memory that the block cache gives up. It is safe for concurrent use.
+type Allowance struct {
+	gate     *gate
+	outgrown func(files, memory int64) // Env.Outgrown
+	cache    *pebble.Cache             // the stores keep it alive
+	memory   int64                     // Config.Memory
+	openMax  int64                     // files of the row store that may be open
 
-	mu      panics.Mutex // guards the fields below
-	files   int64        // resident bytes of table files
-	lent    int64        // live bytes that Borrow has granted
-	told    int64        // the Config.Memory that the files were last reported to need
-	taken   int64        // from the cache
-	release func()       // gives taken back
+	mu       panics.Mutex // guards the fields below
+	files    int64        // resident bytes of table files
+	lent     int64        // live bytes that Borrow has granted
+	reported int64        // the Config.Memory that the files were last reported to need
+	taken    int64        // from the cache
+	release  func()       // gives taken back
 }
 
-func (a *allowance) limit() int64 { return a.memory / allowanceShare }
+func (a *Allowance) limit() int64 { return a.memory / allowanceShare }
 
-// settle resizes the cache. Files cannot be refused, so they count even where all is lent. mu is held.
-func (a *allowance) settle() {
+// resizeCache takes from the cache what is needed now. Files cannot be refused, so they count even where all is lent. mu is held.
+func (a *Allowance) resizeCache() {
 	taken := min(a.files, a.limit()) + withGarbage(a.lent)
 	if taken == a.taken {
 		return
@@ -59,32 +62,29 @@ func (a *allowance) settle() {
 }
 
 // reserve takes resident bytes from the cache, until release is called.
-func (a *allowance) reserve(bytes int) (release func()) {
+func (a *Allowance) reserve(bytes int) (release func()) {
 	// Without cgo the cache is smaller than Config.Memory, since it is on the heap too.
 	return a.cache.Reserve(int(float64(bytes) * float64(a.cache.MaxSize()) / float64(a.memory)))
 }
 
 // countFiles charges for the table files that there are now. If they have outgrown the allowance, and
 // that is news, it returns a Config.Memory that holds them and some more; otherwise 0.
-func (a *allowance) countFiles(files int64) (needed int64) {
+func (a *Allowance) countFiles(files int64) (needed int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.files = fileMemory(files, a.openMax)
-	a.settle()
-	if a.files*allowanceShare <= max(a.memory, a.told) {
+	a.resizeCache()
+	if a.files*allowanceShare <= max(a.memory, a.reported) {
 		return 0
 	}
 	roomy := files + files/4
-	a.told = fileMemory(roomy, roomy) * allowanceShare // more memory also keeps more files open
-	return a.told
+	a.reported = fileMemory(roomy, roomy) * allowanceShare // more memory also keeps more files open
+	return a.reported
 }
 
-// openAllowance begins to account for memory at the cost of a cache.
-func (e *Engine) openAllowance(cache *pebble.Cache, openFiles int) {
-	a := &e.allowance
-	a.cache, a.memory, a.openMax = cache, e.cfg.Memory, int64(openFiles)
+func (a *Allowance) registerMetrics(reg prometheus.Registerer) {
 	gauge := func(name, help string, read func() int64) {
-		metric.MustSet(e.env.Registerer, "dunlin_storage_").GaugeFunc(name, help, func() float64 {
+		metric.MustSet(reg, "dunlin_storage_").GaugeFunc(name, help, func() float64 {
 			a.mu.Lock()
 			defer a.mu.Unlock()
 			return float64(read())
@@ -97,38 +97,36 @@ func (e *Engine) openAllowance(cache *pebble.Cache, openFiles int) {
 }
 
 // chargeFiles makes the cache pay for the table files of the row store.
-func (e *Engine) chargeFiles(files int64) {
-	if needed := e.allowance.countFiles(files); needed > 0 && e.env.Outgrown != nil {
-		e.env.Outgrown(files, needed)
+func (a *Allowance) chargeFiles(files int64) {
+	if needed := a.countFiles(files); needed > 0 && a.outgrown != nil {
+		a.outgrown(files, needed)
 	}
 }
 
 // Borrow grants up to so many bytes of the heap at the cost of the block cache, and returns how many.
 // It leaves an eighth of what is free to other borrowers.
-func (e *Engine) Borrow(wanted int64) (granted int64) {
-	if !e.gate.enter() {
+func (a *Allowance) Borrow(wanted int64) (granted int64) {
+	if !a.gate.enter() {
 		return 0
 	}
-	defer e.gate.leave()
-	a := &e.allowance
+	defer a.gate.leave()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	free := max(0, a.limit()-a.files-withGarbage(a.lent))
 	granted = min(wanted, (free-free/8)*2/3) // the inverse of withGarbage
 	a.lent += granted
-	a.settle()
+	a.resizeCache()
 	return granted
 }
 
 // Repay returns bytes that Borrow has granted.
-func (e *Engine) Repay(bytes int64) {
-	if !e.gate.enter() {
+func (a *Allowance) Repay(bytes int64) {
+	if !a.gate.enter() {
 		return
 	}
-	defer e.gate.leave()
-	a := &e.allowance
+	defer a.gate.leave()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.lent -= bytes
-	a.settle()
+	a.resizeCache()
 }

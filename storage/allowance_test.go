@@ -88,7 +88,7 @@ func TestCachePaysForFilesAndLoans(t *testing.T) {
 		if size := cached(); size > s.cfg.Memory*3/4 {
 			t.Errorf("the cache has %d of %d bytes", size, s.cfg.Memory)
 		}
-		if granted := s.e.Borrow(1 << 10); granted > 0 {
+		if granted := s.e.Allowance.Borrow(1 << 10); granted > 0 {
 			t.Errorf("%d bytes were lent that the files need", granted)
 		}
 
@@ -96,12 +96,12 @@ func TestCachePaysForFilesAndLoans(t *testing.T) {
 		if len(named) != 1 {
 			t.Errorf("the named memory is not enough: %v", named)
 		}
-		granted := s.e.Borrow(1 << 40)
+		granted := s.e.Allowance.Borrow(1 << 40)
 		if granted == 0 || withGarbage(granted)+fileMemory(files, files) > s.cfg.Memory/allowanceShare {
 			t.Errorf("%d of %d bytes were lent", granted, s.cfg.Memory)
 		}
-		s.e.Repay(granted)
-		if again := s.e.Borrow(1 << 40); again != granted {
+		s.e.Allowance.Repay(granted)
+		if again := s.e.Allowance.Borrow(1 << 40); again != granted {
 			t.Errorf("%d bytes were repaid, and %d lent again", granted, again)
 		}
 	})

@@ -36,7 +36,8 @@ const (
 
 // Engine is a node's stores. Make it with Open, end it with Close.
 type Engine struct {
-	Disk *Disk // free space, and the reserve
+	Disk      *Disk      // free space, and the reserve
+	Allowance *Allowance // memory that the block cache gives up
 
 	cfg     Config
 	env     Env
@@ -65,7 +66,6 @@ type Engine struct {
 	position          LogPosition
 	pressure          pressureGuard
 	reclaimer         *reclaimer
-	allowance         allowance
 	openedRuns        atomic.Pointer[runs.Store] // runs, for Pebble's goroutines, which start earlier
 	lastSurvey        atomic.Pointer[survey]
 	hot               *hotKeys
@@ -169,7 +169,10 @@ func (e *Engine) openStores() error {
 	defer cache.Unref()
 	small := max(OpenFiles()/8, 64)
 	rowOptions := e.rowOptions(cache, e.memory.openFiles(fileLimit())-2*small)
-	e.openAllowance(cache, rowOptions.MaxOpenFiles)
+	e.Allowance = &Allowance{
+		gate: e.gate, outgrown: e.env.Outgrown, cache: cache, memory: e.cfg.Memory, openMax: int64(rowOptions.MaxOpenFiles),
+	}
+	e.Allowance.registerMetrics(e.env.Registerer)
 	for _, s := range []struct {
 		dir     string
 		db      **pebble.DB

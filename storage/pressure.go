@@ -102,7 +102,7 @@ func (e *Engine) startPressure() {
 func (e *Engine) measureStrain() strain {
 	m := e.rows.Metrics()
 	e.Disk.stored.Store(e.Disk.storedBytes(m))
-	e.chargeFiles(m.Total().TablesCount)
+	e.Allowance.chargeFiles(m.Total().TablesCount)
 	sealing := e.runs.Stats()
 	return strain{
 		sublevels: int(m.Levels[0].Sublevels), memtables: int(m.MemTable.Count), runs: sealing.Backlog,

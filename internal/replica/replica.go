@@ -182,7 +182,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 		r.committers[i].hot = hot.NewOneOf(len(r.committers), hotMost)
 		r.committers[i].names = names.NewWriter(cfg.NameSlots / len(r.committers))
 		if cfg.NameSlotsGrow {
-			r.committers[i].names.BorrowFrom(env.Engine)
+			r.committers[i].names.BorrowFrom(env.Engine.Allowance)
 		}
 	}
 	if err := loadBounds(&env, r.committers); err != nil {
