@@ -39,7 +39,7 @@ func TestFileMemoryCoversTheHeap(t *testing.T) {
 		}
 		sweep := s.e.reclaimer.newSweep(rowStore)
 		succeed(t, sweep.list())
-		_, err := s.e.survey()
+		_, err := s.e.Estimator.files()
 		succeed(t, err)
 		used := liveHeap() - before
 		if sweep.files.count() < files {

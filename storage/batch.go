@@ -81,7 +81,7 @@ func (b *Batch) sort() {
 	}
 	b.store.newest.raise(b.newest)
 	if b.engine != nil {
-		b.engine.countUnflushed(b.rows)
+		b.engine.unflushed.count(b.rows)
 	}
 	clear(b.rows)
 	clear(b.reads)

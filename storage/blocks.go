@@ -61,7 +61,7 @@ func (e *Engine) FindDamage(ctx context.Context, key []byte) (all []*Damage, err
 		return nil, ErrClosed
 	}
 	defer e.gate.leave()
-	for _, part := range e.parts(Span{}) {
+	for _, part := range e.runs.Parts(runs.Span{}) {
 		span, found, err := e.damageIn(part, key)
 		if err == nil && !found {
 			err = e.renewFilter(ctx, part, key)
@@ -109,7 +109,7 @@ func (e *Engine) WidenDamage(d *Damage) (*Damage, error) {
 	}
 	defer e.gate.leave()
 	all := Span(d.physical())
-	for _, part := range e.parts(Span{}) {
+	for _, part := range e.runs.Parts(runs.Span{}) {
 		if !all.Meets(Span(part.PhysicalSpan)) {
 			continue
 		}

@@ -68,3 +68,18 @@ func (m *Meta) loadCheckpoint() error {
 	}
 	return nil
 }
+
+// Sync makes everything durable that was applied to the row store, or removed from it.
+func (e *Engine) Sync() error {
+	if !e.gate.enter() {
+		return ErrClosed
+	}
+	defer e.gate.leave()
+	if err := e.fault.err(); err != nil {
+		return err
+	}
+	if err := e.rows.LogData(nil, pebble.Sync); err != nil {
+		return fmt.Errorf("storage: sync the log: %w", err)
+	}
+	return nil
+}

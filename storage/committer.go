@@ -318,7 +318,7 @@ func (c *committer) commit(b *Batch, end int) {
 	}
 	if rows, size := b.keys.Logged(); done.err == nil && (!b.b.Empty() || rows > 0) {
 		c.engine.metrics.batchBytes.Observe(float64(b.b.Len() + size))
-		c.engine.written.Add(uint64(b.b.Count()) + uint64(min(rows, 1))) // logged rows have one key together
+		c.engine.unflushed.written.Add(uint64(b.b.Count()) + uint64(min(rows, 1))) // logged rows have one key together
 		c.engine.Disk.wrote(b.b.Len() + size)
 		c.engine.pressure.ask()
 		if err := c.engine.applyBatch(b, apply); err != nil {

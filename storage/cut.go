@@ -29,7 +29,7 @@ func (e *Engine) DamageAround(key []byte) (s Span, found bool, err error) {
 
 // damageAround joins the damage around a key in ordinary keys, generations and runs.
 func (e *Engine) damageAround(key []byte) (all Span, found bool, err error) {
-	parts := e.parts(Span{})
+	parts := e.runs.Parts(runs.Span{})
 	for _, part := range parts {
 		s, damaged, err := damageInPart(e.rows, part, key)
 		if err == nil && damaged && len(parts) > 1 {

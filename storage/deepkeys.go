@@ -21,7 +21,7 @@ type deepKeys struct {
 
 type deepKey struct {
 	key     []byte
-	written uint64 // Engine.written at its last write: a flush beyond that has merged the versions
+	written uint64 // unflushed.written at its last write: a flush beyond that has merged the versions
 }
 
 func compareDeep(d deepKey, key []byte) int { return bytes.Compare(d.key, key) }

@@ -24,7 +24,7 @@ func (e *Engine) Reclaim(table uint32) error {
 		return ErrClosed
 	}
 	defer e.gate.leave()
-	size, err := e.diskUsage(tableSpan(table))
+	size, err := diskUsage(e.rows, e.runs, tableSpan(table))
 	if err == nil && size >= reclaimMin {
 		_, err = e.rows.AsyncFlush()
 	}

@@ -38,6 +38,7 @@ const (
 type Engine struct {
 	Disk      *Disk      // free space, and the reserve
 	Allowance *Allowance // memory that the block cache gives up
+	Estimator *Estimator // sizes of tables, windows and partitions
 
 	cfg     Config
 	env     Env
@@ -67,19 +68,13 @@ type Engine struct {
 	pressure          pressureGuard
 	reclaimer         *reclaimer
 	openedRuns        atomic.Pointer[runs.Store] // runs, for Pebble's goroutines, which start earlier
-	lastSurvey        atomic.Pointer[survey]
 	hot               *hotKeys
 	heads             *headCache
 	running           sync.WaitGroup
 	gate              *gate // around every call into the stores but the committers'
 	fault             fault
 	closing           sync.Once
-
-	written  atomic.Uint64 // fragments staged since the start
-	flushing atomic.Uint64 // written, when the last flush began
-	flushed  atomic.Uint64 // flushing, when the last flush ended
-
-	unflushed unflushed
+	unflushed         unflushed
 }
 
 // Open opens the stores, making them at the very first start. The errors are
@@ -268,6 +263,10 @@ func (e *Engine) begin(tentative bool) error {
 	}
 	for _, prefix := range e.runs.Windows() {
 		e.windows.note(prefix)
+	}
+	e.Estimator = &Estimator{
+		gate: e.gate, fault: &e.fault, dir: e.dir, stores: e.stores(), meta: e.meta, rows: e.rows, runs: e.runs,
+		disk: e.Disk, windows: e.windows, unflushed: &e.unflushed,
 	}
 	if err := e.reclaimer.load(); err != nil {
 		return err

@@ -526,13 +526,12 @@ func TestNothingPanicsAfterClose(t *testing.T) {
 	q := SliceRequest{Shape: &plainShape, Token: token.Of([]byte("p")), Partition: []byte("p"), MaxRows: 1, MaxBytes: 1}
 	calls := map[string]func() error{
 		"slice": func() error { return e.Slice(t.Context(), &q, &Slice{}) },
-		"sizes": func() error { _, err := e.RowsOf(&q); return err },
-		"stats": func() error { _, err := e.Stats([]uint32{9}); return err },
-		"rows":  func() error { _, err := e.RowsEstimate(); return err },
+		"sizes": func() error { _, err := e.Estimator.RowsOf(&q); return err },
+		"stats": func() error { _, err := e.Estimator.Stats([]uint32{9}); return err },
+		"rows":  func() error { _, err := e.Estimator.RowsEstimate(); return err },
 		"get":   func() error { _, _, err := e.Meta().Get("k"); return err },
 		"set":   func() error { return e.Meta().Set("k", nil) },
 		"scrape": func() error {
-			e.Pressure()
 			if _, err := registry.Gather(); err != nil {
 				return err
 			}

@@ -229,7 +229,7 @@ func (h *hotKeys) probe(k hotKey) (value []byte) {
 	history := h.histories[hash]
 	history.writes += k.writes
 	if history.writes >= deepWrites && !isHead(key) {
-		h.deep.add(key, h.engine.written.Load(), h.engine.flushed.Load())
+		h.deep.add(key, h.engine.unflushed.written.Load(), h.engine.unflushed.flushed.Load())
 		history.writes = 0
 	}
 	history.owed -= k.bytes

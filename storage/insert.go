@@ -28,7 +28,7 @@ func (b *Batch) applyInserts() {
 		return
 	}
 	if b.failed == nil {
-		b.store.written.Add(uint64(b.inserts.Count()))
+		b.store.unflushed.written.Add(uint64(b.inserts.Count()))
 		b.store.Disk.wrote(b.inserts.Len())
 		b.keep(b.store.rows.Apply(b.inserts, pebble.NoSync))
 	}

@@ -80,7 +80,7 @@ func TestLoggedRowsAreWrittenOnceBeforeTheirSeal(t *testing.T) {
 			t.Errorf("%s was recycled as %s", log, now)
 		}
 		expectSealed(t, RowReader{e}, unwritten)
-		stats, err := e.Stats([]uint32{9})
+		stats, err := e.Estimator.Stats([]uint32{9})
 		if size := stats.Tables[9].Bytes + stats.Tables[9].Unflushed; err != nil || size < loggedRows*150 || size > loggedRows*400 {
 			t.Errorf("the table has %d bytes (%v)", size, err)
 		}

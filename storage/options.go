@@ -34,9 +34,9 @@ func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options 
 		func() pebble.BlockPropertyCollector { return newestCollector{&e.newest} },
 		func() pebble.BlockPropertyCollector { return arrivalCollector{arrivals: &e.arrivals} },
 	}
-	o.EventListener.FlushBegin = func(pebble.FlushInfo) { e.flushing.Store(e.written.Load()) }
+	o.EventListener.FlushBegin = func(pebble.FlushInfo) { e.unflushed.flushing.Store(e.unflushed.written.Load()) }
 	o.EventListener.FlushEnd = func(pebble.FlushInfo) {
-		e.flushed.Store(e.flushing.Load())
+		e.unflushed.flushed.Store(e.unflushed.flushing.Load())
 		e.bulkKeys.flushEnded()
 		if store := e.openedRuns.Load(); store != nil {
 			store.NoteFlush()

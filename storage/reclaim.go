@@ -219,7 +219,7 @@ func (r *reclaimer) record(reclaimed bool) error {
 
 // policy is the one for the present state of the node.
 func (r *reclaimer) policy() reclaimPolicy {
-	if activity := r.engine.written.Load() + r.notes.Load(); activity != r.activity {
+	if activity := r.engine.unflushed.written.Load() + r.notes.Load(); activity != r.activity {
 		r.activity = activity
 		r.active = time.Now()
 	}

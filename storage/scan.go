@@ -90,7 +90,7 @@ func (e *Engine) Scan(ctx context.Context, q ScanRequest) (_ *Scanner, err error
 		s.passes = scanPasses
 	}
 	// Windows are known before they have rows, so none that the cursors can see is left out.
-	for i, w := range e.windowsOf(&SliceRequest{Shape: q.Shape, Floor: q.Floor}, q.Span) {
+	for i, w := range e.windows.crossedBy(&SliceRequest{Shape: q.Shape, Floor: q.Floor}, q.Span) {
 		if _, skipped := slices.BinarySearch(q.SkipWindows, w); skipped {
 			continue
 		}

@@ -159,23 +159,6 @@ func (e *Engine) startRuns() error {
 	return nil
 }
 
-// parts returns where the keys of a span are stored.
-func (e *Engine) parts(s Span) []runs.Part { return e.runs.Parts(runs.Span(s)) }
-
-// diskUsage estimates the bytes that the keys of a span take in table files, and in the logs that these point to.
-func (e *Engine) diskUsage(s Span) (total uint64, err error) {
-	for _, part := range e.parts(s) {
-		for _, stored := range append(e.runs.Synopses(part.PhysicalSpan), part.PhysicalSpan) {
-			size, err := e.rows.EstimateDiskUsage(stored.Lower, stored.Upper)
-			if err != nil {
-				return 0, err
-			}
-			total += uint64(float64(size) * part.Weight)
-		}
-	}
-	return total, nil
-}
-
 // reclaimLater tells the reclaimer of physical spans of the row store.
 func (e *Engine) reclaimLater(spans []runs.PhysicalSpan) {
 	for _, s := range spans {

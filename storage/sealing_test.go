@@ -198,17 +198,17 @@ func TestSealedRowsAreCounted(t *testing.T) {
 		if len(windows) != 2 {
 			t.Fatalf("windows %v", windows)
 		}
-		stats, err := e.Stats([]uint32{9})
+		stats, err := e.Estimator.Stats([]uint32{9})
 		about("bytes of the table", stats.Tables[9].Bytes, err, sealedRows*170)
-		sizes, err := e.WindowSizes(t.Context(), 9, windows[1])
+		sizes, err := e.Estimator.WindowSizes(t.Context(), 9, windows[1])
 		about("bytes of a window", sizes[windows[0]], err, sealedRows*170/2)
-		rows, err := e.RowsEstimate()
+		rows, err := e.Estimator.RowsEstimate()
 		about("rows", rows, err, sealedRows)
 		about("uncompressed bytes", e.SealedBytes(), nil, sealedRows*200)
 		var sum uint64
 		for i := range 20 {
 			stream := fmt.Appendf(nil, "stream-%d", i)
-			rows, err = e.RowsOf(&SliceRequest{Shape: &hourlyShape, Token: token.Of(stream), Partition: stream})
+			rows, err = e.Estimator.RowsOf(&SliceRequest{Shape: &hourlyShape, Token: token.Of(stream), Partition: stream})
 			sum += rows
 		}
 		about("rows of all streams", sum, err, sealedRows)
@@ -515,7 +515,7 @@ func TestReadsWhileJobsRun(t *testing.T) {
 	stopped, err := w.Open(cfg.Dir)
 	succeed(t, err)
 	expectSealed(t, stopped.RowReader, gone)
-	if !slices.ContainsFunc(stopped.engine.parts(Span{}), func(p runs.Part) bool { return p.Packed }) {
+	if !slices.ContainsFunc(stopped.engine.runs.Parts(runs.Span{}), func(p runs.Part) bool { return p.Packed }) {
 		t.Error("nothing was sealed")
 	}
 }

@@ -119,7 +119,7 @@ func (e *Engine) Search(ctx context.Context, q *SearchRequest, visitor SearchVis
 		return SearchResult{}, err
 	}
 	stretches := q.stretches(visitor)
-	windows := e.windowsOf(&SliceRequest{Shape: q.Shape, Floor: q.Floor, Reverse: q.Backward}, q.Span)
+	windows := e.windows.crossedBy(&SliceRequest{Shape: q.Shape, Floor: q.Floor, Reverse: q.Backward}, q.Span)
 	for i, window := range windows {
 		if err := s.window(window, stretches); err != nil {
 			return s.SearchResult, err

@@ -2,7 +2,6 @@ package storage
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -113,37 +112,6 @@ func (s *Slices) Read(ctx context.Context, q *SliceRequest, out *Slice) error {
 func (s *Slices) Close() error {
 	defer s.engine.gate.leave()
 	return s.slicer.done()
-}
-
-// onlyWindow stands for the rows of a table without windows. Its number does not matter.
-var onlyWindow = []uint32{0}
-
-// walkOf begins a walk through the windows that a span of a slice crosses.
-func (e *Engine) walkOf(q *SliceRequest, span record.Span) windowWalk {
-	if q.Shape.Window == 0 {
-		return windowWalk{left: onlyWindow}
-	}
-	first, last := q.Shape.WindowBounds(span.Start, span.End)
-	walk := windowWalk{
-		left:       cmp.Or(q.Windows, e.windows).between(q.Shape.Table, first, last, q.Floor),
-		descending: q.Shape.Clustering[0].Desc != q.Reverse,
-		table:      q.Shape.Table,
-		partition:  q.Partition,
-	}
-	if len(q.Gaps) == 0 { // an index that was rebuilt knows nothing of the rows that a gap has lost
-		walk.index = q.Index
-	}
-	return walk
-}
-
-// windowsOf lists all windows of walkOf, in walk order.
-func (e *Engine) windowsOf(q *SliceRequest, span record.Span) []uint32 {
-	walk := e.walkOf(q, span)
-	if walk.descending {
-		walk.left = slices.Clone(walk.left)
-		slices.Reverse(walk.left)
-	}
-	return walk.left
 }
 
 // slicer is one slice in progress. Its iterator is made once, so that head and
@@ -303,7 +271,7 @@ func (s *slicer) span(e *Engine, span record.Span) error {
 	if span.Empty() {
 		return nil
 	}
-	windows := e.walkOf(s.q, span)
+	windows := e.windows.walkOf(s.q, span)
 	for w, ok := windows.next(); ok; w, ok = windows.next() {
 		s.lower = s.q.Shape.AppendPartitionPrefix(s.lower[:0], w, s.q.Token, s.q.Partition)
 		prefix := len(s.lower)
@@ -389,7 +357,7 @@ func (s *slicer) walkAroundDeepKeys(e *Engine, keys Span, prefix int) error {
 		return s.walk(e, keys, prefix)
 	}
 	for _, deep := range slices.Backward(e.hot.deep.within(keys)) {
-		if deep.written <= e.flushed.Load() {
+		if deep.written <= e.unflushed.flushed.Load() {
 			continue
 		}
 		next := slices.Concat(deep.key, []byte{0})

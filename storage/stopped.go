@@ -33,7 +33,7 @@ func (r RowReader) DamageAround(key []byte) (s Span, found bool, err error) {
 
 // Size estimates the bytes that a span takes on disk; 0 if the estimate meets damage.
 func (r RowReader) Size(s Span) int64 {
-	size, _ := r.engine.diskUsage(s)
+	size, _ := diskUsage(r.engine.rows, r.engine.runs, s)
 	return int64(size)
 }
 

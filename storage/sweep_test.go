@@ -340,19 +340,19 @@ func TestWipeRewritesOnlyWhatWasErased(t *testing.T) {
 // TestEstimatesOfALargeStoreShareAListing, so that a list of streams does not make one for each.
 func TestEstimatesOfALargeStoreShareAListing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const files = surveyFilesMin + 1
+		const files = summaryFilesMin + 1
 		s := newShelf(t, vfs.NewMem(), testConfig(), files, 2)
 		synctest.Wait()
-		first, err := s.e.survey()
+		first, err := s.e.Estimator.files()
 		succeed(t, err)
 		if first.rows < 2*files || first.rows > 2*files+10 {
 			t.Errorf("%d rows, want about %d", first.rows, 2*files)
 		}
-		if again, _ := s.e.survey(); again != first {
+		if again, _ := s.e.Estimator.files(); again != first {
 			t.Error("the files were listed again at once")
 		}
 		time.Sleep(time.Second)
-		if again, _ := s.e.survey(); again == first {
+		if again, _ := s.e.Estimator.files(); again == first {
 			t.Error("the files are never listed again")
 		}
 	})
@@ -377,7 +377,7 @@ func BenchmarkGrowthFiles(b *testing.B) {
 	sweep := func(b *testing.B, e *Engine) {
 		e.reclaimer.stop()
 		e.reclaimer.active = time.Time{} // idle, for short rests
-		e.reclaimer.activity = e.written.Load() + e.reclaimer.notes.Load()
+		e.reclaimer.activity = e.unflushed.written.Load() + e.reclaimer.notes.Load()
 		succeed(b, e.reclaimer.sweep(b.Context(), rowStore))
 	}
 	growth.Run(b, "start-with-a-waiting-deletion", 900, func(b *testing.B, n int) func() {

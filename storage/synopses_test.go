@@ -147,12 +147,12 @@ func TestOldEventsGetSynopses(t *testing.T) {
 		}
 
 		var packs uint64
-		for _, part := range e.parts(tableSpan(9)) {
+		for _, part := range e.runs.Parts(runs.Span(tableSpan(9))) {
 			size, err := e.rows.EstimateDiskUsage(part.Lower, part.Upper)
 			succeed(t, err)
 			packs += size
 		}
-		if all, err := e.diskUsage(tableSpan(9)); err != nil || all < packs+uint64(len(slices.Concat(synopses...))) {
+		if all, err := diskUsage(e.rows, e.runs, tableSpan(9)); err != nil || all < packs+uint64(len(slices.Concat(synopses...))) {
 			t.Errorf("the table has %d bytes, and its packs alone have %d: %v", all, packs, err)
 		}
 	})

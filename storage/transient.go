@@ -8,7 +8,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/process/machine"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
@@ -22,7 +21,7 @@ import (
 // Whole files count by their allocated blocks, as in the volume's free space.
 //
 // A range deletion counts only a moment after it has reached a file. flush has that done first.
-func (e *Engine) TransientBytes(ctx context.Context, flush bool) (uint64, error) {
+func (e *Estimator) TransientBytes(ctx context.Context, flush bool) (uint64, error) {
 	if !e.gate.enter() {
 		return 0, ErrClosed
 	}
@@ -41,7 +40,7 @@ func (e *Engine) TransientBytes(ctx context.Context, flush bool) (uint64, error)
 	}
 	rows := e.rows.Metrics()
 	total += rows.Table.Local.LiveSize - min(rows.Table.Local.LiveSize, readableBytes(rows))
-	for _, s := range e.stores() {
+	for _, s := range e.stores {
 		size, err := e.transientFileBytes(s)
 		if err != nil {
 			return 0, corrupted("storage: size of logs and temporary files", err)
@@ -53,9 +52,9 @@ func (e *Engine) TransientBytes(ctx context.Context, flush bool) (uint64, error)
 
 // transientFileBytes adds up the allocated blocks of all files of a store but those with lasting data. So
 // no kind of log or temporary file can be forgotten.
-func (e *Engine) transientFileBytes(s store) (total uint64, err error) {
-	dir := filepath.Join(e.cfg.Dir, s.name)
-	names, err := e.env.FS.List(dir)
+func (e *Estimator) transientFileBytes(s store) (total uint64, err error) {
+	dir := e.dir.of(s.name)
+	names, err := e.dir.fs.List(dir)
 	if err != nil {
 		return 0, err
 	}
@@ -69,7 +68,7 @@ func (e *Engine) transientFileBytes(s store) (total uint64, err error) {
 		if number, ok := tableNumber(name); ok && lasting[number] {
 			continue
 		}
-		info, err := e.env.FS.Stat(filepath.Join(dir, name))
+		info, err := e.dir.fs.Stat(filepath.Join(dir, name))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // deleted or installed meanwhile
 		}
@@ -90,7 +89,7 @@ func readableBytes(m *pebble.Metrics) (live uint64) {
 }
 
 // bytesInFiles estimates what table files have of some spans.
-func (e *Engine) bytesInFiles(spans []runs.PhysicalSpan) (total uint64, err error) {
+func (e *Estimator) bytesInFiles(spans []runs.PhysicalSpan) (total uint64, err error) {
 	for _, span := range spans {
 		size, err := e.rows.EstimateDiskUsage(span.Lower, span.Upper)
 		if err != nil {
@@ -99,38 +98,4 @@ func (e *Engine) bytesInFiles(spans []runs.PhysicalSpan) (total uint64, err erro
 		total += size
 	}
 	return total, nil
-}
-
-// lastingBytes is diskUsage without unsealed rows, and without the copies that merges have made.
-func (e *Engine) lastingBytes(s Span) (uint64, error) {
-	spans, _ := e.runs.Footprint(runs.Span(s))
-	return e.bytesInFiles(spans)
-}
-
-// WindowBytes estimates the bytes of each window of a table that are not among the TransientBytes.
-func (e *Engine) WindowBytes(table uint32) (map[uint32]uint64, error) {
-	if !e.gate.enter() {
-		return nil, ErrClosed
-	}
-	defer e.gate.leave()
-	sizes := map[uint32]uint64{}
-	for _, w := range e.windows.of(table) {
-		size, err := e.lastingBytes(Span{Lower: record.AppendWindowPrefix(nil, table, w), Upper: afterWindow(table, w)})
-		if err != nil {
-			return nil, corrupted("storage: size of windows", err)
-		}
-		sizes[w] = size
-	}
-	return sizes, nil
-}
-
-// BytesBelow estimates what files still have of a table's windows below a cutoff. An excise that
-// meets the memtable takes effect only with the next flush, and damage turns it into a range deletion.
-func (e *Engine) BytesBelow(table, cutoff uint32) (uint64, error) {
-	if !e.gate.enter() {
-		return 0, ErrClosed
-	}
-	defer e.gate.leave()
-	size, err := e.lastingBytes(Span{Lower: record.AppendSpacePrefix(nil, table, record.SpaceWindows), Upper: record.AppendWindowPrefix(nil, table, cutoff)})
-	return size, corrupted("storage: size of dropped windows", err)
 }

@@ -32,10 +32,10 @@ func TestDroppedWindowIsTransientAtOnce(t *testing.T) {
 			t.Errorf("%s: as much as %.2f windows, want %v", name, got, windows)
 		}
 	}
-	sizes, err := e.WindowBytes(table)
+	sizes, err := e.Estimator.WindowBytes(table)
 	succeed(t, err)
 	expect("the first window", sizes[1], 1)
-	below, err := e.BytesBelow(table, 2)
+	below, err := e.Estimator.BytesBelow(table, 2)
 	succeed(t, err)
 	expect("below the second window", below, 1)
 	expect("live before the drop", readableBytes(e.rows.Metrics()), 2)
@@ -54,7 +54,7 @@ func TestRowsAreTransientUntilTheirSeal(t *testing.T) {
 		e := fillLogged(t, testConfig(), disk)
 		defer e.Close()
 		lasting := func() int {
-			transient, err := e.TransientBytes(t.Context(), false)
+			transient, err := e.Estimator.TransientBytes(t.Context(), false)
 			succeed(t, err)
 			return int(disk.used("")) - int(transient)
 		}

@@ -54,7 +54,7 @@ func TestNoLogPassesForLastingData(t *testing.T) {
 				t.Errorf("%s: %d bytes, want about %d", name, got, want)
 			}
 		}
-		transient, err := e.TransientBytes(t.Context(), false)
+		transient, err := e.Estimator.TransientBytes(t.Context(), false)
 		succeed(t, err)
 		expect("transient", transient, logs[rowsDir]+logs[hintsDir]+logs[metaDir])
 		expect("stored", e.Disk.storedBytes(e.rows.Metrics()), logs[rowsDir])

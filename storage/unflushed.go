@@ -2,6 +2,7 @@ package storage
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/process/panics"
@@ -10,18 +11,22 @@ import (
 // unflushed estimates the bytes that each table has in memtables. Pebble's own estimates see
 // only table files, so a new table would seem empty until the first flush.
 type unflushed struct {
+	written  atomic.Uint64 // fragments staged since the start
+	flushing atomic.Uint64 // written, when the last flush began
+	flushed  atomic.Uint64 // flushing, when the last flush ended
+
 	mu          panics.Mutex // guards generations
 	generations []generation
 }
 
 // generation is what was written between the starts of two flushes.
 type generation struct {
-	began uint64 // Engine.flushing at the time: a flush that ends beyond it has taken these rows
+	began uint64 // unflushed.flushing at the time: a flush that ends beyond it has taken these rows
 	bytes map[uint32]uint64
 }
 
-// countUnflushed counts rows that are about to be written. They are sorted by key.
-func (e *Engine) countUnflushed(rows []entry) {
+// count counts rows that are about to be written. They are sorted by key.
+func (u *unflushed) count(rows []entry) {
 	for len(rows) > 0 {
 		table, _ := record.KeyTable(rows[0].key)
 		size := 0
@@ -31,7 +36,7 @@ func (e *Engine) countUnflushed(rows []entry) {
 			}
 			size += len(rows[0].key) + len(rows[0].value)
 		}
-		e.unflushed.add(table, uint64(size), e.flushing.Load(), e.flushed.Load())
+		u.add(table, uint64(size), u.flushing.Load(), u.flushed.Load())
 	}
 }
 
@@ -45,7 +50,8 @@ func (u *unflushed) add(table uint32, bytes, flushing, flushed uint64) {
 	u.generations[len(u.generations)-1].bytes[table] += bytes
 }
 
-func (u *unflushed) of(table uint32, flushed uint64) (bytes uint64) {
+func (u *unflushed) of(table uint32) (bytes uint64) {
+	flushed := u.flushed.Load()
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, g := range u.generations {

@@ -7,7 +7,7 @@ func TestStatsCountRowsInTheMemtable(t *testing.T) {
 	table, other := plainShape.Table, plainShape.Table+1
 	stats := func() TableStats {
 		t.Helper()
-		s, err := e.Stats([]uint32{table, other})
+		s, err := e.Estimator.Stats([]uint32{table, other})
 		if err != nil || s.Tables[other] != (TableStats{}) {
 			t.Fatalf("%+v, %v", s, err)
 		}

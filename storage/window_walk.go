@@ -1,6 +1,11 @@
 package storage
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+
+	"github.com/dunlindb/dunlin/internal/model/record"
+)
 
 // WindowIndex knows in which windows a partition has rows. Windows knows that only of a whole token
 // range, and in a store with many partitions every range has rows in every window.
@@ -61,4 +66,35 @@ func (w *windowWalk) missed() {
 	if occupied, ok := w.index.WindowsOf(w.table, w.partition, w.left[0], w.left[len(w.left)-1]); ok {
 		w.left = occupied
 	}
+}
+
+// onlyWindow stands for the rows of a table without windows. Its number does not matter.
+var onlyWindow = []uint32{0}
+
+// walkOf begins a walk through the windows that a span of a slice crosses.
+func (w *Windows) walkOf(q *SliceRequest, span record.Span) windowWalk {
+	if q.Shape.Window == 0 {
+		return windowWalk{left: onlyWindow}
+	}
+	first, last := q.Shape.WindowBounds(span.Start, span.End)
+	walk := windowWalk{
+		left:       cmp.Or(q.Windows, w).between(q.Shape.Table, first, last, q.Floor),
+		descending: q.Shape.Clustering[0].Desc != q.Reverse,
+		table:      q.Shape.Table,
+		partition:  q.Partition,
+	}
+	if len(q.Gaps) == 0 { // an index that was rebuilt knows nothing of the rows that a gap has lost
+		walk.index = q.Index
+	}
+	return walk
+}
+
+// crossedBy lists all windows of walkOf, in walk order.
+func (w *Windows) crossedBy(q *SliceRequest, span record.Span) []uint32 {
+	walk := w.walkOf(q, span)
+	if walk.descending {
+		walk.left = slices.Clone(walk.left)
+		slices.Reverse(walk.left)
+	}
+	return walk.left
 }

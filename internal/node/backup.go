@@ -76,7 +76,7 @@ func (b *backupSource) sizes(view *schema.View) map[uint32]int64 {
 	for _, t := range view.OnlineTables() {
 		ids = append(ids, t.ID)
 	}
-	stats, err := b.engine.Stats(ids)
+	stats, err := b.engine.Estimator.Stats(ids)
 	if err != nil {
 		return nil
 	}

@@ -51,7 +51,7 @@ func (d reportedDisk) DiskUsage() (storage.DiskUsage, error) {
 // rowBytes is about how much is stored; 0 if that is not known.
 func (n *Node) rowBytes() uint64 {
 	bytes, _, _ := n.figures.stored.Get(func() (uint64, error) {
-		s, err := n.engine.Stats(nil)
+		s, err := n.engine.Estimator.Stats(nil)
 		return s.Bytes, err
 	})
 	return bytes

@@ -48,7 +48,7 @@ func (n *Node) watch() {
 // newTableMetrics registers the metrics by table, which the coordinator feeds.
 func (n *Node) newTableMetrics() *tablemetrics.Set {
 	set := tablemetrics.New(n.cfg.MetricsMaxTables, n.View, func(ids []uint32) (map[uint32]uint64, error) {
-		stats, _, err := n.figures.tables.Get(func() (storage.Stats, error) { return n.engine.Stats(ids) })
+		stats, _, err := n.figures.tables.Get(func() (storage.Stats, error) { return n.engine.Estimator.Stats(ids) })
 		if err != nil {
 			return nil, err
 		}

@@ -86,11 +86,11 @@ func (n *Node) measureSizes(v *schema.View) (statusSizes, error) {
 			ids = append(ids, t.ID)
 		}
 	}
-	stats, err := n.engine.Stats(ids)
+	stats, err := n.engine.Estimator.Stats(ids)
 	if err != nil {
 		return statusSizes{}, err
 	}
-	rows, err := n.engine.RowsEstimate()
+	rows, err := n.engine.Estimator.RowsEstimate()
 	return statusSizes{Stats: stats, rows: rows}, err
 }
 

@@ -35,7 +35,7 @@ type estimator struct {
 }
 
 // rangeSize estimates what a range holds of a table. Its bytes are the larger of two figures
-// that are both too small: files are compressed and lack the newest rows, and a census reads
+// that are both too small: files are compressed and lack the newest rows, and CountPartitions reads
 // only the beginnings of partitions.
 func (e estimator) rangeSize(ctx context.Context, v *schema.View, t *schema.TableView) (size system.Size, err error) {
 	windows := []uint32{0}
@@ -44,7 +44,7 @@ func (e estimator) rangeSize(ctx context.Context, v *schema.View, t *schema.Tabl
 		windows = windows[max(0, len(windows)-2):] // the newest may have only begun
 	}
 	for _, w := range windows {
-		found, err := e.engine.Census(&t.Shape, w)
+		found, err := e.engine.CountPartitions(&t.Shape, w)
 		if err != nil {
 			return size, err
 		}
@@ -54,7 +54,7 @@ func (e estimator) rangeSize(ctx context.Context, v *schema.View, t *schema.Tabl
 		}
 	}
 	if size.Partitions > 0 {
-		stats, err := e.engine.Stats([]uint32{t.ID})
+		stats, err := e.engine.Estimator.Stats([]uint32{t.ID})
 		if err != nil {
 			return size, err
 		}

@@ -15,7 +15,7 @@ func TestOneNodeEstimatesTheWholeTable(t *testing.T) {
 	v := kit.Cluster(t, kit.Members(3), 1, kit.Rows, kit.Days).View()
 	value := kit.Fragment(1, strings.Repeat("x", 500))
 	for _, table := range []kit.Table{kit.Rows, kit.Days} {
-		for _, partitions := range []int{0, 600, 6000} { // fewer here than a census counts, and more
+		for _, partitions := range []int{0, 600, 6000} { // fewer here than CountPartitions counts, and more
 			e := estimator{kit.Engine(t), kit.Node(1)}
 			err := e.engine.Rewrite(t.Context(), 0, func(b *storage.Batch) error {
 				for i := range 2 * partitions {

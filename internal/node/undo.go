@@ -9,7 +9,7 @@ func (n *Node) newUndo() *undo.Policy {
 	return undo.New(undo.Env{
 		Window: n.cfg.UndoWindow, MaxSkew: n.cfg.Clock.MaxSkew, Catalog: n.catalog,
 		Now: n.wall.Now, Median: n.fitness.Median, Lead: n.clock.Lead, Passed: n.fitness.Passed,
-		FullVolume: n.fullVolume, TransientBytes: n.engine.TransientBytes, TableBytes: n.tableBytes,
+		FullVolume: n.fullVolume, TransientBytes: n.engine.Estimator.TransientBytes, TableBytes: n.tableBytes,
 		Disks: n.survey.Disks, Examine: n.Reporter.Examine, Coordinator: n.coordinator,
 		Panics: n.panics, Logger: n.log,
 	})
@@ -27,7 +27,7 @@ func (n *Node) fullVolume() undo.Volume {
 
 // tableBytes estimates what this node stores of some tables.
 func (n *Node) tableBytes(tables []uint32) (map[uint32]uint64, error) {
-	stats, err := n.engine.Stats(tables)
+	stats, err := n.engine.Estimator.Stats(tables)
 	bytes := map[uint32]uint64{}
 	for id, t := range stats.Tables {
 		bytes[id] = t.Bytes + t.Unflushed

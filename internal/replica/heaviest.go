@@ -47,7 +47,7 @@ func (r *Replica) hottest(table uint32) (all []wire.Weight) {
 // bytes. So a partition that takes more than a file is among them. While there are few files, what
 // is written now and the first names are looked at too.
 func (r *Replica) largest(ctx context.Context, table uint32) (all []wire.Weight, err error) {
-	weights, err := r.engine.Sample(table)
+	weights, err := r.engine.Estimator.Sample(table)
 	if err != nil {
 		return nil, err
 	}

@@ -367,7 +367,7 @@ func (l *lister) outline(tok token.Token, windows *storage.Windows) (wire.Outlin
 	if !o.About || l.slice.Count == 0 {
 		return o, nil
 	}
-	rows, err := l.r.engine.RowsOf(q)
+	rows, err := l.r.engine.Estimator.RowsOf(q)
 	if o.Rows = max(o.Rows, rows); err == nil {
 		o.Bytes = o.Rows * (o.Bytes / uint64(l.slice.Count))
 	}

@@ -181,7 +181,7 @@ func (d *Driver) stored() uint64 {
 	if d.env.Stored != nil {
 		return d.env.Stored()
 	}
-	stats, _ := d.env.Engine.Stats(nil)
+	stats, _ := d.env.Engine.Estimator.Stats(nil)
 	return stats.Bytes
 }
 

@@ -79,7 +79,7 @@ func (l *Limiter) measureUse(ctx context.Context, v *schema.View, flush bool) (m
 	if err != nil {
 		return measurement{}, err
 	}
-	transient, err := l.env.Store.TransientBytes(ctx, flush)
+	transient, err := l.env.Store.Estimator.TransientBytes(ctx, flush)
 	if err != nil {
 		return measurement{}, err
 	}
@@ -98,14 +98,14 @@ func (l *Limiter) measureDeleted(v *schema.View) (total uint64, err error) {
 		case t.Undoable() && !t.Merging():
 			undoable = append(undoable, t.ID)
 		case t.Floor > 0:
-			dropped, err := l.env.Store.BytesBelow(t.ID, t.Floor)
+			dropped, err := l.env.Store.Estimator.BytesBelow(t.ID, t.Floor)
 			if err != nil {
 				return 0, err
 			}
 			total += dropped
 		}
 	}
-	stats, err := l.env.Store.Stats(undoable)
+	stats, err := l.env.Store.Estimator.Stats(undoable)
 	for _, t := range stats.Tables {
 		total += t.Bytes
 	}
@@ -115,7 +115,7 @@ func (l *Limiter) measureDeleted(v *schema.View) (total uint64, err error) {
 func (l *Limiter) measureWindows(tables []uint32) (_ map[uint32]map[uint32]uint64, err error) {
 	sizes := map[uint32]map[uint32]uint64{}
 	for _, id := range tables {
-		if sizes[id], err = l.env.Store.WindowBytes(id); err != nil {
+		if sizes[id], err = l.env.Store.Estimator.WindowBytes(id); err != nil {
 			return nil, err
 		}
 	}

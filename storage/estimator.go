@@ -2,12 +2,29 @@ package storage
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
+
+// Estimator estimates rows and bytes from the sizes and statistics of files. It reads no rows.
+// It is safe for concurrent use.
+type Estimator struct {
+	gate       *gate
+	fault      *fault
+	dir        *dataDir
+	stores     []store
+	meta, rows *pebble.DB
+	runs       *runs.Store
+	disk       *Disk
+	windows    *Windows
+	unflushed  *unflushed
+
+	lastFiles atomic.Pointer[fileSummary]
+}
 
 // Stats is what the stores hold.
 type Stats struct {
@@ -24,30 +41,30 @@ type TableStats struct {
 
 // Stats measures the stores; tables are the ids to report on. It costs some
 // file look-ups a table and reads no rows.
-func (e *Engine) Stats(tables []uint32) (Stats, error) {
+func (e *Estimator) Stats(tables []uint32) (Stats, error) {
 	s := Stats{Tables: map[uint32]TableStats{}}
 	if !e.gate.enter() {
 		return s, ErrClosed
 	}
 	defer e.gate.leave()
-	s.Bytes = e.Disk.storedBytes(e.rows.Metrics()) + e.meta.Metrics().DiskSpaceUsage()
+	s.Bytes = e.disk.storedBytes(e.rows.Metrics()) + e.meta.Metrics().DiskSpaceUsage()
 	for _, id := range tables {
 		windows := len(e.windows.of(id))
 		n, err := e.tableBytes(id, windows > 0)
 		if err != nil {
 			return Stats{}, corrupted("storage: stats", err)
 		}
-		unflushed := e.unflushed.of(id, e.flushed.Load()) + e.runs.BufferedBytes(record.AppendSpacePrefix(nil, id, record.SpaceWindows))
+		unflushed := e.unflushed.of(id) + e.runs.BufferedBytes(record.AppendSpacePrefix(nil, id, record.SpaceWindows))
 		s.Tables[id] = TableStats{Bytes: n, Unflushed: unflushed, Windows: windows}
 	}
 	return s, nil
 }
 
 // tableBytes estimates the bytes of a table in table files. Only one with windows is looked for in each run.
-func (e *Engine) tableBytes(table uint32, windowed bool) (uint64, error) {
+func (e *Estimator) tableBytes(table uint32, windowed bool) (uint64, error) {
 	all := tableSpan(table)
 	if windowed {
-		return e.diskUsage(all)
+		return diskUsage(e.rows, e.runs, all)
 	}
 	return e.rows.EstimateDiskUsage(all.Lower, all.Upper)
 }
@@ -55,12 +72,12 @@ func (e *Engine) tableBytes(table uint32, windowed bool) (uint64, error) {
 // RowsEstimate estimates the number of keys in the row store: entries of the
 // table files, plus what was written since the last flush. Partition heads and
 // fragments that are not merged yet count too.
-func (e *Engine) RowsEstimate() (uint64, error) {
+func (e *Estimator) RowsEstimate() (uint64, error) {
 	if !e.gate.enter() {
 		return 0, ErrClosed
 	}
 	defer e.gate.leave()
-	s, err := e.survey()
+	s, err := e.files()
 	if err != nil {
 		return 0, corrupted("storage: estimate rows", err)
 	}
@@ -89,19 +106,19 @@ func estimateEntries(levels ...[]pebble.SSTableInfo) uint64 {
 
 // RowsOf estimates how many rows table files have of the partition that a slice is of. What is
 // in memory does not count, and fragments that are not merged yet count each.
-func (e *Engine) RowsOf(q *SliceRequest) (rows uint64, err error) {
+func (e *Estimator) RowsOf(q *SliceRequest) (rows uint64, err error) {
 	if !e.gate.enter() {
 		return 0, ErrClosed
 	}
 	defer e.gate.leave()
-	files, err := e.survey()
+	files, err := e.files()
 	if err != nil {
 		return 0, corrupted("storage: estimate a partition", err)
 	}
-	for _, w := range e.windowsOf(q, record.Span{Start: q.Start, End: q.End}) {
+	for _, w := range e.windows.crossedBy(q, record.Span{Start: q.Start, End: q.End}) {
 		lower := q.Shape.AppendPartitionPrefix(nil, w, q.Token, q.Partition)
 		upper := append(slices.Clone(lower), partitionEnd)
-		for _, part := range e.parts(Span{Lower: lower, Upper: upper}) {
+		for _, part := range e.runs.Parts(runs.Span{Lower: lower, Upper: upper}) {
 			n, err := e.rowsIn(part, files)
 			if err != nil {
 				return 0, corrupted("storage: estimate a partition", err)
@@ -112,7 +129,7 @@ func (e *Engine) RowsOf(q *SliceRequest) (rows uint64, err error) {
 	return rows, nil
 }
 
-func (e *Engine) rowsIn(part runs.Part, files *survey) (rows uint64, err error) {
+func (e *Estimator) rowsIn(part runs.Part, files *fileSummary) (rows uint64, err error) {
 	size, err := e.rows.EstimateDiskUsage(part.Lower, part.Upper)
 	switch {
 	case err != nil || size == 0:
@@ -125,7 +142,7 @@ func (e *Engine) rowsIn(part runs.Part, files *survey) (rows uint64, err error) 
 
 // Sample finds partitions of a table at about equal distances of bytes: those with which table files
 // begin. Each stands for the bytes of its files.
-func (e *Engine) Sample(table uint32) (bytes map[string]uint64, err error) {
+func (e *Estimator) Sample(table uint32) (bytes map[string]uint64, err error) {
 	if !e.gate.enter() {
 		return nil, ErrClosed
 	}
@@ -145,21 +162,16 @@ func (e *Engine) Sample(table uint32) (bytes map[string]uint64, err error) {
 	return bytes, nil
 }
 
-// Pressure is how far the row store is behind with its work.
-type Pressure struct {
-	Sublevels int    // of level 0; writes stop at 40
-	Debt      uint64 // bytes that compactions have to move
-	Memtables int64  // writes stop at 4
-}
-
-// Pressure measures the row store; it costs about 30 µs. It is nothing after Close.
-func (e *Engine) Pressure() Pressure {
-	if !e.gate.enter() {
-		return Pressure{}
+// diskUsage estimates the bytes that the keys of a span take in table files, and in the logs that these point to.
+func diskUsage(db *pebble.DB, store *runs.Store, s Span) (total uint64, err error) {
+	for _, part := range store.Parts(runs.Span(s)) {
+		for _, stored := range append(store.Synopses(part.PhysicalSpan), part.PhysicalSpan) {
+			size, err := db.EstimateDiskUsage(stored.Lower, stored.Upper)
+			if err != nil {
+				return 0, err
+			}
+			total += uint64(float64(size) * part.Weight)
+		}
 	}
-	defer e.gate.leave()
-	m := e.rows.Metrics()
-	return Pressure{
-		Sublevels: int(m.Levels[0].Sublevels), Debt: m.Compact.EstimatedDebt, Memtables: m.MemTable.Count,
-	}
+	return total, nil
 }

@@ -8,23 +8,23 @@ import (
 	"github.com/dunlindb/dunlin/ring/token"
 )
 
-// The bounds of a census. So many partitions give their density to some 6 %.
+// The limits of a count. So many partitions give their density to some 6 %.
 const (
-	censusPartitions = 256
-	censusRows       = 16 // of each
-	censusBytes      = 4 << 20
+	countedPartitions = 256
+	countedRows       = 16 // of each
+	countedBytes      = 4 << 20
 )
 
-// Census counts the first partitions of a table. Tokens are hashes, so these are a fair sample.
-type Census struct {
+// PartitionCount describes the first partitions of a table. Tokens are hashes, so these are a fair sample.
+type PartitionCount struct {
 	Partitions int
 	Bytes      int         // of their first rows
 	Until      token.Token // how far it came
 }
 
-// Census takes one of a table, or of one window if it has windows. Deleted rows count until
-// they are purged.
-func (e *Engine) Census(shape *record.Shape, window uint32) (found Census, err error) {
+// CountPartitions counts the first partitions of a table, or of one window if it has windows. Deleted
+// rows count until they are purged.
+func (e *Engine) CountPartitions(shape *record.Shape, window uint32) (found PartitionCount, err error) {
 	lower := record.AppendSpacePrefix(nil, shape.Table, shape.Space())
 	upper := record.AppendSpacePrefix(nil, shape.Table, shape.Space()+1)
 	if shape.Window > 0 {
@@ -38,13 +38,13 @@ func (e *Engine) Census(shape *record.Shape, window uint32) (found Census, err e
 	var prefix []byte
 	for more := c.Seek(lower); more && bytes.HasPrefix(c.Key(), lower); more = c.Seek(append(prefix, partitionEnd)) {
 		k, err := record.ParseKey(c.Key())
-		if err != nil || found.Partitions == censusPartitions || found.Bytes >= censusBytes {
+		if err != nil || found.Partitions == countedPartitions || found.Bytes >= countedBytes {
 			found.Until = k.Token
 			return found, err
 		}
 		found.Partitions++
 		prefix = shape.AppendPartitionPrefix(prefix[:0], window, k.Token, k.Partition)
-		for rows := 0; more && rows < censusRows && bytes.HasPrefix(c.Key(), prefix); rows, more = rows+1, c.Next() {
+		for rows := 0; more && rows < countedRows && bytes.HasPrefix(c.Key(), prefix); rows, more = rows+1, c.Next() {
 			value, err := c.Value()
 			if err != nil {
 				return found, err

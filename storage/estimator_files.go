@@ -9,24 +9,24 @@ import (
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
-// A store of more than surveyFilesMin files reuses a survey for surveyLife for each file. Making a
-// survey takes about a thousandth of that time.
+// A store of more than summaryFilesMin files reuses a summary for summaryLife for each file. Making a
+// summary takes about a thousandth of that time.
 const (
-	surveyFilesMin = 500
-	surveyLife     = 250 * time.Microsecond
+	summaryFilesMin = 500
+	summaryLife     = 250 * time.Microsecond
 )
 
-// survey is what the estimates of rows know of the table files. It is immutable.
-type survey struct {
+// fileSummary is what the estimates of rows know of the table files. It is immutable.
+type fileSummary struct {
 	unpacked listing // the files of ordinary keys and of keyed generations
 	rows     uint64  // RowsEstimate
 	until    time.Time
 }
 
-// survey returns a recent survey.
-func (e *Engine) survey() (*survey, error) {
+// files returns a recent summary.
+func (e *Estimator) files() (*fileSummary, error) {
 	now := time.Now()
-	if s := e.lastSurvey.Load(); s != nil && now.Before(s.until) {
+	if s := e.lastFiles.Load(); s != nil && now.Before(s.until) {
 		return s, nil
 	}
 	levels, err := e.rows.SSTables()
@@ -34,7 +34,7 @@ func (e *Engine) survey() (*survey, error) {
 		return nil, err
 	}
 	files := listing(levels).count()
-	s := &survey{until: now.Add(time.Duration(files) * surveyLife)}
+	s := &fileSummary{until: now.Add(time.Duration(files) * summaryLife)}
 	for _, level := range levels {
 		level = slices.DeleteFunc(level, func(f pebble.SSTableInfo) bool {
 			return runs.InRun(f.Smallest.UserKey) || runs.InLogged(f.Smallest.UserKey)
@@ -42,15 +42,15 @@ func (e *Engine) survey() (*survey, error) {
 		s.unpacked = append(s.unpacked, slices.Clone(level))
 	}
 	packed, _ := e.runs.Packed()
-	s.rows = e.written.Load() - e.flushed.Load() + estimateEntries(s.unpacked...) + packed + e.runs.LoggedRows()
-	if files > surveyFilesMin {
-		e.lastSurvey.Store(s)
+	s.rows = e.unflushed.written.Load() - e.unflushed.flushed.Load() + estimateEntries(s.unpacked...) + packed + e.runs.LoggedRows()
+	if files > summaryFilesMin {
+		e.lastFiles.Store(s)
 	}
 	return s, nil
 }
 
 // rowsIn estimates the entries in some bytes of the files of a span.
-func (s *survey) rowsIn(span Span, bytes uint64) uint64 {
+func (s *fileSummary) rowsIn(span Span, bytes uint64) uint64 {
 	files := s.unpacked.meeting(span)
 	var size uint64
 	for i := range files {
