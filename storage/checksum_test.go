@@ -34,12 +34,12 @@ func TestDamagedBlockIsNotSearchedForItsBit(t *testing.T) {
 	if !ok {
 		t.Fatalf("the read does not meet the damage: %v", err)
 	}
-	found, err := e.FindDamage(t.Context(), corrupt.At)
+	found, err := e.Repairer.FindDamage(t.Context(), corrupt.At)
 	if err != nil || len(found) != 1 {
 		t.Fatalf("found %d damaged spans: %v", len(found), err)
 	}
 	succeed(t, e.Close())
-	if slow := strings.Contains(log.String(), searched); slow || e.CorruptReads() == 0 {
-		t.Errorf("%d reads have failed; Pebble has searched the block: %v", e.CorruptReads(), slow)
+	if slow := strings.Contains(log.String(), searched); slow || e.Repairer.CorruptReads() == 0 {
+		t.Errorf("%d reads have failed; Pebble has searched the block: %v", e.Repairer.CorruptReads(), slow)
 	}
 }

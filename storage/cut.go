@@ -138,3 +138,15 @@ func (e *Engine) cut(lower, upper []byte) error {
 	e.files.Rows.Resume() // what made compactions fail may be gone
 	return nil
 }
+
+// replace runs a function that gives a span new files.
+func (e *Engine) replace(span runs.PhysicalSpan, rewrite func() error) error {
+	// Only heads are cached, and these are ordinary keys, whose physical form is the logical one.
+	err := e.hot.remove([]Span{Span(span)}, rewrite)
+	if err != nil {
+		return corrupted("storage: drop damaged blocks", err)
+	}
+	e.reclaimLater(append(e.runs.Synopses(span), span))
+	e.files.Rows.Resume() // what made compactions fail is gone
+	return nil
+}

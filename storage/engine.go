@@ -39,6 +39,7 @@ type Engine struct {
 	Disk      *Disk      // free space, and the reserve
 	Allowance *Allowance // memory that the block cache gives up
 	Estimator *Estimator // sizes of tables, windows and partitions
+	Repairer  *Repairer  // finds and removes damage
 
 	cfg     Config
 	env     Env
@@ -50,7 +51,7 @@ type Engine struct {
 	files             *pebblefs.Stack // nil in a Workspace
 	recovery          *recovery       // nil in a Workspace
 	eraser            *eraser         // nil in a Workspace
-	damaged           damagedFiles
+	damaged           damageReports
 	runs              *runs.Store // all reads and writes of rows go through it
 	barrier           runs.Barrier
 	format            uint64 // of the directory, at the start
@@ -118,6 +119,7 @@ func newEngine(cfg Config, env Env) *Engine {
 	e.pressure.tell = func(shedding bool, sublevels int) {
 		env.Logger.Warn("storage: compactions or sealing are behind", "writes_refused", shedding, "sublevels", sublevels)
 	}
+	e.damaged.logger, e.damaged.corruption = env.Logger, e.metrics.corruption
 	e.counts = synccount.New(env.FS, filepath.Join(cfg.Dir, metaDir), e.fault.raise)
 	e.reclaimer = newReclaimer(e)
 	e.hot = newHotKeys(e)
@@ -264,10 +266,7 @@ func (e *Engine) begin(tentative bool) error {
 	for _, prefix := range e.runs.Windows() {
 		e.windows.note(prefix)
 	}
-	e.Estimator = &Estimator{
-		gate: e.gate, fault: &e.fault, dir: e.dir, stores: e.stores(), meta: e.meta, rows: e.rows, runs: e.runs,
-		disk: e.Disk, windows: e.windows, unflushed: &e.unflushed,
-	}
+	e.newParts()
 	if err := e.reclaimer.load(); err != nil {
 		return err
 	}
@@ -288,6 +287,19 @@ func (e *Engine) begin(tentative bool) error {
 	e.reclaimer.start()
 	e.hot.start()
 	return nil
+}
+
+// newParts makes the parts that need open stores and known windows.
+func (e *Engine) newParts() {
+	e.Estimator = &Estimator{
+		gate: e.gate, fault: &e.fault, dir: e.dir, stores: e.stores(), meta: e.meta, rows: e.rows, runs: e.runs,
+		disk: e.Disk, windows: e.windows, unflushed: &e.unflushed,
+	}
+	e.Repairer = &Repairer{
+		gate: e.gate, logger: e.env.Logger, dir: e.dir, files: e.files, stores: e.stores(), rows: e.rows, runs: e.runs,
+		merger: e.merger(), windows: e.windows, damaged: &e.damaged, writesRefused: &e.pressure.high,
+		quiesce: e.Quiesce, replace: e.replace, replaceLogMarks: e.replaceLogMarks,
+	}
 }
 
 // stores lists the stores in the order in which they get the store id.

@@ -59,7 +59,7 @@ func damageDeletedRows(t *testing.T, l *layered, spared string) {
 		t.Fatal("no compaction has met the damage")
 	}
 	synctest.Wait() // for Pebble's background work, which may meet the damage too
-	_, err = e.RetryUnreadable(t.Context())
+	_, err = e.Repairer.RetryUnreadable(t.Context())
 	succeed(t, err)
 	tables, err = tablesIn(e.rows, name)
 	succeed(t, err)
@@ -107,7 +107,7 @@ func TestDamagedFileWithoutRowsIsRemoved(t *testing.T) {
 			if rewrite() == nil {
 				t.Fatalf("%q: no compaction has met the damage", key)
 			}
-			_, err = e.RetryUnreadable(t.Context())
+			_, err = e.Repairer.RetryUnreadable(t.Context())
 			succeed(t, err)
 			if number, _, err := get(e.rows, []byte(keyFlushedLog)); len(number) == 0 || bytes.Equal(number, []byte{1}) {
 				t.Errorf("%q: a rescue finds the flushed log %x (%v)", key, number, err)

@@ -30,9 +30,7 @@ func (e *Engine) listener() pebble.EventListener {
 		// Left nil this would end the process: what is damaged is refused to the
 		// reader instead, with ErrCorrupt.
 		DataCorruption: func(info pebble.DataCorruptionInfo) {
-			e.countDamage(info.Details)
-			warn("storage: damaged data on disk", "file", info.Path, "error", info.Details)
-			e.damaged.note(info.Path)
+			e.damaged.noteFile(info.Path, info.Details)
 			// A compaction that fails before the runs are open is retried, and reports the file again.
 			if store := e.openedRuns.Load(); store != nil {
 				store.NoteDamagedFile(info.Bounds.Start)
@@ -43,17 +41,6 @@ func (e *Engine) listener() pebble.EventListener {
 		},
 	}
 }
-
-// countDamage counts a read that has met damage.
-func (e *Engine) countDamage(err error) {
-	e.metrics.corruption.Inc()
-	if !errors.Is(err, ErrUnreadable) { // UnreadableFiles has those, until the error passes
-		e.metrics.corruptReads.Add(1)
-	}
-}
-
-// CorruptReads counts the reads that have met wrong bytes since the start.
-func (e *Engine) CorruptReads() int { return int(e.metrics.corruptReads.Load()) }
 
 // diskSlow hears of operations that take seconds.
 func (e *Engine) diskSlow(info vfs.DiskSlowInfo) {

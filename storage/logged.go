@@ -98,20 +98,3 @@ func (e *Engine) evictAtStop() {
 	}()
 	<-done
 }
-
-// noteDamagedRow hears that a read of a logged row has met damage.
-func (e *Engine) noteDamagedRow(err error) {
-	e.countDamage(err)
-	e.env.Logger.Warn("storage: damaged data on disk", "file", "a log of "+rowsDir, "error", err)
-}
-
-// damagedRows is FindDamage for the rows that the pointer blocks of a part point to.
-func (e *Engine) damagedRows(ctx context.Context, part runs.Part, key []byte) (all []*Damage, err error) {
-	found, err := e.runs.DamagedRows(ctx, part, key)
-	for _, rows := range found {
-		d := e.describeDamage(rows.PhysicalSpan)
-		d.Unreadable = d.Unreadable || errors.Is(rows.Err, ErrUnreadable)
-		all = append(all, d)
-	}
-	return all, err
-}

@@ -272,9 +272,9 @@ func TestDamagedLoggedRowCostsOnlyItsRange(t *testing.T) {
 		if err := e.Wipe(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "until these are repaired") {
 			t.Errorf("an erasure says %v", err)
 		}
-		met, err := e.RetryUnreadable(t.Context())
-		if err != nil || len(met) != 1 || e.CorruptReads() == 0 {
-			t.Errorf("the seal has reported %v (%v), and %d reads", met, err, e.CorruptReads())
+		met, err := e.Repairer.RetryUnreadable(t.Context())
+		if err != nil || len(met) != 1 || e.Repairer.CorruptReads() == 0 {
+			t.Errorf("the seal has reported %v (%v), and %d reads", met, err, e.Repairer.CorruptReads())
 		}
 		succeed(t, e.Close())
 		e = mustOpen(t, testConfig(), fs)
@@ -329,17 +329,17 @@ func TestUnreadableLoggedRowMayComeBack(t *testing.T) {
 		if !ok || !errors.Is(corrupt, ErrUnreadable) {
 			t.Fatalf("the read has returned %v", corrupt)
 		}
-		found, err := e.FindDamage(t.Context(), corrupt.At)
-		if err != nil || len(found) != 1 || !found[0].Unreadable || !errors.Is(e.ReadDamage(found[0]), ErrUnreadable) {
+		found, err := e.Repairer.FindDamage(t.Context(), corrupt.At)
+		if err != nil || len(found) != 1 || !found[0].Unreadable || !errors.Is(e.Repairer.ReadDamage(found[0]), ErrUnreadable) {
 			t.Fatalf("found %+v (%v)", found, err)
 		}
-		met, err := e.RetryUnreadable(t.Context())
-		if needed, _ := e.UnreadableFiles(); err != nil || len(met) != 1 || len(needed) != 1 {
+		met, err := e.Repairer.RetryUnreadable(t.Context())
+		if needed, _ := e.Repairer.UnreadableFiles(); err != nil || len(met) != 1 || len(needed) != 1 {
 			t.Errorf("a retry has met %v (%v), and needs %v", met, err, needed)
 		}
 		time.Sleep(time.Minute) // a seal fails, and pauses
 		fs.recover()
-		succeed(t, e.ReadDamage(found[0]))
+		succeed(t, e.Repairer.ReadDamage(found[0]))
 		succeed(t, e.Wipe(t.Context(), nil))
 		expectSealed(t, RowReader{e}, unwritten)
 	})

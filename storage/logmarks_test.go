@@ -45,7 +45,7 @@ func TestDamagedLogMarksAreWrittenAgain(t *testing.T) {
 			t.Error("no compaction has met the damage")
 		}
 
-		_, err := e.RetryUnreadable(t.Context())
+		_, err := e.Repairer.RetryUnreadable(t.Context())
 		succeed(t, err)
 		if err := compact(); err != nil {
 			t.Errorf("compactions still fail: %v", err)
@@ -87,7 +87,7 @@ func TestOverlappingFilesOfLogMarksAreRemovedTogether(t *testing.T) {
 			t.Error("no compaction has met the damage")
 		}
 
-		_, err := e.RetryUnreadable(t.Context())
+		_, err := e.Repairer.RetryUnreadable(t.Context())
 		succeed(t, err)
 		if err := compact(); err != nil {
 			t.Errorf("compactions still fail: %v", err)

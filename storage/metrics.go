@@ -2,7 +2,6 @@ package storage
 
 import (
 	"strconv"
-	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/prometheus/client_golang/prometheus"
@@ -30,8 +29,6 @@ type metrics struct {
 	batchBytes     prometheus.Histogram
 	commitSeconds  prometheus.Histogram
 	pebble         *pebbleCollector
-
-	corruptReads atomic.Int64 // Engine.CorruptReads
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {

@@ -81,7 +81,7 @@ func (e *Engine) openRuns(options *pebble.Options) (err error) {
 		Wrote:    e.Disk.wrote,
 		Worker:   e.writingWorker,
 
-		Logs: e.files.Logs, Charge: e.Allowance.reserve, Damaged: e.noteDamagedRow, Flushed: e.noteFlushedLog,
+		Logs: e.files.Logs, Charge: e.Allowance.reserve, Damaged: e.damaged.noteLoggedRow, Flushed: e.noteFlushedLog,
 		NoRoomToFree: e.Disk.checkReclaiming, NoRoomToSeal: e.Disk.checkSealing, EvictionWorker: e.newWorker,
 	})
 	if err != nil {

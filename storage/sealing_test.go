@@ -368,7 +368,7 @@ func compactDamagedSums(t *testing.T, tag byte, offset func(fileSize int64) int6
 			return e.rows.Compact(ctx, []byte{0}, keysEnd, false)
 		}
 		_ = compact() // it may fail, or be retried until the file is gone
-		if damaged == 0 || e.CorruptReads() == 0 {
+		if damaged == 0 || e.Repairer.CorruptReads() == 0 {
 			t.Fatalf("%d files are damaged, and no compaction has met one", damaged)
 		}
 		awaitIdle(t, e)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -28,8 +27,8 @@ const wakeCompactionsFor = 10 * time.Minute
 // UnreadableFiles lists the table files, below the data directory, that have had a lasting read error
 // since the start. The stores still need the unreadable parts of the first, and no longer those of the
 // second. A file whose error has passed is in neither list. UnreadableFiles does no I/O.
-func (e *Engine) UnreadableFiles() (needed, replaced []string) {
-	for _, f := range e.files.Sectors.Files() {
+func (r *Repairer) UnreadableFiles() (needed, replaced []string) {
+	for _, f := range r.files.Sectors.Files() {
 		switch f.State {
 		case sectors.Unreadable:
 			needed = append(needed, f.Path())
@@ -44,28 +43,28 @@ func (e *Engine) UnreadableFiles() (needed, replaced []string) {
 // which rows cannot be read. A compaction or a merge that meets such a place tells nobody, and would
 // otherwise fail until the scrub comes by. RetryUnreadable also removes damaged files that hold only
 // deleted rows. Only one goroutine may call it.
-func (e *Engine) RetryUnreadable(ctx context.Context) (damaged []*CorruptError, err error) {
-	if !e.gate.enter() {
+func (r *Repairer) RetryUnreadable(ctx context.Context) (damaged []*CorruptError, err error) {
+	if !r.gate.enter() {
 		return nil, ErrClosed
 	}
-	defer e.gate.leave()
-	e.files.Sectors.Retry(func(f *sectors.File, from []byte) ([]byte, error) {
+	defer r.gate.leave()
+	r.files.Sectors.Retry(func(f *sectors.File, from []byte) ([]byte, error) {
 		if number := logfile.Number(f.Name); number != 0 && f.Store == rowsDir {
-			key, err := e.runs.ReadLog(number)
+			key, err := r.runs.ReadLog(number)
 			damaged = appendCorrupt(damaged, corruptedAt("storage: read an unreadable log again", key, err))
 			return nil, err
 		}
-		failedAt, err := e.readThrough(ctx, f, from)
+		failedAt, err := r.readThrough(ctx, f, from)
 		if pebble.IsCorruptionError(err) && f.Store == rowsDir {
-			key, cause := e.runs.NoteUnreadable(failedAt)
+			key, cause := r.runs.NoteUnreadable(failedAt)
 			damaged = appendCorrupt(damaged, corruptedAt("storage: read an unreadable file again", key, cause))
 		}
 		return failedAt, err
 	})
-	for _, key := range e.runs.UnreportedDamage() {
+	for _, key := range r.runs.UnreportedDamage() {
 		damaged = append(damaged, &CorruptError{At: key, cause: errSealMetDamage})
 	}
-	return damaged, errors.Join(e.removeHiddenDamage(ctx), e.wakeCompactions())
+	return damaged, errors.Join(r.removeHiddenDamage(ctx), r.wakeCompactions())
 }
 
 var errSealMetDamage = fmt.Errorf("storage: seal: %w: an unsealed row is damaged", ErrCorrupt)
@@ -79,8 +78,8 @@ func appendCorrupt(all []*CorruptError, err error) []*CorruptError {
 }
 
 // readThrough is a sectors.Search.
-func (e *Engine) readThrough(ctx context.Context, f *sectors.File, from []byte) (failedAt []byte, err error) {
-	stores := e.stores()
+func (r *Repairer) readThrough(ctx context.Context, f *sectors.File, from []byte) (failedAt []byte, err error) {
+	stores := r.stores
 	at := slices.IndexFunc(stores, func(s store) bool { return s.name == f.Store })
 	if at < 0 {
 		return nil, nil
@@ -91,10 +90,10 @@ func (e *Engine) readThrough(ctx context.Context, f *sectors.File, from []byte) 
 	}
 	options := &pebble.Options{}
 	if f.Store == rowsDir {
-		options.Merger = e.merger()
+		options.Merger = r.merger
 	}
 	options.EnsureDefaults()
-	dir := runs.Directory{FS: e.files.Tables, Path: filepath.Join(e.cfg.Dir, f.Store), Reader: options.MakeReaderOptions()}
+	dir := runs.Directory{FS: r.files.Tables, Path: r.dir.of(f.Store), Reader: options.MakeReaderOptions()}
 	for i := range tables {
 		if failedAt, err := dir.ReadThrough(ctx, &tables[i], from); err != nil {
 			return failedAt, err
@@ -114,23 +113,23 @@ func tablesIn(db *pebble.DB, file string) ([]pebble.SSTableInfo, error) {
 
 // wakeCompactions has Pebble look for compactions again while writes are refused after a read error.
 // Pebble looks after each flush, but not when it stops avoiding a key span. Without writes, no flush comes.
-func (e *Engine) wakeCompactions() error {
+func (r *Repairer) wakeCompactions() error {
 	recent := func(f sectors.File) bool { return time.Since(f.Failed) < wakeCompactionsFor }
-	if !e.pressure.high.Load() || !slices.ContainsFunc(e.files.Sectors.Files(), recent) {
+	if !r.writesRefused.Load() || !slices.ContainsFunc(r.files.Sectors.Files(), recent) {
 		return nil
 	}
-	_, err := e.rows.AsyncFlush()
+	_, err := r.rows.AsyncFlush()
 	return err
 }
 
 // unreadableAround returns the bounds of the row store's tables that overlap a span, and whose files
 // are unreadable. The result is empty if there are none.
-func (e *Engine) unreadableAround(span runs.PhysicalSpan) (all Span) {
-	for _, f := range e.files.Sectors.Files() {
+func (r *Repairer) unreadableAround(span runs.PhysicalSpan) (all Span) {
+	for _, f := range r.files.Sectors.Files() {
 		if f.Store != rowsDir || f.State != sectors.Unreadable {
 			continue
 		}
-		tables, _ := tablesIn(e.rows, f.Name) // without options, the list needs no I/O and cannot fail
+		tables, _ := tablesIn(r.rows, f.Name) // without options, the list needs no I/O and cannot fail
 		for i := range tables {
 			switch bounds := fileSpan(&tables[i]); {
 			case !bounds.Meets(Span(span)):

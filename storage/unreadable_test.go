@@ -69,7 +69,7 @@ func (l *layered) openWorn(t *testing.T, fatal func(error)) (*Engine, *wornFS) {
 	e, err := Open(testConfig(), env)
 	succeed(t, err)
 	disk.recover()
-	_, err = e.RetryUnreadable(t.Context())
+	_, err = e.Repairer.RetryUnreadable(t.Context())
 	succeed(t, err)
 	e.NoteWindow(sealedKey(0))
 	e.NoteWindow(sealedKey(sealedRows - 1))
@@ -81,14 +81,14 @@ func (l *layered) expectFiles(t *testing.T, e *Engine, needed, replaced bool) {
 	t.Helper()
 	name := strings.TrimPrefix(l.small, "data/")
 	for range 3 {
-		_, err := e.RetryUnreadable(t.Context())
+		_, err := e.Repairer.RetryUnreadable(t.Context())
 		succeed(t, err)
-		if a, b := e.UnreadableFiles(); slices.Contains(a, name) == needed && slices.Contains(b, name) == replaced {
+		if a, b := e.Repairer.UnreadableFiles(); slices.Contains(a, name) == needed && slices.Contains(b, name) == replaced {
 			return
 		}
 		time.Sleep(30 * time.Second)
 	}
-	a, b := e.UnreadableFiles()
+	a, b := e.Repairer.UnreadableFiles()
 	t.Fatalf("%s: unreadable are %q, and replaced %q", name, a, b)
 }
 
@@ -125,14 +125,14 @@ func TestUnreadableBlockIsDamage(t *testing.T) {
 					t.Fatalf("the read ends with %v", err)
 				}
 				l.expectFiles(t, e, true, false)
-				found, err := e.FindDamage(t.Context(), corrupt.At)
+				found, err := e.Repairer.FindDamage(t.Context(), corrupt.At)
 				if err != nil || len(found) != 1 || !found[0].Unreadable {
 					t.Fatalf("found %+v, %v", found, err)
 				}
 				d := found[0]
-				drop := func() error { return e.DropDamage(t.Context(), d, func([]byte) bool { return true }) }
+				drop := func() error { return e.Repairer.DropDamage(t.Context(), d, func([]byte) bool { return true }) }
 				if err = e.Quiesce(t.Context(), drop); withFooter && errors.Is(err, ErrCorrupt) {
-					d, err = e.WidenDamage(d)
+					d, err = e.Repairer.WidenDamage(d)
 					succeed(t, err)
 					err = e.Quiesce(t.Context(), drop)
 				}
@@ -158,11 +158,11 @@ func TestCompactionReportsUnreadableBlock(t *testing.T) {
 		if !errors.Is(err, ErrUnreadable) {
 			t.Fatalf("the compaction ends with %v", err)
 		}
-		places, err := e.RetryUnreadable(t.Context())
+		places, err := e.Repairer.RetryUnreadable(t.Context())
 		if err != nil || len(places) != 1 {
 			t.Fatalf("found %v, %v", places, err)
 		}
-		if found, err := e.FindDamage(t.Context(), places[0].At); err != nil || len(found) != 1 {
+		if found, err := e.Repairer.FindDamage(t.Context(), places[0].At); err != nil || len(found) != 1 {
 			t.Fatalf("at that place: %+v, %v", found, err)
 		}
 		disk.recover()
@@ -199,7 +199,7 @@ func TestSingleReadErrorIsRetried(t *testing.T) {
 		var reads atomic.Int64
 		disk.fail(func(string, int64, int64) bool { return reads.Add(1)%2 == 1 })
 		l.expectAllRows(t, e)
-		if needed, _ := e.UnreadableFiles(); len(needed) > 0 || reads.Load() == 0 {
+		if needed, _ := e.Repairer.UnreadableFiles(); len(needed) > 0 || reads.Load() == 0 {
 			t.Errorf("after %d reads, %q are unreadable", reads.Load(), needed)
 		}
 	})
@@ -213,10 +213,10 @@ func TestFailingDiskIsNoDamage(t *testing.T) {
 			t.Errorf("the read ends with %v", err)
 		}
 		all := &Damage{From: tableSpan(9).Lower, To: tableSpan(9).Upper}
-		if e.DropDamage(t.Context(), all, func([]byte) bool { return true }) == nil {
+		if e.Repairer.DropDamage(t.Context(), all, func([]byte) bool { return true }) == nil {
 			t.Error("blocks were dropped")
 		}
-		if needed, _ := e.UnreadableFiles(); len(needed) == 0 {
+		if needed, _ := e.Repairer.UnreadableFiles(); len(needed) == 0 {
 			t.Error("no file is reported")
 		}
 		disk.recover()
@@ -297,10 +297,10 @@ func TestUnreadableHintsAreNotCorrupt(t *testing.T) {
 	if !errors.Is(err, ErrUnreadable) || errors.Is(err, ErrCorrupt) {
 		t.Errorf("the scan ends with %v", err)
 	}
-	if _, err := e.RetryUnreadable(t.Context()); err != nil {
+	if _, err := e.Repairer.RetryUnreadable(t.Context()); err != nil {
 		t.Error(err)
 	}
-	if needed, _ := e.UnreadableFiles(); len(needed) == 0 || !strings.HasPrefix(needed[0], "hints/") {
+	if needed, _ := e.Repairer.UnreadableFiles(); len(needed) == 0 || !strings.HasPrefix(needed[0], "hints/") {
 		t.Errorf("unreadable are %q", needed)
 	}
 }

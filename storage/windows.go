@@ -159,6 +159,20 @@ func (w *Windows) between(table, first, last, floor uint32) []uint32 {
 	return all[from:max(from, to)]
 }
 
+// prefixes returns the prefix of each window that may hold rows, in order.
+func (w *Windows) prefixes() (prefixes [][]byte) {
+	byTable := w.byTable.Load()
+	if byTable == nil {
+		return nil
+	}
+	for _, table := range slices.Sorted(maps.Keys(*byTable)) {
+		for _, window := range (*byTable)[table] {
+			prefixes = append(prefixes, record.AppendWindowPrefix(nil, table, window))
+		}
+	}
+	return prefixes
+}
+
 // Windows lists the windows of a table that may hold rows, ascending.
 func (e *Engine) Windows(table uint32) []uint32 {
 	return slices.Clone(e.windows.of(table))

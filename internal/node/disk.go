@@ -38,13 +38,14 @@ func (n *Node) diskRegisterer() prometheus.Registerer {
 
 // reportedDisk is the engine as the node's report sees it.
 type reportedDisk struct {
-	*storage.Engine
+	*storage.Repairer
+	disk   *storage.Disk
 	volume *diskwatch.Figure[storage.DiskUsage]
 }
 
 // DiskUsage is the last known state of the volume. Its Total is 0 if there is none.
 func (d reportedDisk) DiskUsage() (storage.DiskUsage, error) {
-	usage, _, err := d.volume.Get(d.Engine.Disk.Usage)
+	usage, _, err := d.volume.Get(d.disk.Usage)
 	return usage, err
 }
 

@@ -10,7 +10,7 @@ import (
 // unreadableJob retries the files that the disk cannot read, and puts their rows in quarantine.
 func (n *Node) unreadableJob() job {
 	step := func(ctx context.Context) (idle bool, err error) {
-		damaged, err := n.engine.RetryUnreadable(ctx)
+		damaged, err := n.engine.Repairer.RetryUnreadable(ctx)
 		for _, place := range damaged {
 			leaf, _ := record.LeafOf(place.At) // any range will do until the damage is located
 			n.replica.Quarantine.Note(leaf.Range, place)

@@ -92,7 +92,7 @@ plant 'life: a node starts without the end of its row log' \
 
 plant 'life: a damaged block condemns all rows around it' \
   --life 50 'wrong rows, such as .* is missing at' \
-  --edit internal/replica/quarantine/stages.go 's|return \(q.env.Engine.DropDamage(.*)\)|return errors.Join(\1, q.env.Engine.Cut(g.Lower, g.Upper))|'
+  --edit internal/replica/quarantine/stages.go 's|return \(q.env.Engine.Repairer.DropDamage(.*)\)|return errors.Join(\1, q.env.Engine.Cut(g.Lower, g.Upper))|'
 
 plant 'synced writes: a node that has lost some does not say so' \
   --test ./internal/bench/soak TestADiskThatLosesSyncedWritesFailsTheRun \

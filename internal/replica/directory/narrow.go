@@ -87,7 +87,7 @@ func (n *narrowing) addPartition(prefix []byte, window storage.Span) {
 	if !window.Meets(Partition(prefix)) {
 		return
 	}
-	rows := n.engine.DamagedRows(n.damage, prefix).Both(window)
+	rows := n.engine.Repairer.DamagedRows(n.damage, prefix).Both(window)
 	if !rows.Empty() {
 		n.partitions = append(n.partitions, rows)
 	}

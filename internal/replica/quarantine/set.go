@@ -171,8 +171,8 @@ func (q *Set) Change(change func([]storage.Gap) []storage.Gap) error {
 	// A read that skips a masked block lacks its rows. So a mask ends before its gap does, and
 	// begins after its gap is published.
 	masks := damageOf(gaps)
-	q.env.Engine.MaskDamage(slices.DeleteFunc(damageOf(before), func(d *storage.Damage) bool { return !slices.Contains(masks, d) }))
-	defer q.env.Engine.MaskDamage(masks)
+	q.env.Engine.Repairer.MaskDamage(slices.DeleteFunc(damageOf(before), func(d *storage.Damage) bool { return !slices.Contains(masks, d) }))
+	defer q.env.Engine.Repairer.MaskDamage(masks)
 	q.env.Ranges.Set(float64(q.replace(gaps))) // even if the disk fails: what is there cannot be read now
 	b, err := encodeGaps(gaps)
 	if err == nil && !bytes.Equal(q.persisted, b) {
@@ -198,7 +198,7 @@ func (q *Set) Load() error {
 		return err
 	}
 	q.env.Ranges.Set(float64(q.replace(gaps)))
-	q.env.Engine.MaskDamage(damageOf(gaps))
+	q.env.Engine.Repairer.MaskDamage(damageOf(gaps))
 	return nil
 }
 

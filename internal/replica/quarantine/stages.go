@@ -24,7 +24,7 @@ func (q *Set) Locate(ctx context.Context, g storage.Gap) error {
 // replaced by the narrower ones of its blocks. unchanged is true if neither has happened.
 func (q *Set) reread(ctx context.Context, g storage.Gap) (unchanged bool, err error) {
 	if g.Damage != nil {
-		err = q.env.Engine.ReadDamage(g.Damage)
+		err = q.env.Engine.Repairer.ReadDamage(g.Damage)
 	} else {
 		err = ReadAll(q.env.Engine, g.Span)
 	}
@@ -48,7 +48,7 @@ func (q *Set) reread(ctx context.Context, g storage.Gap) (unchanged bool, err er
 
 // locateAt replaces a gap by the damage that a seek to a key meets.
 func (q *Set) locateAt(ctx context.Context, g storage.Gap, key []byte) error {
-	found, err := q.env.Engine.FindDamage(ctx, key)
+	found, err := q.env.Engine.Repairer.FindDamage(ctx, key)
 	if err != nil {
 		return fmt.Errorf("replica: locate damage: %w", err)
 	}
@@ -207,7 +207,7 @@ func (q *Set) remove(ctx context.Context, g storage.Gap) error {
 	if g.Damage == nil { // release 0.3 has begun to cut all of the span
 		return q.env.Engine.Cut(g.Lower, g.Upper)
 	}
-	return q.env.Engine.DropDamage(ctx, g.Damage, q.env.HasLeafOf)
+	return q.env.Engine.Repairer.DropDamage(ctx, g.Damage, q.env.HasLeafOf)
 }
 
 // widen takes up that more is damaged, at the bounds of a gap that could therefore not be dropped.
@@ -215,7 +215,7 @@ func (q *Set) widen(ctx context.Context, g storage.Gap, cause error) error {
 	if g.Damage == nil {
 		return q.widenCut(ctx, g)
 	}
-	d, err := q.env.Engine.WidenDamage(g.Damage)
+	d, err := q.env.Engine.Repairer.WidenDamage(g.Damage)
 	if err != nil {
 		return fmt.Errorf("replica: locate damage: %w", err)
 	}

@@ -3,15 +3,41 @@ package storage
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
-	"maps"
+	"log/slog"
 	"slices"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/storage/internal/pebblefs"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
+
+// Repairer finds the blocks of the row store that cannot be read, and removes them. Fetching their rows
+// from other replicas is its caller's job. It is safe for concurrent use.
+type Repairer struct {
+	gate          *gate
+	logger        *slog.Logger
+	dir           *dataDir
+	files         *pebblefs.Stack
+	stores        []store
+	rows          *pebble.DB
+	runs          *runs.Store
+	merger        *pebble.Merger
+	windows       *Windows
+	damaged       *damageReports
+	writesRefused *atomic.Bool // because compactions are behind
+
+	// Changes of the store must be in step with the committers and the caches, so the engine makes them.
+	quiesce         func(context.Context, func() error) error
+	replace         func(span runs.PhysicalSpan, rewrite func() error) error
+	replaceLogMarks func(context.Context) error
+}
+
+// CorruptReads counts the reads that have met wrong bytes since the start.
+func (r *Repairer) CorruptReads() int { return int(r.damaged.corruptReads.Load()) }
 
 // Damage is unreadable blocks in the ordinary keys, in one generation or in one run. A pointer
 // block also counts as unreadable if one of its rows is.
@@ -56,23 +82,23 @@ func (d *Damage) Join(o *Damage) {
 // FindDamage returns the unreadable blocks that a read of a key meets; none if it can be read.
 //
 // A damaged Bloom filter costs no row, so its file is rewritten at once.
-func (e *Engine) FindDamage(ctx context.Context, key []byte) (all []*Damage, err error) {
-	if !e.gate.enter() {
+func (r *Repairer) FindDamage(ctx context.Context, key []byte) (all []*Damage, err error) {
+	if !r.gate.enter() {
 		return nil, ErrClosed
 	}
-	defer e.gate.leave()
-	for _, part := range e.runs.Parts(runs.Span{}) {
-		span, found, err := e.damageIn(part, key)
+	defer r.gate.leave()
+	for _, part := range r.runs.Parts(runs.Span{}) {
+		span, found, err := r.damageIn(part, key)
 		if err == nil && !found {
-			err = e.renewFilter(ctx, part, key)
+			err = r.renewFilter(ctx, part, key)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("storage: look for damage: %w", err)
 		}
 		if found {
-			all = append(all, e.describeDamage(span))
+			all = append(all, r.describeDamage(span))
 		}
-		rows, err := e.damagedRows(ctx, part, key)
+		rows, err := r.damagedRows(ctx, part, key)
 		if err != nil {
 			return nil, fmt.Errorf("storage: look for damage: %w", err)
 		}
@@ -81,10 +107,21 @@ func (e *Engine) FindDamage(ctx context.Context, key []byte) (all []*Damage, err
 	return all, nil
 }
 
+// damagedRows is FindDamage for the rows that the pointer blocks of a part point to.
+func (r *Repairer) damagedRows(ctx context.Context, part runs.Part, key []byte) (all []*Damage, err error) {
+	found, err := r.runs.DamagedRows(ctx, part, key)
+	for _, rows := range found {
+		d := r.describeDamage(rows.PhysicalSpan)
+		d.Unreadable = d.Unreadable || errors.Is(rows.Err, ErrUnreadable)
+		all = append(all, d)
+	}
+	return all, err
+}
+
 // renewFilter rewrites the file of a part whose Bloom filter fails the lookup of a logical key, if there
 // is one. Only lookups read the filter, so to a seek such a file looks intact.
-func (e *Engine) renewFilter(ctx context.Context, part runs.Part, key []byte) error {
-	iter, err := e.rows.NewIter(nil)
+func (r *Repairer) renewFilter(ctx context.Context, part runs.Part, key []byte) error {
+	iter, err := r.rows.NewIter(nil)
 	if err != nil {
 		return err
 	}
@@ -95,26 +132,26 @@ func (e *Engine) renewFilter(ctx context.Context, part runs.Part, key []byte) er
 	}
 	file := Span{Lower: info.Bounds.Start, Upper: slices.Concat(info.Bounds.End.Key, []byte{0})}
 	span := runs.PhysicalSpan(file.Both(Span(part.PhysicalSpan)))
-	if Span(span).Empty() || e.runs.Read(span) != nil {
+	if Span(span).Empty() || r.runs.Read(span) != nil {
 		return nil // damaged rows are in the way, and must be repaired first
 	}
-	e.env.Logger.Warn("storage: the filter of a file is damaged; rewriting its rows", "file", info.Path)
-	return e.Quiesce(ctx, func() error { return e.replace(span, func() error { return e.runs.Renew(ctx, span) }) })
+	r.logger.Warn("storage: the filter of a file is damaged; rewriting its rows", "file", info.Path)
+	return r.quiesce(ctx, func() error { return r.replace(span, func() error { return r.runs.Renew(ctx, span) }) })
 }
 
 // WidenDamage returns a damage with what cannot be read at its bounds.
-func (e *Engine) WidenDamage(d *Damage) (*Damage, error) {
-	if !e.gate.enter() {
+func (r *Repairer) WidenDamage(d *Damage) (*Damage, error) {
+	if !r.gate.enter() {
 		return nil, ErrClosed
 	}
-	defer e.gate.leave()
+	defer r.gate.leave()
 	all := Span(d.physical())
-	for _, part := range e.runs.Parts(runs.Span{}) {
+	for _, part := range r.runs.Parts(runs.Span{}) {
 		if !all.Meets(Span(part.PhysicalSpan)) {
 			continue
 		}
 		for _, bound := range [][]byte{d.From, d.To} {
-			span, found, err := e.damageIn(part, bound[len(part.Prefix):])
+			span, found, err := r.damageIn(part, bound[len(part.Prefix):])
 			if err != nil {
 				return nil, fmt.Errorf("storage: look for damage: %w", err)
 			}
@@ -124,21 +161,21 @@ func (e *Engine) WidenDamage(d *Damage) (*Damage, error) {
 		}
 		// A sector may hold the end of a file's rows and also its index or footer. Pebble reads on with
 		// its cached copy of those, but a salvage cannot open the file, and so must replace all of it.
-		if files := e.unreadableAround(d.physical()); !files.Empty() && d.Contains(&Damage{From: all.Lower, To: all.Upper}) {
+		if files := r.unreadableAround(d.physical()); !files.Empty() && d.Contains(&Damage{From: all.Lower, To: all.Upper}) {
 			all = all.With(files.Both(Span(part.PhysicalSpan)))
 		}
 	}
-	return e.describeDamage(runs.PhysicalSpan(all)), nil
+	return r.describeDamage(runs.PhysicalSpan(all)), nil
 }
 
 // damageIn finds the span of one part that cannot be read around a logical key. The readable keys
 // around it may be far away, or absent, so it ends with the files that it lies in.
-func (e *Engine) damageIn(part runs.Part, key []byte) (_ runs.PhysicalSpan, found bool, err error) {
-	s, found, err := damageInPart(e.rows, part, key)
+func (r *Repairer) damageIn(part runs.Part, key []byte) (_ runs.PhysicalSpan, found bool, err error) {
+	s, found, err := damageInPart(r.rows, part, key)
 	if err != nil || !found {
 		return runs.PhysicalSpan{}, false, err
 	}
-	files, err := filesAround(e.rows, part, s)
+	files, err := filesAround(r.rows, part, s)
 	if err != nil {
 		return runs.PhysicalSpan{}, false, err
 	}
@@ -152,84 +189,58 @@ func (e *Engine) damageIn(part runs.Part, key []byte) (_ runs.PhysicalSpan, foun
 	return runs.PhysicalSpan{Lower: bytes.Clone(s.Lower), Upper: bytes.Clone(s.Upper)}, true, nil
 }
 
-func (e *Engine) describeDamage(span runs.PhysicalSpan) *Damage {
-	d := &Damage{From: span.Lower, To: span.Upper, Unreadable: !e.unreadableAround(span).Empty(), filtered: e.runs.Filtered(span)}
-	for _, rows := range e.runs.Doubted(span, e.windowPrefixes()) {
+func (r *Repairer) describeDamage(span runs.PhysicalSpan) *Damage {
+	d := &Damage{From: span.Lower, To: span.Upper, Unreadable: !r.unreadableAround(span).Empty(), filtered: r.runs.Filtered(span)}
+	for _, rows := range r.runs.Doubted(span, r.windows.prefixes()) {
 		d.Doubted = append(d.Doubted, Span(rows))
 	}
 	return d
 }
 
-// windowPrefixes returns the prefix of each window that may hold rows, in order.
-func (e *Engine) windowPrefixes() (prefixes [][]byte) {
-	byTable := e.windows.byTable.Load()
-	if byTable == nil {
-		return nil
-	}
-	for _, table := range slices.Sorted(maps.Keys(*byTable)) {
-		for _, window := range (*byTable)[table] {
-			prefixes = append(prefixes, record.AppendWindowPrefix(nil, table, window))
-		}
-	}
-	return prefixes
-}
-
 // DamagedRows returns the rows of a partition that a damaged run may have had, by the run's summary
 // and filter. The partition is given as the prefix of its keys. The span is empty if there are none.
-func (e *Engine) DamagedRows(d *Damage, partition []byte) Span {
-	if !e.gate.enter() {
+func (r *Repairer) DamagedRows(d *Damage, partition []byte) Span {
+	if !r.gate.enter() {
 		return Span{Lower: partition, Upper: slices.Concat(partition, []byte{partitionEnd})}
 	}
-	defer e.gate.leave()
-	return Span(e.runs.RowsOf(d.physical(), partition))
+	defer r.gate.leave()
+	return Span(r.runs.RowsOf(d.physical(), partition))
 }
 
 // MaskDamage makes reads skip some damage in runs, in place of that of the last call. The caller
 // must refuse reads of the doubted keys. It does no I/O.
-func (e *Engine) MaskDamage(all []*Damage) {
+func (r *Repairer) MaskDamage(all []*Damage) {
 	var spans []runs.PhysicalSpan
 	for _, d := range all {
 		spans = append(spans, d.physical())
 	}
-	e.runs.Mask(spans)
+	r.runs.Mask(spans)
 }
 
 // ReadDamage reads the blocks again. The error is ErrCorrupt if they are still damaged, and
 // also ErrUnreadable if the first failure is a read error.
-func (e *Engine) ReadDamage(d *Damage) error {
-	if !e.gate.enter() {
+func (r *Repairer) ReadDamage(d *Damage) error {
+	if !r.gate.enter() {
 		return ErrClosed
 	}
-	defer e.gate.leave()
-	if err := e.runs.Read(d.physical()); err != nil {
+	defer r.gate.leave()
+	if err := r.runs.Read(d.physical()); err != nil {
 		return corrupted("storage: read damaged blocks", err)
 	}
-	e.runs.NoteReadable(d.physical())
+	r.runs.NoteReadable(d.physical())
 	return nil
 }
 
 // DropDamage removes the unreadable blocks, while nobody writes. All that other blocks and files have
 // between the same keys stays, unless keep rejects its key. With an error nothing was removed.
 // ErrCorrupt: a bound lies in damaged data; see WidenDamage. ErrOwn: the blocks have the node's own keys.
-func (e *Engine) DropDamage(ctx context.Context, d *Damage, keep func(key []byte) bool) error {
-	if !e.gate.enter() {
+func (r *Repairer) DropDamage(ctx context.Context, d *Damage, keep func(key []byte) bool) error {
+	if !r.gate.enter() {
 		return ErrClosed
 	}
-	defer e.gate.leave()
+	defer r.gate.leave()
 	if d.Own() {
 		return ErrOwn
 	}
-	return e.replace(d.physical(), func() error { return e.runs.Salvage(ctx, d.physical(), keep) })
-}
-
-// replace runs a function that gives a span new files.
-func (e *Engine) replace(span runs.PhysicalSpan, rewrite func() error) error {
-	// Only heads are cached, and these are ordinary keys, whose physical form is the logical one.
-	err := e.hot.remove([]Span{Span(span)}, rewrite)
-	if err != nil {
-		return corrupted("storage: drop damaged blocks", err)
-	}
-	e.reclaimLater(append(e.runs.Synopses(span), span))
-	e.files.Rows.Resume() // what made compactions fail is gone
-	return nil
+	return r.replace(d.physical(), func() error { return r.runs.Salvage(ctx, d.physical(), keep) })
 }

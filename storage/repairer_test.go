@@ -115,11 +115,11 @@ func dropAllDamage(t *testing.T, e *Engine) (doubted []Span) {
 			succeed(t, err)
 			return doubted
 		}
-		found, err := e.FindDamage(t.Context(), corrupt.At)
+		found, err := e.Repairer.FindDamage(t.Context(), corrupt.At)
 		succeed(t, err)
 		for _, d := range found {
 			doubted = append(doubted, d.Doubted...)
-			succeed(t, e.Quiesce(t.Context(), func() error { return e.DropDamage(t.Context(), d, func([]byte) bool { return true }) }))
+			succeed(t, e.Quiesce(t.Context(), func() error { return e.Repairer.DropDamage(t.Context(), d, func([]byte) bool { return true }) }))
 		}
 	}
 	t.Fatal("the damage stays")
