@@ -18,15 +18,6 @@ import (
 	"github.com/dunlindb/dunlin/storage/internal/synccount"
 )
 
-// The versions of everything under the directory that is not Pebble's; any other is refused.
-const (
-	formatUnsealed = 3 // a range has several leaves of a table; new directories begin here
-	formatSealed   = 4 // the row store may have generations and runs: see StartSealing
-	formatExtended = 5 // runs may be extended: see ExtendRuns
-	formatSynopses = 6 // runs may have synopses: see KeepSynopses
-	formatVersion  = 7 // generations may be logged: see LogRows
-)
-
 // The stores' directories.
 const (
 	metaDir  = "meta"
@@ -40,6 +31,7 @@ type Engine struct {
 	Allowance *Allowance // memory that the block cache gives up
 	Estimator *Estimator // sizes of tables, windows and partitions
 	Repairer  *Repairer  // finds and removes damage
+	Format    Format     // the directory's version
 
 	cfg     Config
 	env     Env
@@ -54,7 +46,7 @@ type Engine struct {
 	damaged           damageReports
 	runs              *runs.Store // all reads and writes of rows go through it
 	barrier           runs.Barrier
-	format            uint64 // of the directory, at the start
+	formatAtStart     uint64
 	metadata          *Meta
 	windows           *Windows
 	newest            newest
@@ -198,7 +190,7 @@ func (e *Engine) openStores() error {
 		if err := e.recovery.acceptLogs(accepted); err != nil {
 			return err
 		}
-		if e.format >= formatVersion {
+		if e.formatAtStart >= formatVersion {
 			if err := e.recovery.syncLiveLogs(); err != nil {
 				return e.dir.openError(rowsDir, err)
 			}
@@ -231,7 +223,7 @@ func (e *Engine) checkFormat() error {
 	if n <= 0 || found < formatUnsealed || found > formatVersion {
 		return &FormatError{Dir: e.cfg.Dir, Found: found, Known: formatVersion}
 	}
-	e.format = found
+	e.formatAtStart = found
 	return nil
 }
 

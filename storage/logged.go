@@ -3,7 +3,6 @@ package storage
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"slices"
 	"time"
 
@@ -15,23 +14,6 @@ import (
 )
 
 // This file is the engine's part in leaving unsealed rows in the write-ahead log (ADR 88).
-
-// LogRows has the rows of windowed tables stay in the write-ahead log until they are sealed, also after
-// a restart. It follows KeepSynopses. It raises the directory's format for good, since release 0.5
-// would delete those logs. In that format, new synopses have version 2.
-func (e *Engine) LogRows() error {
-	if e.runs.LogsRows() {
-		return nil
-	}
-	if !e.runs.KeepsSynopses() {
-		return errors.New("storage: LogRows must follow KeepSynopses")
-	}
-	if err := e.metadata.Set(keyFormat, binary.AppendUvarint(nil, formatVersion)); err != nil {
-		return err
-	}
-	e.runs.LogRows()
-	return nil
-}
 
 // logRows takes those rows out of a complete batch that need not be keys of Pebble.
 //

@@ -56,9 +56,9 @@ type Reception struct {
 	run    *runs.Reception
 }
 
-// Receive begins a Reception. RunsExtended must be true.
+// Receive begins a Reception. The runs must be extended: see Format.
 func (e *Engine) Receive() (*Reception, error) {
-	if !e.RunsExtended() {
+	if !e.runs.Extended() {
 		return nil, errors.New("storage: the directory's format is too old to receive packs")
 	}
 	if !e.gate.enter() {

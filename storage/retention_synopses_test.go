@@ -41,7 +41,7 @@ func TestRetentionExcisesSynopses(t *testing.T) {
 				defer func() { newRunsConfig = runs.NewConfig }()
 				e := open()
 				defer func() { e.Close() }()
-				succeed(t, e.KeepSynopses([]uint32{9}))
+				succeed(t, e.Format.KeepSynopses([]uint32{9}))
 				writeEvents(t, e)
 				floor := e.Windows(9)[1]
 				old := Span{Lower: record.AppendSpacePrefix(nil, 9, record.SpaceWindows), Upper: record.AppendWindowPrefix(nil, 9, floor)}

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"encoding/binary"
 	"fmt"
 	"path/filepath"
 	"runtime"
@@ -14,35 +13,6 @@ import (
 	"github.com/dunlindb/dunlin/storage/internal/logfile"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
-
-// StartSealing has the rows of windowed tables sealed into runs from now on, also after a
-// restart. It raises the directory's format for good, so that older releases refuse it.
-func (e *Engine) StartSealing() error {
-	if e.runs.Sealing() {
-		return nil
-	}
-	if err := e.metadata.Set(keyFormat, binary.AppendUvarint(nil, formatSealed)); err != nil {
-		return err
-	}
-	e.runs.Seal()
-	return nil
-}
-
-// ExtendRuns is StartSealing for format 5, in which a run also stores facts about its
-// rows that release 0.3 would not keep true. It raises the directory's format for good.
-func (e *Engine) ExtendRuns() error {
-	if e.runs.Extended() {
-		return nil
-	}
-	if err := e.metadata.Set(keyFormat, binary.AppendUvarint(nil, formatExtended)); err != nil {
-		return err
-	}
-	e.runs.Extend()
-	return nil
-}
-
-// RunsExtended reports whether ExtendRuns was called, also before a restart.
-func (e *Engine) RunsExtended() bool { return e.runs.Extended() }
 
 // SealedBytes estimates the uncompressed size of the rows in sealed runs. It does no I/O.
 func (e *Engine) SealedBytes() uint64 {
@@ -88,18 +58,8 @@ func (e *Engine) openRuns(options *pebble.Options) (err error) {
 		return corrupted("storage: find sealed runs", err)
 	}
 	e.openedRuns.Store(e.runs)
-	switch e.format {
-	case formatSealed:
-		e.runs.Seal()
-	case formatExtended:
-		e.runs.Extend()
-	case formatSynopses:
-		return e.resumeSynopses()
-	case formatVersion:
-		e.runs.LogRows()
-		return e.resumeSynopses()
-	}
-	return nil
+	e.Format = Format{meta: e.metadata, runs: e.runs}
+	return e.Format.resume(e.formatAtStart)
 }
 
 // roomPerCache is how many times the logs of two seals must fit on the disk for wide seals. A backlog has more.

@@ -40,9 +40,9 @@ func BenchmarkSealing(b *testing.B) {
 				defer e.Close()
 				switch sealed {
 				case "true":
-					succeed(b, e.ExtendRuns())
+					succeed(b, e.Format.ExtendRuns())
 				case "synopses":
-					succeed(b, e.KeepSynopses([]uint32{eventShape.Table}))
+					succeed(b, e.Format.KeepSynopses([]uint32{eventShape.Table}))
 				}
 				benchReads(b, e, benchIngest(b, e, logs))
 			})

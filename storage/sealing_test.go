@@ -100,8 +100,8 @@ func awaitIdle(t *testing.T, e *Engine) {
 // logRows gives an engine the newest format.
 func logRows(t testing.TB, e *Engine) {
 	t.Helper()
-	succeed(t, e.KeepSynopses([]uint32{hourlyShape.Table}))
-	succeed(t, e.LogRows())
+	succeed(t, e.Format.KeepSynopses([]uint32{hourlyShape.Table}))
+	succeed(t, e.Format.LogRows())
 }
 
 func fillSealed(t *testing.T, fs FS) *Engine {
@@ -156,8 +156,8 @@ func TestSealingRaisesTheFormat(t *testing.T) {
 				t.Errorf("format %d (%v) with %d sealed rows, want format %d", format, err, sealed, want)
 			}
 			expectSealed(t, RowReader{e}, func(n int) bool { return n >= from+sealedRows/6 })
-			if e.RunsExtended() != (want >= formatExtended) {
-				t.Errorf("format %d: runs are extended: %v", format, e.RunsExtended())
+			if e.runs.Extended() != (want >= formatExtended) {
+				t.Errorf("format %d: runs are extended: %v", format, e.runs.Extended())
 			}
 			if e.runs.KeepsSynopses() != (want >= formatSynopses) {
 				t.Errorf("format %d: runs get synopses: %v", format, e.runs.KeepsSynopses())
@@ -167,14 +167,14 @@ func TestSealingRaisesTheFormat(t *testing.T) {
 			}
 			switch e.Identity().Boot {
 			case 2:
-				succeed(t, e.StartSealing())
+				succeed(t, e.Format.StartSealing())
 			case 3:
-				succeed(t, e.ExtendRuns())
+				succeed(t, e.Format.ExtendRuns())
 			case 4:
-				succeed(t, e.KeepSynopses(nil))
+				succeed(t, e.Format.KeepSynopses(nil))
 			case 5:
-				succeed(t, e.LogRows())
-				succeed(t, e.KeepSynopses([]uint32{9}))
+				succeed(t, e.Format.LogRows())
+				succeed(t, e.Format.KeepSynopses([]uint32{9}))
 			}
 			succeed(t, e.Close())
 		}
@@ -428,7 +428,7 @@ func TestDamageInSealedRows(t *testing.T) {
 func TestHotSealedKeyIsCollapsed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := openTest(t)
-		succeed(t, e.ExtendRuns())
+		succeed(t, e.Format.ExtendRuns())
 		for n := range 40 {
 			put(t, e, sealedKey(0), liveRow(int64(n+1)))
 			synctest.Wait()
@@ -478,7 +478,7 @@ func TestReadsWhileJobsRun(t *testing.T) {
 	cfg.Dir, cfg.Durability, cfg.DiskReserve = filepath.Join(t.TempDir(), "data"), Periodic, 0
 	e := mustOpen(t, cfg, unsyncedDisk())
 	defer e.Close()
-	succeed(t, e.ExtendRuns())
+	succeed(t, e.Format.ExtendRuns())
 	deleted := func(n int) bool { return n%7 == 0 }
 	var readers sync.WaitGroup
 	for n := 0; n < sealedRows; n += 40 {

@@ -49,8 +49,8 @@ func withScatteredRows(t *testing.T, test func(t *testing.T, e *Engine, calls *a
 		e, err := Open(testConfig(), env)
 		succeed(t, err)
 		defer e.Close()
-		succeed(t, e.KeepSynopses([]uint32{searchedShape.Table}))
-		succeed(t, e.LogRows())
+		succeed(t, e.Format.KeepSynopses([]uint32{searchedShape.Table}))
+		succeed(t, e.Format.LogRows())
 		fs.armed.Store(true)
 		writeScattered(t, e, 0, scatteredEvents, 1)
 		writeScattered(t, e, 1000, 2000, 2) // these rows lie in two generations

@@ -61,7 +61,7 @@ func writeSearched(t *testing.T, e *Engine, from, to int, at int64) {
 
 func fillSearched(t *testing.T, fs FS) *Engine {
 	e := mustOpen(t, testConfig(), fs)
-	succeed(t, e.KeepSynopses([]uint32{searchedShape.Table}))
+	succeed(t, e.Format.KeepSynopses([]uint32{searchedShape.Table}))
 	writeSearched(t, e, 0, searchedEvents, 1)
 	awaitIdle(t, e)
 	return e

@@ -27,7 +27,7 @@ func withSearchedStore(t *testing.T, test func(t *testing.T, e *Engine, search f
 		e, err := Open(testConfig(), env)
 		succeed(t, err)
 		defer e.Close()
-		succeed(t, e.KeepSynopses([]uint32{searchedShape.Table}))
+		succeed(t, e.Format.KeepSynopses([]uint32{searchedShape.Table}))
 		test(t, e, func(times, events int) int64 {
 			for range times {
 				q, finder := searchForAll(), columnFinder{rowFinder: rowFinder{limit: math.MaxInt}}
@@ -61,7 +61,7 @@ func TestSearchesHaveRowsSealedEarly(t *testing.T) {
 
 func TestOneSearchHasScatteredRowsOfLogsSealed(t *testing.T) {
 	withSearchedStore(t, func(t *testing.T, e *Engine, search func(times, events int) int64) {
-		succeed(t, e.LogRows())
+		succeed(t, e.Format.LogRows())
 		row := record.Row{Liveness: record.Live(1, 0, 0), Cells: []record.Cell{{Column: runs.DataColumn, Timestamp: 1, Value: make([]byte, 500)}}}
 		for n := range searchedEvents {
 			put(t, e, searchedKey(n), row.Append(nil)) // a commit for each row, so that no two are neighbors

@@ -47,8 +47,8 @@ func TestDeletedStreamIsNotProvenLive(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			e := mustOpen(t, testConfig(), vfs.NewMem())
 			defer e.Close()
-			succeed(t, e.KeepSynopses([]uint32{searchedShape.Table}))
-			succeed(t, e.LogRows())
+			succeed(t, e.Format.KeepSynopses([]uint32{searchedShape.Table}))
+			succeed(t, e.Format.LogRows())
 			stream := []byte("orders")
 			q := &SliceRequest{Shape: &searchedShape, Token: token.Of(stream), Partition: stream, Tombstones: c.scope}
 			window := sealStream(t, e, q)

@@ -93,7 +93,7 @@ func TestWipeOfSynopses(t *testing.T) {
 				fs := vfs.NewMem()
 				e := mustOpen(t, testConfig(), fs)
 				defer e.Close()
-				succeed(t, e.KeepSynopses([]uint32{9}))
+				succeed(t, e.Format.KeepSynopses([]uint32{9}))
 				writeEvents(t, e)
 				traces := storedSynopses(t, e, secretOf(stream, "type"))
 				if len(traces) == 0 || len(storedSynopses(t, e, secretOf(stream, "status"))) == 0 || len(filesWith(t, fs, e.cfg.Dir, traces[0])) == 0 {
@@ -122,12 +122,12 @@ func TestOldEventsGetSynopses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewMem()
 		e := mustOpen(t, testConfig(), fs)
-		succeed(t, e.ExtendRuns())
+		succeed(t, e.Format.ExtendRuns())
 		writeEvents(t, e)
 		if _, err := e.BackfillSynopses(1 << 20); err == nil {
 			t.Error("a directory of format 5 accepts a backfill")
 		}
-		succeed(t, e.KeepSynopses([]uint32{9}))
+		succeed(t, e.Format.KeepSynopses([]uint32{9}))
 		succeed(t, e.Close())
 
 		e = mustOpen(t, testConfig(), fs)
@@ -170,9 +170,9 @@ func TestFailingBackfillIsBlocked(t *testing.T) {
 			return nil
 		})))
 		defer e.Close()
-		succeed(t, e.ExtendRuns())
+		succeed(t, e.Format.ExtendRuns())
 		writeEvents(t, e)
-		succeed(t, e.KeepSynopses([]uint32{9}))
+		succeed(t, e.Format.KeepSynopses([]uint32{9}))
 		buildFor := func(seconds int) (left backfill.Member) {
 			for range seconds {
 				time.Sleep(time.Second)

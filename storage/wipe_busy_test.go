@@ -84,7 +84,7 @@ func TestWipeAmidMerges(t *testing.T) {
 		e, err := Open(testConfig(), env)
 		succeed(t, err)
 		defer e.Close()
-		succeed(t, e.KeepSynopses([]uint32{9}))
+		succeed(t, e.Format.KeepSynopses([]uint32{9}))
 		var live [streams][]int // the rows of each stream
 		for round := 0; e.runs.Stats().Pending < longMerge; round++ {
 			if round == 100 {

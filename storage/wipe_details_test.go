@@ -37,8 +37,8 @@ func TestWipeOfDetails(t *testing.T) {
 		fs := vfs.NewMem()
 		e := mustOpen(t, testConfig(), fs)
 		defer e.Close()
-		succeed(t, e.KeepSynopses([]uint32{9}))
-		succeed(t, e.LogRows())
+		succeed(t, e.Format.KeepSynopses([]uint32{9}))
+		succeed(t, e.Format.LogRows())
 		model, err := record.ParseKey(sealedKey(0))
 		succeed(t, err)
 		// The first range has only these three streams.

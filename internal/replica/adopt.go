@@ -45,16 +45,16 @@ func (r *Replica) Adopt(ctx context.Context, v *schema.View) error {
 func (r *Replica) raiseFormat(v *schema.View) error {
 	switch level := v.Features; {
 	case level >= schema.FeatureLoggedRows:
-		if err := r.engine.KeepSynopses(eventTables(v)); err != nil {
+		if err := r.engine.Format.KeepSynopses(eventTables(v)); err != nil {
 			return err
 		}
-		return r.engine.LogRows()
+		return r.engine.Format.LogRows()
 	case level >= schema.FeatureSynopses:
-		return r.engine.KeepSynopses(eventTables(v))
+		return r.engine.Format.KeepSynopses(eventTables(v))
 	case level >= schema.FeatureExtendedRuns:
-		return r.engine.ExtendRuns()
+		return r.engine.Format.ExtendRuns()
 	case level >= schema.FeatureSustainedIngest:
-		return r.engine.StartSealing()
+		return r.engine.Format.StartSealing()
 	}
 	return nil
 }

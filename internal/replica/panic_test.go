@@ -109,7 +109,7 @@ const queriedEvents = 3000
 func withEvents(t *testing.T, test func(t *testing.T, f *fixture, table *schema.TableView)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := start(t, 2, nil)
-		if err := errors.Join(f.engine.KeepSynopses([]uint32{schema.EventsTable}), f.engine.LogRows()); err != nil {
+		if err := errors.Join(f.engine.Format.KeepSynopses([]uint32{schema.EventsTable}), f.engine.Format.LogRows()); err != nil {
 			t.Fatal(err)
 		}
 		table := f.first.View().Table(schema.EventsTable)
