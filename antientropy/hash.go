@@ -109,7 +109,7 @@ func (a *AntiEntropy) hash(ctx context.Context, v *schema.View) (worked bool, er
 		if !a.wanted(v, leaf) || a.isCopied(leaf.Range) {
 			return true, nil // not any more, or its hash comes with its rows
 		}
-		if !h.full && a.env.Engine.IsSealing(leaf) {
+		if !h.full && a.env.Engine.Sealed.IsSealing(leaf) {
 			return true, nil // the next pass finds the seal's sum, and need not hash the rows a second time
 		}
 		ticket, err := a.env.Marks.BeginHash(ctx, leaf)

@@ -108,7 +108,7 @@ func TestHeadStartSurvivesCrashes(t *testing.T) {
 		j.mustGet(t, all)
 		copying.Store(false)
 		synctest.Wait()
-		if runs := len(j.source.engine.OfferRuns(0)); int(pieces.Load()) <= runs {
+		if runs := len(j.source.engine.Sealed.Offer(0)); int(pieces.Load()) <= runs {
 			t.Fatalf("%d runs have made only %d pieces", runs, pieces.Load())
 		}
 

@@ -116,7 +116,7 @@ func TestHeadStartSendsOnlyUnsealedRowsAsRows(t *testing.T) {
 			t.Errorf("%d rows came in packs, and %d as rows", packed, j.rows)
 		}
 		leaf, _ := record.LeafOf(kit.Days.Key(j.partitions[1], 1))
-		if sum, known, err := j.gains.engine.SumLeaf(leaf, 0); !known || sum.Keys != 1 || err != nil {
+		if sum, known, err := j.gains.engine.Sealed.SumLeaf(leaf, 0); !known || sum.Keys != 1 || err != nil {
 			t.Errorf("a received leaf has no sum: %+v, %v", sum, err)
 		}
 		names, err := j.gains.Eraser.StoredNames(t.Context(), kit.Days.ID, nil, nil, 1000)
@@ -170,7 +170,7 @@ func TestHeadStartFromSeveralSourcesReadsNoSealedRow(t *testing.T) {
 		if packed := gains.counter(gains.ae.metrics.packRowsReceived); packed != leafRows*len(partitions) || c.rows != 1 {
 			t.Errorf("%d rows came in packs, and %d as rows", packed, c.rows)
 		}
-		if got := len(gains.engine.OfferRuns(0)); got != runs {
+		if got := len(gains.engine.Sealed.Offer(0)); got != runs {
 			t.Errorf("the new replica has %d runs, want %d", got, runs)
 		}
 		for _, n := range sources {
@@ -190,7 +190,7 @@ func TestHeadStartFromSeveralSourcesReadsNoSealedRow(t *testing.T) {
 func TestHeadStartHoldsRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := newJoining(t)
-		listed := j.source.engine.OfferRuns(0)
+		listed := j.source.engine.Sealed.Offer(0)
 		addRuns := func() { // enough for several merges
 			for day := range 6 {
 				j.source.apply(t, kit.Days.Entry(j.staying(), day, 10, strings.Repeat("x", 2<<10)))
@@ -209,7 +209,7 @@ func TestHeadStartHoldsRuns(t *testing.T) {
 		})
 		j.mustGet(t, joiningRows)
 		addRuns()
-		if slices.Contains(j.source.engine.OfferRuns(0), listed[0]) {
+		if slices.Contains(j.source.engine.Sealed.Offer(0), listed[0]) {
 			t.Error("the run is not merged after the copy")
 		}
 	})
@@ -330,7 +330,7 @@ func TestReceptionFollowsTheCatalog(t *testing.T) {
 				if err := j.gains.Adopt(t.Context(), next(j.catalog).View()); err != nil {
 					t.Fatal(err)
 				}
-				if err := run.Install(t.Context()); err == nil || j.gains.engine.SealedBytes() > 0 {
+				if err := run.Install(t.Context()); err == nil || j.gains.engine.Sealed.Bytes() > 0 {
 					t.Errorf("an outdated piece was installed: %v", err)
 				}
 			})
@@ -340,8 +340,8 @@ func TestReceptionFollowsTheCatalog(t *testing.T) {
 
 // firstPack returns one of the first day.
 func (j *joining) firstPack(t *testing.T) []byte {
-	run := j.source.engine.OfferRuns(0)[0]
-	page, err := j.source.engine.ReadPacks(run, nil, 1<<20, func(record.Leaf) bool { return true })
+	run := j.source.engine.Sealed.Offer(0)[0]
+	page, err := j.source.engine.Sealed.ReadPacks(run, nil, 1<<20, func(record.Leaf) bool { return true })
 	if err != nil || len(page.Packs) == 0 {
 		t.Fatalf("%d packs, %v", len(page.Packs), err)
 	}

@@ -48,7 +48,7 @@ type layerCopy struct {
 func (c *layerCopy) run(ctx context.Context) error {
 	a := c.h.a
 	for failures := 0; ; {
-		for !a.env.Engine.CanReceive() {
+		for !a.env.Engine.Sealed.CanReceive() {
 			if err := conc.Sleep(ctx, a.cfg.BackoffMin); err != nil {
 				return err
 			}

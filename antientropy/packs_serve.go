@@ -44,9 +44,9 @@ func (a *AntiEntropy) serveRuns(body []byte) ([]byte, error) {
 	}
 	hold := patienceCalls * a.cfg.CallTimeout
 	if len(m.Runs) == 0 {
-		return message.EncodeRuns(a.env.Engine.OfferRuns(hold)), nil
+		return message.EncodeRuns(a.env.Engine.Sealed.Offer(hold)), nil
 	}
-	a.env.Engine.HoldRuns(m.Runs, hold)
+	a.env.Engine.Sealed.Hold(m.Runs, hold)
 	return message.EncodeRuns(nil), nil
 }
 
@@ -61,7 +61,7 @@ func (a *AntiEntropy) servePacks(ctx context.Context, from ring.NodeID, body []b
 	}
 	size, release := a.grantPage(m.Bytes)
 	defer release()
-	page, err := a.env.Engine.ReadPacks(m.Run, m.From, size, func(l record.Leaf) bool {
+	page, err := a.env.Engine.Sealed.ReadPacks(m.Run, m.From, size, func(l record.Leaf) bool {
 		return wantsLeaf(v, m.Ranges, l) && a.sendsPacks(v, from, l)
 	})
 	if err != nil {

@@ -139,5 +139,5 @@ func (a *AntiEntropy) mayHaveGarbage(v *schema.View, l *record.LeafState) bool {
 // leftToSeal reports whether a leaf waits for the seal of its rows. That seal stores their sum, so a
 // reading would hash them twice. Meanwhile the sums of writes verify the range.
 func (a *AntiEntropy) leftToSeal(v *schema.View, l *record.LeafState) bool {
-	return !l.Clean && a.usesSums(v) && sumsRuns(v) && !a.mayHaveGarbage(v, l) && a.env.Engine.AwaitsSeal(l.Leaf)
+	return !l.Clean && a.usesSums(v) && sumsRuns(v) && !a.mayHaveGarbage(v, l) && a.env.Engine.Sealed.AwaitsSeal(l.Leaf)
 }

@@ -27,7 +27,7 @@ func (a *AntiEntropy) sumLeaf(ctx context.Context, urgent bool, l record.Leaf) (
 	if l.Space != record.SpaceWindows || !sumsRuns(v) || a.env.Gaps.Has(l.Range) {
 		return sum, false, nil
 	}
-	sum, known, err := a.env.Engine.SumLeaf(l, unsummedMax)
+	sum, known, err := a.env.Engine.Sealed.SumLeaf(l, unsummedMax)
 	if err != nil {
 		return sum, false, err
 	}

@@ -146,7 +146,7 @@ func TestExpiredSealedRowsAreCollected(t *testing.T) {
 func TestSumsOfDroppedColumnsAreNotUsed(t *testing.T) {
 	sealed(t, func(t *testing.T, _ *cluster, a, _ *node) {
 		leaf, _ := record.LeafOf(eventKey(t, "s", 0))
-		sum, _, err := a.engine.SumLeaf(leaf, 0)
+		sum, _, err := a.engine.Sealed.SumLeaf(leaf, 0)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -139,9 +139,9 @@ func TestTailSeesReceivedPacks(t *testing.T) {
 			}
 		})
 		awaitIdle(t, source)
-		page, err := source.ReadPacks(source.OfferRuns(time.Minute)[0], nil, 1<<20, func(record.Leaf) bool { return true })
+		page, err := source.Sealed.ReadPacks(source.Sealed.Offer(time.Minute)[0], nil, 1<<20, func(record.Leaf) bool { return true })
 		succeed(t, err)
-		r, err := e.Receive()
+		r, err := e.Sealed.Receive()
 		succeed(t, err)
 		for _, pack := range page.Packs {
 			_, err := r.Add(pack, func(_, _, _ []byte) error { return nil })

@@ -27,11 +27,12 @@ const (
 
 // Engine is a node's stores. Make it with Open, end it with Close.
 type Engine struct {
-	Disk      *Disk      // free space, and the reserve
-	Allowance *Allowance // memory that the block cache gives up
-	Estimator *Estimator // sizes of tables, windows and partitions
-	Repairer  *Repairer  // finds and removes damage
-	Format    Format     // the directory's version
+	Disk      *Disk       // free space, and the reserve
+	Allowance *Allowance  // memory that the block cache gives up
+	Estimator *Estimator  // sizes of tables, windows and partitions
+	Repairer  *Repairer   // finds and removes damage
+	Sealed    *SealedRuns // sums and packs
+	Format    Format      // the directory's version
 
 	cfg     Config
 	env     Env
@@ -287,6 +288,7 @@ func (e *Engine) newParts() {
 		gate: e.gate, fault: &e.fault, dir: e.dir, stores: e.stores(), meta: e.meta, rows: e.rows, runs: e.runs,
 		disk: e.Disk, windows: e.windows, unflushed: &e.unflushed,
 	}
+	e.Sealed = &SealedRuns{gate: e.gate, runs: e.runs, meta: e.metadata, disk: e.Disk, windows: e.windows, newest: &e.newest}
 	e.Repairer = &Repairer{
 		gate: e.gate, logger: e.env.Logger, dir: e.dir, files: e.files, stores: e.stores(), rows: e.rows, runs: e.runs,
 		merger: e.merger(), windows: e.windows, damaged: &e.damaged, writesRefused: &e.pressure.high,

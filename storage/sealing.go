@@ -14,12 +14,6 @@ import (
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
-// SealedBytes estimates the uncompressed size of the rows in sealed runs. It does no I/O.
-func (e *Engine) SealedBytes() uint64 {
-	_, size := e.runs.Packed()
-	return size
-}
-
 // newRunsConfig is replaced by benchmarks of scale models.
 var newRunsConfig = runs.NewConfig
 

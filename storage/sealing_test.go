@@ -204,7 +204,7 @@ func TestSealedRowsAreCounted(t *testing.T) {
 		about("bytes of a window", sizes[windows[0]], err, sealedRows*170/2)
 		rows, err := e.Estimator.RowsEstimate()
 		about("rows", rows, err, sealedRows)
-		about("uncompressed bytes", e.SealedBytes(), nil, sealedRows*200)
+		about("uncompressed bytes", e.Sealed.Bytes(), nil, sealedRows*200)
 		var sum uint64
 		for i := range 20 {
 			stream := fmt.Appendf(nil, "stream-%d", i)

@@ -124,7 +124,7 @@ func TestOldEventsGetSynopses(t *testing.T) {
 		e := mustOpen(t, testConfig(), fs)
 		succeed(t, e.Format.ExtendRuns())
 		writeEvents(t, e)
-		if _, err := e.BackfillSynopses(1 << 20); err == nil {
+		if _, err := e.Sealed.BackfillSynopses(1 << 20); err == nil {
 			t.Error("a directory of format 5 accepts a backfill")
 		}
 		succeed(t, e.Format.KeepSynopses([]uint32{9}))
@@ -133,14 +133,14 @@ func TestOldEventsGetSynopses(t *testing.T) {
 		e = mustOpen(t, testConfig(), fs)
 		defer e.Close()
 		awaitIdle(t, e)
-		left, err := e.BackfillSynopses(0)
+		left, err := e.Sealed.BackfillSynopses(0)
 		if err != nil || left.Runs == 0 || left.Bytes == 0 || left.Blocked != "" || len(storedSynopses(t, e, nil)) > 0 {
 			t.Fatalf("before the request, %+v is left: %v", left, err)
 		}
-		_, err = e.BackfillSynopses(1 << 20)
+		_, err = e.Sealed.BackfillSynopses(1 << 20)
 		succeed(t, err)
 		time.Sleep(time.Minute)
-		left, err = e.BackfillSynopses(0)
+		left, err = e.Sealed.BackfillSynopses(0)
 		synopses := storedSynopses(t, e, nil)
 		if err != nil || left.Runs > 0 || len(synopses) == 0 {
 			t.Fatalf("there are %d synopses, and %+v is left: %v", len(synopses), left, err)
@@ -178,7 +178,7 @@ func TestFailingBackfillIsBlocked(t *testing.T) {
 				time.Sleep(time.Second)
 				synctest.Wait()
 				var err error
-				left, err = e.BackfillSynopses(1 << 20)
+				left, err = e.Sealed.BackfillSynopses(1 << 20)
 				succeed(t, err)
 			}
 			return left

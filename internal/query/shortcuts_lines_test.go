@@ -137,7 +137,7 @@ func (j *lineJournal) run(start time.Time) {
 	j.checkLines(start)
 
 	for _, n := range j.nodes {
-		must(n.Engine().BackfillSynopses(backfill.DefaultRate))
+		must(n.Engine().Sealed.BackfillSynopses(backfill.DefaultRate))
 	}
 	settle()
 	j.checkLines(start)

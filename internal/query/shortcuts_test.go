@@ -60,7 +60,7 @@ func runJournal(t *testing.T, seed uint64) {
 			j.lagging = r.IntN(3)
 			j.trimStream("api/1", pick(r, j.keys...).id)
 		case 3:
-			must(pick(r, j.nodes...).Engine().BackfillSynopses(backfill.DefaultRate))
+			must(pick(r, j.nodes...).Engine().Sealed.BackfillSynopses(backfill.DefaultRate))
 			j.trimStream(j.streams[len(j.streams)-2], event.LastID(event.MaxTime))
 			j.trimStream("app/0", pick(r, j.keys...).id)
 		}

@@ -46,7 +46,7 @@ type arrivingLeaf struct {
 
 // ReceivePacks begins a Reception for the topology change of a view.
 func (r *Replica) ReceivePacks(v *schema.View) (*Reception, error) {
-	run, err := r.engine.Receive()
+	run, err := r.engine.Sealed.Receive()
 	if err != nil {
 		return nil, err
 	}

@@ -131,7 +131,7 @@ func withEvents(t *testing.T, test func(t *testing.T, f *fixture, table *schema.
 		}
 		time.Sleep(time.Hour)
 		write(queriedEvents-300, queriedEvents)
-		if f.engine.SealedBytes() == 0 {
+		if f.engine.Sealed.Bytes() == 0 {
 			t.Fatal("no event is sealed")
 		}
 		test(t, f, table)

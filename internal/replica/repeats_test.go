@@ -29,7 +29,7 @@ func TestRepeatedWritesCountOnce(t *testing.T) {
 			f.mustApply(t, write)
 			sum := f.sum(t)
 			time.Sleep(wait)
-			if sealed := f.engine.SealedBytes() > 0; sealed != (wait == time.Minute) {
+			if sealed := f.engine.Sealed.Bytes() > 0; sealed != (wait == time.Minute) {
 				t.Fatalf("after %s, sealed is %v", wait, sealed)
 			}
 

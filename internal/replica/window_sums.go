@@ -114,6 +114,6 @@ func (r *Replica) currentContent(leaf record.Leaf, value []byte) (content record
 	if clean || leaf.Space != record.SpaceWindows {
 		return content, clean, nil
 	}
-	sum, known, err := r.engine.SumLeaf(leaf, unsummedBytes)
+	sum, known, err := r.engine.Sealed.SumLeaf(leaf, unsummedBytes)
 	return sum.LeafContent, known, err
 }

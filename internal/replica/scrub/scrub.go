@@ -81,7 +81,7 @@ func (s *Scrub) Step(context.Context) (idle bool, err error) {
 		cost = s.cfg.Piece
 	}
 	// What is read is uncompressed, and sealed rows are many times their size on disk.
-	total := s.env.Bytes() + s.env.Engine.SealedBytes()
+	total := s.env.Bytes() + s.env.Engine.Sealed.Bytes()
 	rate := max(s.cfg.LeastRate, int64(float64(total)/s.cfg.Pass.Seconds()))
 	s.notBefore = now.Add(time.Duration(float64(cost) / float64(rate) * float64(time.Second)))
 	if end {

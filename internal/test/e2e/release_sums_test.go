@@ -42,7 +42,7 @@ func (r *releaseCluster) checkSums(where string, stopped *node) {
 		if leaf.Table != schema.EventsTable || !ranges.Has(leaf.Range) {
 			continue
 		}
-		sum, known, err := engine.SumLeaf(leaf, 0)
+		sum, known, err := engine.Sealed.SumLeaf(leaf, 0)
 		r.must(err)
 		if read := r.hashRows(engine, leaf); known && sum.Read == 0 && sum.Equal(&read) {
 			summed += int(sum.Keys)

@@ -14,12 +14,12 @@ import (
 // ErrBadPack is a pack from another store that fails the checks of a Reception.
 var ErrBadPack = runs.ErrBadPack
 
-// OfferRuns lists the sealed runs whose packs another store may copy, the largest first. It holds
-// them as HoldRuns does.
-func (e *Engine) OfferRuns(hold time.Duration) []uint32 { return e.runs.Offer(hold) }
+// Offer lists the sealed runs whose packs another store may copy, the largest first. It holds
+// them as Hold does.
+func (s *SealedRuns) Offer(hold time.Duration) []uint32 { return s.runs.Offer(hold) }
 
-// HoldRuns keeps sealed runs out of merges for a time.
-func (e *Engine) HoldRuns(ids []uint32, d time.Duration) { e.runs.Hold(ids, d) }
+// Hold keeps sealed runs out of merges for a time.
+func (s *SealedRuns) Hold(ids []uint32, d time.Duration) { s.runs.Hold(ids, d) }
 
 // PackPage is consecutive packs of a sealed run, as they are stored.
 type PackPage struct {
@@ -31,12 +31,12 @@ type PackPage struct {
 // ReadPacks reads about so many bytes of a run's packs, from a key on, in the leaves that wants
 // chooses just before each is read. It leaves out damaged packs, and those that a partition or range
 // tombstone may shadow.
-func (e *Engine) ReadPacks(run uint32, from []byte, size int, wants func(record.Leaf) bool) (PackPage, error) {
-	if !e.gate.enter() {
+func (s *SealedRuns) ReadPacks(run uint32, from []byte, size int, wants func(record.Leaf) bool) (PackPage, error) {
+	if !s.gate.enter() {
 		return PackPage{}, ErrClosed
 	}
-	defer e.gate.leave()
-	page, err := e.runs.ReadPacks(runs.PackRequest{Run: run, From: from, Bytes: size, Wants: wants})
+	defer s.gate.leave()
+	page, err := s.runs.ReadPacks(runs.PackRequest{Run: run, From: from, Bytes: size, Wants: wants})
 	if err != nil {
 		return PackPage{}, fmt.Errorf("storage: read packs: %w", err)
 	}
@@ -52,24 +52,24 @@ func FirstKeyOfPack(pack []byte) ([]byte, error) { return runs.FirstKey(pack) }
 // It belongs to one goroutine, and Close must follow. After an error other than ErrBadPack, only
 // Close may.
 type Reception struct {
-	engine *Engine
-	run    *runs.Reception
+	into *SealedRuns
+	run  *runs.Reception
 }
 
 // Receive begins a Reception. The runs must be extended: see Format.
-func (e *Engine) Receive() (*Reception, error) {
-	if !e.runs.Extended() {
+func (s *SealedRuns) Receive() (*Reception, error) {
+	if !s.runs.Extended() {
 		return nil, errors.New("storage: the directory's format is too old to receive packs")
 	}
-	if !e.gate.enter() {
+	if !s.gate.enter() {
 		return nil, ErrClosed
 	}
-	return &Reception{engine: e, run: e.runs.Receive()}, nil
+	return &Reception{into: s, run: s.runs.Receive()}, nil
 }
 
 // CanReceive reports whether another run may begin. Writes are refused if merges fall too far behind,
 // and received runs must not cause that.
-func (e *Engine) CanReceive() bool { return e.Disk.check() == nil && !e.runs.Stats().Crowded }
+func (s *SealedRuns) CanReceive() bool { return s.disk.check() == nil && !s.runs.Stats().Crowded }
 
 // Add checks a pack that lies after the last one, and adds it to the open piece. see gets each row,
 // and may refuse the pack. After ErrBadPack nothing was added. A full disk yields a *DiskFullError.
@@ -89,11 +89,11 @@ func (r *Reception) Prepare() error { return r.run.Prepare() }
 // Install makes the rows of the open piece visible and durable, after all batches that were applied
 // before. No span of the piece may have been removed since its packs were read, or be removed meanwhile.
 func (r *Reception) Install() error {
-	if err := r.engine.noteReceived(r.run.Newest()); err != nil {
+	if err := r.into.noteReceived(r.run.Newest()); err != nil {
 		return err
 	}
 	for _, window := range r.run.Windows() {
-		r.engine.windows.note(window)
+		r.into.windows.note(window)
 	}
 	if err := r.run.Install(); err != nil {
 		return fmt.Errorf("storage: install received packs: %w", err)
@@ -103,7 +103,7 @@ func (r *Reception) Install() error {
 
 // Close ends the run with the pieces that were installed.
 func (r *Reception) Close() error {
-	defer r.engine.gate.leave()
+	defer r.into.gate.leave()
 	if err := r.run.Close(); err != nil {
 		return fmt.Errorf("storage: finish a received run: %w", err)
 	}
@@ -112,11 +112,11 @@ func (r *Reception) Close() error {
 
 // noteReceived is noteNewest for received rows. Tombstone GC may move such a row to a generation,
 // whose files a tail must then not skip. Calls do not overlap, as a Reception's caller ensures.
-func (e *Engine) noteReceived(newest int64) error {
-	e.newest.raise(newest)
+func (s *SealedRuns) noteReceived(newest int64) error {
+	s.newest.raise(newest)
 	if newest < time.Now().UnixMicro()-newestAhead { // the next start begins at its clock
 		return nil
 	}
-	bound := min(e.newest.at.Load(), math.MaxInt64-newestAhead) + newestAhead
-	return e.metadata.Set(newestPrefix+"received", binary.BigEndian.AppendUint64(nil, uint64(bound)))
+	bound := min(s.newest.at.Load(), math.MaxInt64-newestAhead) + newestAhead
+	return s.meta.Set(newestPrefix+"received", binary.BigEndian.AppendUint64(nil, uint64(bound)))
 }

@@ -5,26 +5,44 @@ import (
 	"fmt"
 
 	"github.com/dunlindb/dunlin/internal/format/backfill"
+	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
+
+// SealedRuns gives the sums and packs of sealed runs to callers that need not read their rows. It also
+// takes in the packs of other stores. It is safe for concurrent use.
+type SealedRuns struct {
+	gate    *gate
+	runs    *runs.Store
+	meta    *Meta
+	disk    *Disk
+	windows *Windows
+	newest  *newest
+}
+
+// Bytes estimates the uncompressed size of the rows in sealed runs. It does no I/O.
+func (s *SealedRuns) Bytes() uint64 {
+	_, size := s.runs.Packed()
+	return size
+}
 
 // BackfillSynopses reports the sealed events that lack synopses. With a positive rate, in bytes a
 // second, the engine also rewrites their runs for the next minute. The call does not wait for that.
-func (e *Engine) BackfillSynopses(rate int64) (m backfill.Member, err error) {
-	if !e.gate.enter() {
+func (s *SealedRuns) BackfillSynopses(rate int64) (m backfill.Member, err error) {
+	if !s.gate.enter() {
 		return m, ErrClosed
 	}
-	defer e.gate.leave()
-	if !e.runs.KeepsSynopses() {
+	defer s.gate.leave()
+	if !s.runs.KeepsSynopses() {
 		return m, errors.New("the node has not reached feature level 7 yet; try again in a few seconds")
 	}
 	if rate > 0 {
-		e.runs.Backfill(rate)
+		s.runs.Backfill(rate)
 	}
-	left := e.runs.Undescribed()
+	left := s.runs.Undescribed()
 	m.Runs, m.Bytes = left.Runs, left.Bytes
 	switch {
 	case left.Runs == 0:
-	case e.Disk.check() != nil || left.Cramped > 0 && left.Cramped+left.Held == left.Runs:
+	case s.disk.check() != nil || left.Cramped > 0 && left.Cramped+left.Held == left.Runs:
 		m.Blocked = "the disk has too little free space for a copy; free some space"
 	case left.Failure != nil:
 		m.Blocked = fmt.Sprintf("new runs cannot be written: %v; check the disk and the node's limits", left.Failure)

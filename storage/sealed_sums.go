@@ -33,13 +33,13 @@ func (s *LeafSum) MayHave(columns record.Columns) bool {
 
 // IsSealing reports whether writes have ended, and the last seals still have rows of a leaf. SumLeaf is
 // cheaper after those seals.
-func (e *Engine) IsSealing(l record.Leaf) bool {
-	return l.Space == record.SpaceWindows && e.runs.IsSealing(l)
+func (s *SealedRuns) IsSealing(l record.Leaf) bool {
+	return l.Space == record.SpaceWindows && s.runs.IsSealing(l)
 }
 
 // AwaitsSeal reports whether a leaf may have recent rows that a seal will hash anyway.
-func (e *Engine) AwaitsSeal(l record.Leaf) bool {
-	return l.Space == record.SpaceWindows && e.runs.AwaitsSeal(l)
+func (s *SealedRuns) AwaitsSeal(l record.Leaf) bool {
+	return l.Space == record.SpaceWindows && s.runs.AwaitsSeal(l)
 }
 
 // SumLeaf returns the content of a leaf of a window at one moment after the call, without reading the
@@ -47,12 +47,12 @@ func (e *Engine) AwaitsSeal(l record.Leaf) bool {
 // damage is in the way, or if more than budget bytes of other rows than recent ones have no sum.
 //
 // The caller must check that the leaf and its partition headers have no gap.
-func (e *Engine) SumLeaf(l record.Leaf, budget int) (sum LeafSum, known bool, err error) {
-	if !e.gate.enter() {
+func (s *SealedRuns) SumLeaf(l record.Leaf, budget int) (sum LeafSum, known bool, err error) {
+	if !s.gate.enter() {
 		return sum, false, ErrClosed
 	}
-	defer e.gate.leave()
-	all, effort, err := e.runs.SumLeaf(l, budget)
+	defer s.gate.leave()
+	all, effort, err := s.runs.SumLeaf(l, budget)
 	sum = LeafSum{Busy: errors.Is(err, runs.ErrInJob), Runs: effort.Runs, Read: effort.Rows, ReadSealed: effort.SealedRows, ReadBytes: effort.Bytes}
 	if sum.Busy || errors.Is(err, runs.ErrMustRead) {
 		return sum, false, nil
