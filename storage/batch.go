@@ -42,7 +42,7 @@ func (e *Engine) newBatch() *Batch {
 }
 
 // staged is about how many bytes the batch adds to the log. Inserted keys count although they are not
-// held: the disk guard is asked only between batches.
+// held: Disk is asked only between batches.
 func (b *Batch) staged() int { return b.b.Len() + b.size + b.inserted }
 
 // entry is a fragment of a row.

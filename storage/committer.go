@@ -38,7 +38,7 @@ type committer struct {
 	number  int
 	bound   int64         // a time that no row has reached yet, as the store knows
 	wake    chan struct{} // one slot
-	full    error         // what the disk guard said when the batch was made
+	full    error         // what Disk.check said when the batch was made
 	items   []queued      // drained
 	handed  int           // of them: those that are in batches
 	batches []committed   // that are not answered

@@ -13,6 +13,18 @@
 // catalog version, opening a snapshot, removing a window) runs between two batches.
 // While cores are short a committer lingers before its next batch, so that more writes join it.
 //
+// The Engine itself opens, commits, reads and removes rows. Its exported fields do the rest:
+//
+//   - Disk measures free space, and refuses writes that would use up the reserve.
+//   - Allowance accounts for the memory that the block cache gives up.
+//   - Estimator estimates the sizes of tables, windows and partitions.
+//   - Repairer finds damaged blocks, and removes them.
+//   - Sealed gives out the sums and packs of sealed runs, and takes in packs.
+//   - Format raises the directory's version.
+//
+// None of these parts holds the Engine. They share its gate: a call that may touch a store enters the
+// gate first, and Close waits until all such calls have left.
+//
 // Package pebblefs has the file systems below Pebble, and all that Dunlin assumes about Pebble.
 //
 // # Where a row lies
@@ -32,11 +44,11 @@
 // path (ADR 88), and the middle one (ADR 59) if, for example, both buffers are full.
 //
 // An erasure has two steps. A Batch removes the row from all places in one atomic write, and Wipe then
-// waits until no file has its bytes. A repair has three: FindDamage names the keys in doubt, DropDamage
-// removes what cannot be read from one place, and anti-entropy fetches the rows from other replicas.
+// waits until no file has its bytes. A repair has three: Repairer.FindDamage names the keys in doubt,
+// DropDamage removes what cannot be read from one place, and anti-entropy fetches the rows from other replicas.
 //
 // 1. An ordinary key is a key of Pebble. It holds a row of a table without windows, a partition's head,
-// a bulk row, or any row from before StartSealing. Such a row never moves on.
+// a bulk row, or any row from before sealing began. Such a row never moves on.
 //   - Read: Pebble's iterator, whose merger joins the fragments.
 //   - Erasure: a deletion hides the key. Wipe compacts its files, and waits until the old logs are gone.
 //   - Repair: the damaged blocks are dropped. What other files have between the same keys stays.

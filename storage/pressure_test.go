@@ -72,7 +72,7 @@ func TestWorkStopsGivingWayBeforeWritesAreRefused(t *testing.T) {
 }
 
 // TestCommitsDoNotWaitForTheManifest holds up the sync that ends a flush. Pebble's Metrics waits for
-// that sync, and both the pressure guard and the disk guard need its figures.
+// that sync, and both the pressure guard and Disk need its figures.
 func TestCommitsDoNotWaitForTheManifest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		held, release := make(chan struct{}), make(chan struct{})

@@ -48,12 +48,12 @@ type Env struct {
 	Timestamps *Timestamps
 	// Wipe returns when no file has what was deleted from some spans: storage.Engine's.
 	Wipe func(ctx context.Context, spans []storage.Span) error
-	// WindowSizes estimates the windows of a table below one: storage.Engine's. Nil: this node
+	// WindowSizes estimates the windows of a table below one: storage.Estimator's. Nil: this node
 	// does not report them.
 	WindowSizes func(ctx context.Context, table, below uint32) (map[uint32]uint64, error)
 	// Disk reports what this node stores of some tables. Nil: it does not.
 	Disk func(tables []uint32) (Disk, error)
-	// Synopses reports and builds this node's synopses: storage.Engine's BackfillSynopses. Nil: it does neither.
+	// Synopses reports and builds this node's synopses: storage.SealedRuns.BackfillSynopses. Nil: it does neither.
 	Synopses func(rate int64) (backfill.Member, error)
 	// Horizon is up to when deletions may be dropped, in Unix seconds; Blocked lists whom that
 	// waits for.
