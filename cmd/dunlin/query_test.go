@@ -82,8 +82,8 @@ func TestWrongQueriesSendNothing(t *testing.T) {
 // TestFailedQueryKeepsItsFirstPage, exits with 1, and says what happened.
 func TestFailedQueryKeepsItsFirstPage(t *testing.T) {
 	for want, fail := range map[string]func(w http.ResponseWriter, interrupt func()){
-		"interrupted": func(_ http.ResponseWriter, interrupt func()) { interrupt() },
-		"--grep TEXT": func(w http.ResponseWriter, _ func()) { w.WriteHeader(http.StatusNotImplemented) },
+		"interrupted":   func(_ http.ResponseWriter, interrupt func()) { interrupt() },
+		"403 Forbidden": func(w http.ResponseWriter, _ func()) { w.WriteHeader(http.StatusForbidden) },
 		"may take 1ms (--timeout)": func(w http.ResponseWriter, _ func()) {
 			time.Sleep(time.Millisecond)
 			w.WriteHeader(http.StatusGatewayTimeout)
