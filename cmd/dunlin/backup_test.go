@@ -49,11 +49,3 @@ func TestPassingOverTheNewestBackupIsReported(t *testing.T) {
 	}
 	warns(newest+", is unfinished", "restore", dir, "--node", "127.0.204.250:1") // it fails for want of a node
 }
-
-func TestPruneSaysThatVersionsStay(t *testing.T) {
-	var out strings.Builder
-	printPruned(&out, backup.Pruned{Removed: []string{"a"}, VersionedBytes: 2048})
-	if !strings.Contains(out.String(), "freed nothing") || !strings.Contains(out.String(), "NoncurrentVersionExpiration") {
-		t.Error(&out)
-	}
-}

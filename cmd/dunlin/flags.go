@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/cli"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/flagvalue"
 	"github.com/dunlindb/dunlin/config"
-	"github.com/dunlindb/dunlin/internal/input/literal"
 )
 
 // overrides are the flags whose last value counts, as a script that passes "$@" after its own flags
@@ -49,7 +49,7 @@ func checkFlags(cmd *cobra.Command, settings *pflag.FlagSet) {
 	checkArgs := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if err := checkGivenFlags(cmd.Flags(), settings); err != nil {
-			return &usageError{err}
+			return cli.Usage(err)
 		}
 		if checkArgs == nil {
 			return nil
@@ -75,8 +75,8 @@ func checkGivenFlags(flags, settings *pflag.FlagSet) (first error) {
 		switch {
 		case !recorded:
 		case !takesSettings || settings.Lookup(f.Name) == nil:
-			first = cmp.Or(first, checkRepeats(f, r.given), flagvalue.CheckPlace(f.Name, r.given), checkPaths(f.Name, r.given))
-		case namesPath(f.Name): // package config checks the values of settings, and adds up lists
+			first = cmp.Or(first, checkRepeats(f, r.given), flagvalue.CheckPlace(f.Name, r.given), cli.CheckPaths(f.Name, r.given))
+		case cli.NamesPath(f.Name): // package config checks the values of settings, and adds up lists
 			first = cmp.Or(first, checkRepeats(f, r.given), flagvalue.CheckPlace(f.Name, r.given))
 		}
 	})
@@ -108,35 +108,4 @@ func isList(f *pflag.Flag) bool {
 
 func isOverride(f *pflag.Flag) bool {
 	return f.Value.Type() == "duration" || slices.Contains(overrides, f.Name)
-}
-
-// namesPath reports whether a flag names a local file or directory.
-func namesPath(flag string) bool {
-	lastWord := flag[strings.LastIndex(flag, "-")+1:]
-	return slices.Contains([]string{"file", "dir", "config", "history", "ledger"}, lastWord)
-}
-
-// checkPaths refuses a remote location or a placeholder in a flag that names a local path.
-func checkPaths(flag string, given []string) error {
-	if !namesPath(flag) {
-		return nil
-	}
-	check := literal.CheckPath
-	if slices.Contains([]string{"file", "data-dir", "from-data-dir"}, flag) { // no command creates these
-		check = literal.CheckSource
-	}
-	for _, path := range given {
-		if err := check(path); err != nil {
-			return misread("--"+flag, path, err)
-		}
-	}
-	return nil
-}
-
-// misread completes an error of package literal, which may be nil.
-func misread(what, value string, err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("%s is %q, which %w", what, value, err)
 }

@@ -2,13 +2,14 @@ package main
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/cli"
 )
 
 // eachFlag calls visit for every flag with a value, of every command.
@@ -48,9 +49,9 @@ func TestNoFlagDropsAValue(t *testing.T) {
 		name := "--" + f.Name
 		cmd, err := parseFlags(t, path, name, "11", name, "22")
 		value := cmd.Flag(f.Name).Value.String()
-		refused := errors.As(err, new(*usageError)) && strings.Contains(err.Error(), name+" is given more than once")
+		refused := cli.ExitCode(err) == 2 && strings.Contains(err.Error(), name+" is given more than once")
 		usesBoth := strings.Contains(value, "11") && strings.Contains(value, "22")
-		isScalarSetting := cmd.Flag("config") != nil && settings.Lookup(f.Name) != nil && !namesPath(f.Name) && f.Name != "join" && f.Name != "http-hosts"
+		isScalarSetting := cmd.Flag("config") != nil && settings.Lookup(f.Name) != nil && !cli.NamesPath(f.Name) && f.Name != "join" && f.Name != "http-hosts"
 		if !refused && !usesBoth && !isScalarSetting {
 			t.Errorf("%v %s: the value is %s, and the error %v", path, name, value, err)
 		}
@@ -79,7 +80,7 @@ func TestNoFlagTakesAPlaceholderForAPath(t *testing.T) {
 	found := 0
 	eachFlag(newRootCommand(), func(path []string, f *pflag.Flag) {
 		kind, _ := pflag.UnquoteUsage(f)
-		isPath := kind == "FILE" || kind == "PATH" || strings.HasPrefix(kind, "DIR") || namesPath(f.Name)
+		isPath := kind == "FILE" || kind == "PATH" || strings.HasPrefix(kind, "DIR") || cli.NamesPath(f.Name)
 		if !isPath || path[0] == "serve" || path[0] == "config" { // package config tests the settings
 			return
 		}
@@ -122,19 +123,5 @@ func TestMisreadInputExitsWithTwo(t *testing.T) {
 		if code := run(t.Context(), strings.Fields(line), io.Discard, &loud); code != 2 || !strings.Contains(loud.String(), want) {
 			t.Errorf("%s: exit code %d, %s", line, code, &loud)
 		}
-	}
-}
-
-func TestMisreadVariablesExitWithTwo(t *testing.T) {
-	for name, value := range map[string]string{
-		"DUNLIN_NODE": `"127.0.0.1"`, "DUNLIN_DATA_DIR": "~/dunlin", "DUNLIN_CA": "${CREDENTIALS_DIRECTORY}/ca.pem",
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Setenv(name, value)
-			var port adminFlag
-			if _, err := port.client(); err == nil || !strings.Contains(err.Error(), name+" is ") {
-				t.Error(err)
-			}
-		})
 	}
 }

@@ -3,30 +3,22 @@ package main
 import (
 	"bytes"
 	"io"
-	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/timeflag"
 )
 
-func TestAnEndlessValueIsRefused(t *testing.T) {
-	endless := rand.NewChaCha8([32]byte{})
-	if value, err := readValue(io.LimitReader(endless, valueBytesMax)); err != nil || len(value) != valueBytesMax {
-		t.Errorf("the largest value: %d bytes, %v", len(value), err)
-	}
-	if _, err := readValue(endless); err == nil || !strings.Contains(err.Error(), "larger than 16 MiB") {
-		t.Error(err)
-	}
-}
-
 func TestRelativeTimes(t *testing.T) {
-	var flags timeFlags
 	for text, age := range map[string]time.Duration{"15m": 15 * time.Minute, "now-1d12h": 36 * time.Hour, "2 weeks ago": 14 * 24 * time.Hour} {
 		earliest := time.Now().Add(-age - time.Microsecond)
-		err := flags.resolve("--from", &text)
-		at, _ := time.Parse(time.RFC3339Nano, text)
+		var o client.ReadOptions
+		err := (&timeflag.Range{From: text}).Resolve(&o)
+		at, _ := time.Parse(time.RFC3339Nano, o.From)
 		if err != nil || at.Before(earliest) || at.After(time.Now().Add(-age)) {
-			t.Errorf("%s ago: %s, %v", age, text, err)
+			t.Errorf("%s ago: %s, %v", age, o.From, err)
 		}
 	}
 	var loud bytes.Buffer

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"maps"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,7 +16,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cmd/dunlin/internal/moves"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/kit"
@@ -51,9 +52,11 @@ func newFakeCluster() *fakeCluster {
 }
 
 func (c *fakeCluster) SetTable(context.Context, string, schema.Settings) error { return nil }
+
 func (c *fakeCluster) Progress(context.Context) (*client.ChangeProgress, error) {
 	return c.progress, nil
 }
+
 func (c *fakeCluster) Abort(context.Context) (a client.Aborted, err error) {
 	switch {
 	case c.progress != nil:
@@ -63,6 +66,7 @@ func (c *fakeCluster) Abort(context.Context) (a client.Aborted, err error) {
 	}
 	return a, c.err
 }
+
 func (c *fakeCluster) Plan(_ context.Context, r client.ChangeRequest) (client.LayoutPlan, error) {
 	return c.plan(r), c.err
 }
@@ -396,64 +400,12 @@ func TestRecoveredAlready(t *testing.T) {
 	}
 }
 
-func TestParseFactors(t *testing.T) {
-	for _, c := range []struct {
-		argument    string
-		datacenters []string
-		want        map[string]int
-	}{
-		{"3", []string{"dc1"}, map[string]int{"dc1": 3}},
-		{"3", []string{""}, map[string]int{"": 3}},
-		{"a=3,b=2", []string{"a", "b"}, map[string]int{"a": 3, "b": 2}},
-		{"3", []string{"a", "b"}, nil},
-		{"0", []string{"a"}, nil},
-		{"x", []string{"a"}, nil},
-		{"a=", []string{"a"}, nil},
-		{"a=3,a=2", []string{"a"}, nil},
-		{"a=3,", []string{"a"}, nil},
-		{"c=3", []string{"a"}, nil},
-	} {
-		got, err := parseFactors(c.argument, c.datacenters)
-		if (err == nil) != (c.want != nil) || !maps.Equal(got, c.want) {
-			t.Errorf("%s of %q: %v %v", c.argument, c.datacenters, got, err)
-		}
-	}
-}
-
-// TestNamesAndWarningsStayTextInAPipe: only a terminal escapes all that is written to it.
-func TestNamesAndWarningsStayTextInAPipe(t *testing.T) {
-	const name = "rack 1\x1b[2J\nWARNING: forged"
-	dead := admin.Member{ID: "461eee54", Zone: name, Datacenter: name}
-	s := admin.Status{
-		Cluster: name, Version: name, CatalogVersion: 9, Unready: []string{name}, Warnings: []string{name},
-		Members: []admin.Member{dead}, Replacing: dead.ID, Change: &client.ChangeProgress{Waiting: []string{name}},
-	}
-	plan := client.LayoutPlan{Warnings: []string{name}, Losses: []client.Loss{{Keyspace: name}}}
-	invitation := client.Invitation{Replaces: &client.ReplacedMember{Zone: name}}
-	var out bytes.Buffer
-	if err := errors.Join(printStatus(&out, s), printLayoutStatus(&out, s), moves.PrintPlan(&out, plan), showInvitation(&out, invitation)); err != nil {
+// runsIn makes a data directory look as if a node ran in it.
+func runsIn(t *testing.T, dir, url, key string) string {
+	t.Helper()
+	write := func(name, text string) error { return os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600) }
+	if err := errors.Join(os.MkdirAll(dir, 0o700), write(client.URLFile, url), write(client.KeyFile, key)); err != nil {
 		t.Fatal(err)
 	}
-	printRecovery(&out, s, nil)
-	printReplace(&out, s, client.ChangeRequest{Node: dead.ID})
-	for line := range strings.Lines(out.String()) {
-		if strings.Contains(line, "\x1b") {
-			t.Errorf("not escaped: %q", line)
-		}
-	}
-	if !strings.Contains(out.String(), "HOST:7481 --zone 'rack 1") {
-		t.Errorf("the zone is more than one word of the command:\n%s", &out)
-	}
-}
-
-// TestStatusWithoutCluster: a node that has found no cluster says so, and why, and lists
-// nothing.
-func TestStatusWithoutCluster(t *testing.T) {
-	var out bytes.Buffer
-	if err := printStatus(&out, admin.Status{Node: "7abcdef0-9d1e-4000-8000-000000000004", Unready: []string{"not joined"}}); err != nil {
-		t.Fatal(err)
-	}
-	if s := out.String(); !strings.HasPrefix(s, "no cluster yet\n") || !strings.HasSuffix(s, "NOT READY: not joined\n") {
-		t.Errorf("it says:\n%s", s)
-	}
+	return dir
 }

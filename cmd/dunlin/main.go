@@ -8,60 +8,74 @@
 // included, goes to standard error, so that commands can be piped. The exit
 // code is 0 on success, 1 on failure, 2 for a wrong command line, and 3 for a condition that
 // does not hold. With -o json a failure is a JSON object as well, on a line of its own: the last one.
+//
+// This package assembles the commands, and applies the checks that hold for all of them. Its tests run
+// whole command lines. The commands are in internal/, a package for each subject:
+//
+//	serve       serve, config, dev
+//	health      status, doctor, clock, hints, repair
+//	topology    init, layout, node, keyspace, recover
+//	users       user, auth, ca
+//	tables      table, stream retention
+//	backups     backup, restore
+//	events      event, stream
+//	erase       event erase, stream erase, erasure
+//	query       query, queries, synopses
+//	groups      group
+//	kv          kv
+//	shell       cql
+//	benchmarks  bench, advise
+//
+// A helper of one subject lies below it. The other packages in internal/ are shared, above all cli.
 package main
 
 import (
 	"context"
-	"crypto/x509"
 	"errors"
-	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"os/signal"
 	"runtime/debug"
-	"strings"
+	"slices"
 	"syscall"
 	_ "time/tzdata" // tz= and --tz must work on machines without a zone database
 
 	"github.com/spf13/cobra"
 
-	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/backups"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/benchmarks"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/cli"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/erase"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/events"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/flagvalue"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/groups"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/health"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/kv"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/query"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/serve"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/shell"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/tables"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/topology"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/users"
 )
 
 // version is set by the Makefile.
 var version = "dev"
-
-// The ports of the outer contract.
-const (
-	defaultHTTPPort      = 7480
-	defaultInternodePort = 7481
-	defaultGossipPort    = 7482
-	defaultAdminPort     = 7483
-	defaultCQLPort       = 9042
-)
 
 func main() {
 	build, _ := debug.ReadBuildInfo()
 	version = versionOf(version, build)
 	ctx, stop := signal.NotifyContext(context.Background(), stopSignals(os.Args[1:])...)
 	out := io.Writer(os.Stdout)
-	if outIsTerminal() {
+	if cli.OutIsTerminal() {
 		out = text.NewTerminal(out)
 	}
 	code := run(ctx, os.Args[1:], out, os.Stderr)
 	stop()
 	os.Exit(code)
 }
-
-// usageError is a wrong command line.
-type usageError struct{ err error }
-
-func (e *usageError) Error() string { return e.err.Error() }
-func (e *usageError) Unwrap() error { return e.err }
 
 func run(ctx context.Context, args []string, out, loud io.Writer) int {
 	loud = text.NewTerminal(loud)
@@ -71,7 +85,7 @@ func run(ctx context.Context, args []string, out, loud io.Writer) int {
 	root.SetErr(loud)
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		if err := flagvalue.CheckSwallowed(cmd.Flags(), args); err != nil {
-			return &usageError{err}
+			return cli.Usage(err)
 		}
 		return nil
 	}
@@ -79,49 +93,7 @@ func run(ctx context.Context, args []string, out, loud io.Writer) int {
 	if err == nil || errors.Is(err, consent.ErrDryRun) {
 		return 0
 	}
-	code := 1
-	fmt.Fprintln(loud, "dunlin:", err)
-	var usage *usageError
-	if errors.As(err, &usage) {
-		code = 2
-		fmt.Fprintln(loud, "Run the command with --help for its flags and examples.")
-	}
-	if errors.Is(err, client.ErrConditionFailed) {
-		code = exitConditionFailed
-	}
-	if errors.As(err, new(noVerdictError)) {
-		code = exitNoVerdict
-	}
-	if errors.As(err, new(unrepairedError)) {
-		code = exitUnrepaired
-	}
-	if text := advice(cmd, err); text != "" {
-		fmt.Fprintln(loud, text)
-	}
-	if form := cmd.Flags().Lookup("output"); form != nil && form.Value.String() == "json" && !errors.As(err, new(reportedError)) {
-		printFailure(out, err, code)
-	}
-	return code
-}
-
-// advice is what may help with an error that no node could explain; empty: nothing is known.
-func advice(cmd *cobra.Command, err error) string {
-	const nobody = "No node is listening at that address. Give a running node with --node or DUNLIN_NODE, or start a local cluster: dunlin dev"
-	refused, untrusted := errors.Is(err, syscall.ECONNREFUSED), errors.As(err, new(x509.UnknownAuthorityError))
-	p, _ := errors.AsType[*client.Problem](err)
-	switch {
-	case p != nil && p.Status == http.StatusNotFound && p.Field == "" && cmd.Flags().Lookup("admin") != nil && cmd.Flags().Lookup("http") == nil:
-		return "The node does not know this request. Check that the address is an admin port, and that the node's release is not older than this command's."
-	case refused && cmd.Flags().Lookup("node") != nil && cmd.Flags().Lookup("data-dir") != nil:
-		return nobody + "\n" + localAdvice(packagedDataDir)
-	case refused && cmd.Flags().Lookup("node") != nil:
-		return nobody
-	case untrusted && os.Getenv(client.CAVariable) == "":
-		return `Set DUNLIN_CA to a file with the cluster's CA certificate. "dunlin ca" prints it, and each node has it as ca.pem in its data directory.`
-	case untrusted:
-		return `The node's certificate is not signed by a CA in DUNLIN_CA. If the CA was rotated, export it again with "dunlin ca". If the node has a tls.cert_file, add its issuer.`
-	}
-	return ""
+	return cli.ReportFailure(cmd, err, out, loud)
 }
 
 func newRootCommand() *cobra.Command {
@@ -158,64 +130,30 @@ The exit code is 0 on success, 1 on failure, 2 for a wrong command line, and 3 i
 		Version:       version,
 	}
 	root.SetVersionTemplate("dunlin {{.Version}}\n")
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return &usageError{err} })
+	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cli.Usage(err) })
 	root.Example = `  dunlin dev                                  # a cluster on this machine
   dunlin event append sessions < events.ndjson
   dunlin status`
-	root.AddCommand(
-		newServeCommand(), newConfigCommand(), newInitCommand(), newDevCommand(),
-		newStatusCommand(), newDoctorCommand(), newClockCommand(), newAdviseCommand(), newLayoutCommand(), newTableCommand(),
-		newNodeCommand(), newKeyspaceCommand(), newRecoverCommand(),
-		newUserCommand(), newAuthCommand(), newCACommand(),
-		newQueriesCommand(), newSynopsesCommand(), newHintsCommand(), newRepairCommand(), newBackupCommand(), newRestoreCommand(),
-		newEventCommand(), newQueryCommand(), newStreamCommand(), newErasureCommand(), newGroupCommand(), newKVCommand(), newCQLCommand(), newBenchCommand(),
-		newVersionCommand(),
-	)
+	root.AddCommand(shell.Command(), newVersionCommand())
+	root.AddCommand(slices.Concat(
+		serve.Commands(), health.Commands(), topology.Commands(), users.Commands(), tables.Commands(), backups.Commands(),
+		events.Commands([]*cobra.Command{erase.EventCommand()}, []*cobra.Command{erase.StreamCommand(), tables.RetentionCommand()}),
+		query.Commands(), erase.Commands(), groups.Commands(), kv.Commands(), benchmarks.Commands(),
+	)...)
 	checkArguments(root)
 	extendDurations(root)
 	checkFlags(root, settingFlags())
 	return root
 }
 
-// checkArguments makes wrong arguments usage errors, on every command, that say what may be
-// given, and gives commands that only group others an answer to an unknown name.
-func checkArguments(cmd *cobra.Command) {
-	check := cmd.Args
-	onlyGroups := cmd.HasSubCommands() && len(cmd.ValidArgs) == 0
-	if onlyGroups {
-		check = func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return fmt.Errorf("unknown command %q for %q: its commands are %s", args[0], cmd.CommandPath(), strings.Join(commandNames(cmd), ", "))
-			}
-			return nil
-		}
-		if cmd.RunE == nil {
-			cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
-		}
+// stopSignals are those that end the command of args gracefully. SIGHUP is one of them, unless
+// nohup has it ignored, or the command is serve, which reloads.
+func stopSignals(args []string) []os.Signal {
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	cmd, _, err := newRootCommand().Find(args)
+	serves := err == nil && cmd.CommandPath() == "dunlin serve"
+	if !serves && !signal.Ignored(syscall.SIGHUP) {
+		signals = append(signals, syscall.SIGHUP)
 	}
-	if check != nil {
-		cmd.Args = func(cmd *cobra.Command, args []string) error {
-			err := check(cmd, args)
-			switch {
-			case err == nil:
-				return nil
-			case !onlyGroups:
-				err = fmt.Errorf("%w: %s", err, cmd.UseLine())
-			}
-			return &usageError{err}
-		}
-	}
-	for _, child := range cmd.Commands() {
-		checkArguments(child)
-	}
-}
-
-// commandNames are the commands that a command has.
-func commandNames(cmd *cobra.Command) (names []string) {
-	for _, child := range cmd.Commands() {
-		if child.IsAvailableCommand() {
-			names = append(names, child.Name())
-		}
-	}
-	return names
+	return signals
 }

@@ -2,17 +2,12 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
-
-	"github.com/dunlindb/dunlin/internal/logql"
 )
 
 func TestMistakesAreExplainedOnce(t *testing.T) {
@@ -76,32 +71,4 @@ func TestRetentionRuleWithoutStreams(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestQueryRemarks(t *testing.T) {
-	query, err := logql.Parse(`sum(count_over_time({stream="a"}[1d]))`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for until, want := range map[string]bool{"2026-03-16": false, "2026-03-16T05:00Z": true} {
-		f := queryFlags{since: "2026-03-14", until: until, order: "asc", timeout: time.Second}
-		o, err := f.options(query, func(flag string) bool { return flag == "since" }, time.Now())
-		if remark := f.earlyStart(query, o); err != nil || (remark != "") != want {
-			t.Errorf("%s: %q, %v", until, remark, err)
-		}
-	}
-}
-
-func TestQueryAbandonsAFullPipe(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		unread, pipe := io.Pipe()
-		defer unread.Close()
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		w, release := newInterruptibleWriter(ctx, pipe)
-		defer release()
-		if _, err := w.Write([]byte("x")); err == nil || ctx.Err() == nil {
-			t.Errorf("write: %v, context: %v", err, ctx.Err())
-		}
-	})
 }

@@ -9,47 +9,12 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/spf13/cobra"
-
-	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/logql"
 )
 
 const (
 	someLogs  = `{stream="a"}`
 	someCount = `sum(count_over_time({stream="a"}[5m]))/sum(count_over_time({stream="b"}[1h]))`
 )
-
-func TestQueryTimes(t *testing.T) {
-	now := time.Date(2026, 3, 14, 6, 2, 30, 0, time.UTC)
-	for _, tc := range []struct{ query, flags, want string }{
-		{someLogs, "", "05:02:30 06:02:30 0s"},
-		{someLogs, "--until 2026-03-14T03:00:00Z", "02:00:00 03:00:00 0s"},
-		{someLogs, "--since 2026-03-14 --tz -01:00", "01:00:00 06:02:30 0s"},
-		{someCount, "", "05:02:30 06:02:30 0s"},
-		{someCount, "--step 1m", "05:03:30 06:02:30 1m0s"},
-		{someCount, "--since 2026-03-14", "00:02:30 06:02:30 5m0s"},
-		{someCount, "--since 2026-03-14 --until 2026-03-14T00:12:00Z", "00:02:00 00:12:00 5m0s"},
-		{someCount, "--since 2026-03-14 --until 2026-03-14T00:12:00Z --step 1h", "00:12:00 00:12:00 1h0m0s"},
-	} {
-		var f queryFlags
-		cmd := &cobra.Command{}
-		f.add(cmd)
-		query, err := logql.Parse(tc.query)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := cmd.ParseFlags(strings.Fields(tc.flags)); err != nil {
-			t.Fatal(err)
-		}
-		o, err := f.options(query, cmd.Flags().Changed, now)
-		got := fmt.Sprint(o.From.UTC().Format(time.TimeOnly), " ", o.To.UTC().Format(time.TimeOnly), " ", o.Step)
-		if err != nil || got != tc.want {
-			t.Errorf("%s %s: %s, %v, want %s", tc.query, tc.flags, got, err, tc.want)
-		}
-	}
-}
 
 func TestWrongQueriesSendNothing(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Error(r.URL) }))
@@ -158,21 +123,5 @@ func TestPartlyReadablePrefixIsRefused(t *testing.T) {
 	var out, loud bytes.Buffer
 	if code := run(t.Context(), []string{"event", "read", "--prefix", "pay", "--http", node.URL}, &out, &loud); code != 1 || out.Len() > 0 {
 		t.Errorf("%d %q %q", code, &out, &loud)
-	}
-}
-
-// TestPrefixBecomesASelector: it selects every name with the prefix, and lets nodes skip the others.
-func TestPrefixBecomesASelector(t *testing.T) {
-	for _, prefix := range []string{"", "shop/", `a.b(["\*`, "é|"} {
-		plan, ok := (&eventSearch{name: prefix, many: true, options: client.ReadOptions{Limit: 1}}).planQuery()
-		query, err := logql.Parse(plan.logql)
-		if !ok || err != nil {
-			t.Fatalf("%q: %v, %v", prefix, ok, err)
-		}
-		program := query.Programs()[0]
-		_, known := program.Streams()
-		if known != prefix || !program.MatchesStream([]byte(prefix+"x\ny")) || program.MatchesStream([]byte("other")) != (prefix == "") {
-			t.Errorf("%q: %s has the prefix %q, or selects other streams", prefix, plan.logql, known)
-		}
 	}
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -11,9 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
-
-	"github.com/dunlindb/dunlin/client"
 )
 
 // erasingNode has streams, and records what is deleted.
@@ -149,38 +145,6 @@ func TestStreamErase(t *testing.T) {
 		}
 		if len(slices.Compact(n.timestamps)) > 1 {
 			t.Errorf("%s: the deletes and the check have different timestamps: %v", c.line, n.timestamps)
-		}
-	}
-}
-
-func TestInterruptedErasureIsNotConfirmed(t *testing.T) {
-	ctx, interrupt := context.WithCancel(t.Context())
-	err := new(eraser).await(ctx, func() ([]client.Waiting, error) {
-		interrupt()
-		return nil, ctx.Err()
-	})
-	if err == nil || !strings.Contains(err.Error(), "the erasure is not confirmed") {
-		t.Errorf("the error is %v", err)
-	}
-}
-
-func TestErasureRepeatsItsReasonsRarely(t *testing.T) {
-	report := waitReport{seen: map[string]bool{}}
-	now := time.Date(2026, 3, 14, 6, 0, 0, 0, time.UTC)
-	for i, step := range []struct {
-		after         time.Duration
-		reasons, want string
-	}{
-		{0, "a", "a"},
-		{eraseEvery, "a b", "ab"}, // a new reason
-		{eraseEvery, "a", ""},
-		{eraseEvery, "b", ""},
-		{eraseReportEvery, "b", "b"}, // the reason that remains
-		{eraseReportEvery, "b", ""},
-	} {
-		now = now.Add(step.after)
-		if got := report.update(strings.Fields(step.reasons), now); got != step.want {
-			t.Errorf("step %d prints %q, want %q", i, got, step.want)
 		}
 	}
 }

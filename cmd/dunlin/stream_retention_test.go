@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
@@ -91,13 +90,12 @@ func TestRetentionRuleCommands(t *testing.T) {
 		{"list", "", "waiting for a cutoff", false},
 	} {
 		rules.changed = false
-		cmd := &cobra.Command{SilenceErrors: true, SilenceUsage: true}
-		cmd.AddCommand(newRetentionSet(), newRetentionDrop(), newRetentionList())
+		cmd := newRootCommand()
 		var out bytes.Buffer
 		cmd.SetIn(keyboard{strings.NewReader(c.typed), c.typed != ""})
 		cmd.SetOut(&out)
 		cmd.SetErr(&out)
-		cmd.SetArgs(append(strings.Fields(c.line), "--admin", port.URL))
+		cmd.SetArgs(append(strings.Fields("stream retention "+c.line), "--admin", port.URL))
 		fmt.Fprint(&out, cmd.ExecuteContext(t.Context()))
 		if !strings.Contains(out.String(), c.shows) || rules.changed != c.changes {
 			t.Errorf("%s, typed %q: changed is %v, and the output:\n%s", c.line, c.typed, rules.changed, &out)

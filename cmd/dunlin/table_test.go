@@ -67,6 +67,10 @@ It may be more: 1 member is not counted (down, or running an older release).
 The consumer groups could not be read, and may lose events: see "dunlin group list".
 `
 
+const shownDelay = `This cluster has one node, whose clock no other confirms. So the node drops each window a day
+later than the period says, and none until it has run for a day in total.
+`
+
 const shownLimit = `k.t: when disks are over 80% full, the oldest windows are permanently deleted, but never rows of the last 3d.
 Only whole windows of 7d go, so the disks must hold up to 10d of rows. If those rows fill a disk, its node refuses writes.
 
@@ -106,9 +110,9 @@ func TestShorterRetention(t *testing.T) {
 		{flags: "--retention 30d --yes", out: changed, loud: shownLoss + target, changes: 1},
 		{flags: "--retention 30d", script: true, out: changed, loud: shownLoss + target, changes: 1},
 		{flags: "--retention 30d --dry-run --yes", out: shownLoss + dry, loud: target},
-		{flags: "--retention 30d --dry-run", single: true, out: shownLoss + singleNodeDelay + dry, loud: target},
-		{flags: "--retention 30d --yes", single: true, out: changed, loud: shownLoss + singleNodeDelay + target, changes: 1},
-		{flags: "--retention 30d", single: true, typed: "\n", loud: shownLoss + singleNodeDelay + question, fails: true},
+		{flags: "--retention 30d --dry-run", single: true, out: shownLoss + shownDelay + dry, loud: target},
+		{flags: "--retention 30d --yes", single: true, out: changed, loud: shownLoss + shownDelay + target, changes: 1},
+		{flags: "--retention 30d", single: true, typed: "\n", loud: shownLoss + shownDelay + question, fails: true},
 		{flags: "--retention 100d --dry-run", out: "k.t: this change deletes nothing.\n" + dry, loud: target},
 		{flags: "--retention 100d", out: changed, changes: 1},
 		{flags: "--retention unlimited", out: changed, changes: 1},
@@ -143,12 +147,11 @@ func TestShorterRetention(t *testing.T) {
 		}))
 		t.Setenv("DUNLIN_DATA_DIR", runsIn(t, t.TempDir(), port.URL, "key"))
 		var out, loud bytes.Buffer
-		cmd := (&tableSet{}).command()
-		cmd.SilenceErrors, cmd.SilenceUsage = true, true
+		cmd := newRootCommand()
 		cmd.SetIn(keyboard{strings.NewReader(c.typed), !c.script})
 		cmd.SetOut(&out)
 		cmd.SetErr(&loud)
-		cmd.SetArgs(append(strings.Fields(c.flags), "k.t", "--admin", port.URL))
+		cmd.SetArgs(append(strings.Fields("table set "+c.flags), "k.t", "--admin", port.URL))
 		if err = cmd.ExecuteContext(t.Context()); errors.Is(err, consent.ErrDryRun) {
 			err = nil
 		}

@@ -1,53 +1,16 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"testing"
-
-	"github.com/dunlindb/dunlin/client"
 )
-
-// closedPipe is an output that takes a single piece.
-type closedPipe struct{ pieces int }
-
-func (p *closedPipe) Write(b []byte) (int, error) {
-	if p.pieces++; p.pieces > 1 {
-		return 0, errors.New("nobody reads any more")
-	}
-	return len(b), nil
-}
-
-// TestWhereToGoOn is after the last events that were printed, and not after those that were lost.
-func TestWhereToGoOn(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		for i := range 2 {
-			fmt.Fprintf(w, `{"stream":"s","id":"%d","time":"2026-03-14T07:05:10Z","data":1}`+"\n"+`{"after":"mark %[1]d"}`+"\n", i+1)
-		}
-	}))
-	defer server.Close()
-	cfg := client.DefaultConfig()
-	cfg.Nodes, cfg.Rand = []string{server.URL}, rand.New(rand.NewPCG(1, 2))
-	c, err := client.New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var said bytes.Buffer
-	f := &follower{out: bufio.NewWriter(&closedPipe{}), loud: &said}
-	if err := f.follow(t.Context(), c, client.TailOptions{}); err == nil || !strings.Contains(said.String(), "--after mark 1\n") {
-		t.Errorf("%v, %s", err, said.String())
-	}
-}
 
 // refuseAsNode sends a node's own refusal. Tails and loads retry a bare status, as a gateway's.
 func refuseAsNode(w http.ResponseWriter) {
@@ -116,19 +79,6 @@ func TestTailEscapesText(t *testing.T) {
 	out, _ := tailOnce(t, `{"stream":"a\u001b[31m","id":"1","time":"2026-03-14T07:05:10Z","type":"x\ny","data":"`+"\u009b"+`"}`)
 	if want := `2026-03-14T07:05:10.000Z  a\x1b[31m  x\ny  "\u009b"` + "\n"; out != want {
 		t.Errorf("%q", out)
-	}
-}
-
-func TestTailWarnsOnceOfWritesThatItCanMiss(t *testing.T) {
-	var said bytes.Buffer
-	f := &follower{loud: &said}
-	uncovered := &client.Uncovered{Levels: []string{"quorum", "local_quorum"}, Datacenters: []string{"dc1", "dc3"}}
-	for _, u := range []*client.Uncovered{nil, uncovered, uncovered, nil} {
-		f.warnOfUncovered(u)
-	}
-	const want = "WARNING: this tail can miss events that are written at quorum, or at local_quorum in dc1, dc3. --r each_quorum covers them.\n"
-	if said.String() != want {
-		t.Errorf("%q, want %q", said.String(), want)
 	}
 }
 

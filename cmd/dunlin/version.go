@@ -8,10 +8,12 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/cli"
 )
 
 func newVersionCommand() *cobra.Command {
-	var output outputFlag
+	var output cli.OutputFlag
 	cmd := &cobra.Command{
 		Use:     "version",
 		Short:   "Print the version of this binary",
@@ -24,14 +26,14 @@ func newVersionCommand() *cobra.Command {
 				System  string `json:"system"`
 				Cgo     bool   `json:"cgo"`
 			}{version, runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH, builtWithCgo()}
-			if output.json() {
-				return printJSON(cmd.OutOrStdout(), info)
+			if output.JSON() {
+				return cli.PrintJSON(cmd.OutOrStdout(), info)
 			}
 			_, err := fmt.Fprintf(cmd.OutOrStdout(), "dunlin %s (%s, %s, cgo %v)\n", info.Version, info.Go, info.System, info.Cgo)
 			return err
 		},
 	}
-	output.add(cmd, "table", "json")
+	output.Add(cmd, "table", "json")
 	return cmd
 }
 

@@ -35,8 +35,8 @@ plant 'group worker: the cursor moves before the batch' \
   --edit client/consume_part.go 's/if len(p.events) > 0 && /if r.advance(p.after); len(p.events) > 0 \&\& /'
 
 plant 'cursor file: the events are not synced' \
-  --test ./cmd/dunlin/internal/cursorfile TestEventsAndCursorAreSyncedBeforeTheRename \
-  --edit cmd/dunlin/internal/cursorfile/keeper.go 's/if k.file != nil && printed {/if false {/'
+  --test ./cmd/dunlin/internal/events/cursorfile TestEventsAndCursorAreSyncedBeforeTheRename \
+  --edit cmd/dunlin/internal/events/cursorfile/keeper.go 's/if k.file != nil && printed {/if false {/'
 
 plant 'worker command: only the last program of a pipeline counts' \
   --test ./cmd/dunlin/internal/batchsink TestAFailureAnywhereInAScriptFailsTheBatch \

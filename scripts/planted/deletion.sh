@@ -83,11 +83,11 @@ plant 'safeguards: an undrop brings back a shorter period' \
 
 plant 'safeguards: a removal needs no --yes with --accept-data-loss' \
   --test ./internal/test/e2e TestSafeguardsOfRemovals \
-  --edit cmd/dunlin/change.go 's/if op.needsYes != nil {/if op.needsYes != nil \&\& !r.AcceptDataLoss {/'
+  --edit cmd/dunlin/internal/topology/change.go 's/if op.needsYes != nil {/if op.needsYes != nil \&\& !r.AcceptDataLoss {/'
 
 plant 'guards: a datacenter is dropped without a question' \
   --test ./internal/test/e2e TestLeavingOutADatacenter \
-  --edit cmd/dunlin/keyspace.go 's/if plan.Started || len/if !plan.Started || len/'
+  --edit cmd/dunlin/internal/topology/keyspace.go 's/if plan.Started || len/if !plan.Started || len/'
 
 plant 'life: a lifted retention period keeps its cutoff' \
   --life 27 'the retention cutoff of .*, and its period asks for' \

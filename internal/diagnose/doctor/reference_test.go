@@ -19,7 +19,7 @@ func TestReferenceListsEveryCheck(t *testing.T) {
 		}
 	}
 	reported := map[string]bool{}
-	for _, files := range []string{"*.go", "../../../cmd/dunlin/doctor*.go"} {
+	for _, files := range []string{"*.go", "../../../cmd/dunlin/internal/health/doctor*.go"} {
 		for _, name := range submatches(t, files, `\bCheck(?::| =) +"([^"]+)"`) {
 			reported[name] = true
 		}

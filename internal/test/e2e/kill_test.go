@@ -297,7 +297,7 @@ func TestDeletedAndLoadedAgain(t *testing.T) {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
 	nodes := startNodes(t, 41, 1)
-	const file, stream = "../../../cmd/dunlin/sample/events.ndjson", "harbour/tugs"
+	const file, stream = "../../../cmd/dunlin/internal/serve/sample/events.ndjson", "harbour/tugs"
 	count := func() (n int) {
 		for _, err := range connect(t, 1, nodes...).Events(t.Context(), stream, client.ReadOptions{Level: "all"}) {
 			if err != nil {

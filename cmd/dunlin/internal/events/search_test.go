@@ -1,0 +1,24 @@
+package events
+
+import (
+	"testing"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/logql"
+)
+
+// TestPrefixBecomesASelector: it selects every name with the prefix, and lets nodes skip the others.
+func TestPrefixBecomesASelector(t *testing.T) {
+	for _, prefix := range []string{"", "shop/", `a.b(["\*`, "é|"} {
+		plan, ok := (&eventSearch{name: prefix, many: true, options: client.ReadOptions{Limit: 1}}).planQuery()
+		query, err := logql.Parse(plan.logql)
+		if !ok || err != nil {
+			t.Fatalf("%q: %v, %v", prefix, ok, err)
+		}
+		program := query.Programs()[0]
+		_, known := program.Streams()
+		if known != prefix || !program.MatchesStream([]byte(prefix+"x\ny")) || program.MatchesStream([]byte("other")) != (prefix == "") {
+			t.Errorf("%q: %s has the prefix %q, or selects other streams", prefix, plan.logql, known)
+		}
+	}
+}

@@ -1,6 +1,0 @@
-//go:build !unix
-
-package main
-
-// foreign reports whether a path may be another account's, which cannot be told here.
-func foreign(string) bool { return true }
