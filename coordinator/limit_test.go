@@ -7,20 +7,17 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
-func TestHigherLimitsWaitForTheFeatureLevel(t *testing.T) {
+func TestMaxBytesReplacesTheConfiguredLimits(t *testing.T) {
 	c := &Coordinator{cfg: DefaultConfig()}
 	user, builtin := &schema.TableView{Table: &schema.Table{Keyspace: "ks"}}, &schema.TableView{Table: &schema.Table{Keyspace: schema.BuiltinKeyspace}}
 	for _, test := range []struct {
-		level                schema.FeatureLevel
 		asked, row, mutation int // MiB
 	}{
-		{schema.FeatureCQL, 16, 2, 4},
-		{schema.FeatureCQL, 1, 1, 1},
-		{schema.FeatureLargeRows, 16, 16, 16},
-		{schema.FeatureLargeRows, 0, 2, 4},
+		{1, 1, 1},
+		{16, 16, 16},
+		{0, 2, 4},
 	} {
 		w := &Write{c: c, maxBytes: test.asked << 20, terms: terms{view: new(schema.View)}}
-		w.terms.view.Features = test.level
 		row, mutation := w.rowLimit(user)>>20, w.limit(c.cfg.MutationBytes)>>20
 		if row != test.row || mutation != test.mutation || w.rowLimit(builtin) != c.cfg.RowBytes {
 			t.Errorf("%+v: rows of %d MiB, mutations of %d, built-in rows of %d bytes", test, row, mutation, w.rowLimit(builtin))

@@ -182,8 +182,7 @@ func kindOf(err error) string {
 		return "overloaded"
 	case is[*SkewedError](err):
 		return "skewed"
-	case is[*quorum.LevelError](err), is[*quorum.UnknownTableError](err), is[*CursorError](err), is[*TooLargeError](err),
-		errors.Is(err, ErrSerialNeedsUpgrade):
+	case is[*quorum.LevelError](err), is[*quorum.UnknownTableError](err), is[*CursorError](err), is[*TooLargeError](err):
 		return "client"
 	case errors.Is(err, hlc.ErrCeiling):
 		return "clock_ceiling"

@@ -219,8 +219,7 @@ func repliesOf(calls []*queryCall) (replies []*round.Reply) {
 	return replies
 }
 
-// sendQuery calls a replica until its queue has room for the call. That is rare, except on a replica
-// of release 0.4, whose queue is short.
+// sendQuery calls a replica until its queue has room for the call. That is rare.
 func (c *Coordinator) sendQuery(ctx context.Context, to ring.NodeID, request *round.Call) (round.Reply, error) {
 	for {
 		reply, err := c.env.Query(ctx, to, request)

@@ -50,7 +50,7 @@ func newReader(ctx context.Context, e execution, req *ReadRequest) (_ *reader, e
 		Version: e.view.ChangedAt(e.table, r.token.Range()), Table: e.table.ID, Partition: req.Partition,
 		Start: req.Start, End: req.End, Spans: req.Spans, Reverse: req.Reverse,
 		MaxRows: wire.AtMost(req.MaxRows, c.cfg.PageRows), MaxBytes: wire.AtMost(req.MaxBytes, c.cfg.PageBytes),
-		Now: c.env.Clock.Physical().Unix(), Tombstones: tombstoneScope(e.view, req, set.Quorum),
+		Now: c.env.Clock.Physical().Unix(), Tombstones: tombstoneScope(req, set.Quorum),
 	}
 	memory, _ := c.pages.Get().(*page.Memory)
 	r.page = page.New(page.Config{
@@ -78,10 +78,10 @@ func (r *reader) free() {
 }
 
 // tombstoneScope says which range tombstones a read needs of the replicas.
-func tombstoneScope(view *schema.View, req *ReadRequest, sets quorum.Sets) record.TombstoneScope {
+func tombstoneScope(req *ReadRequest, sets quorum.Sets) record.TombstoneScope {
 	headOnly := record.Span{Start: req.Start, End: req.End}.Empty()
 	switch {
-	case headOnly || view.Features < schema.FeatureLargeRows:
+	case headOnly:
 		return record.AllTombstones
 	case sets.Single() && !req.stored:
 		return record.TombstonesOverRows

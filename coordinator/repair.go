@@ -107,21 +107,13 @@ func (p *repair) groupFor(to repairTarget, tok token.Token, size int) *repairGro
 			continue
 		}
 		size += g.bytes
-		if size <= p.c.cfg.GroupBytes || tok == g.last && size <= p.partitionBytes() {
+		if size <= p.c.cfg.GroupBytes || tok == g.last && size <= bulk.MutationMax {
 			return g
 		}
 		break
 	}
 	p.groups = append(p.groups, repairGroup{to: to})
 	return &p.groups[len(p.groups)-1]
-}
-
-// partitionBytes is the size up to which a partition is repaired atomically: that of a mutation.
-func (p *repair) partitionBytes() int {
-	if p.view.Features >= schema.FeatureLargeRows {
-		return bulk.MutationMax
-	}
-	return p.c.cfg.MutationBytes
 }
 
 // run sends the groups. If the table's read repair is blocking, it returns when a quorum has what the

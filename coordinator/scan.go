@@ -31,7 +31,7 @@ type ScanRequest struct {
 	// SkipRepair leaves stale replicas as they are, so that the scan writes nothing and waits for no disk.
 	SkipRepair bool
 	// SkipWindows are windows whose rows are left out, in ascending order; 0 stands for the rows of a
-	// table without windows. Static rows still come. It needs schema.FeatureSkippingBackups, and no Filter.
+	// table without windows. Static rows still come. It excludes a Filter.
 	SkipWindows []uint32
 	// Encoded asks for Partition.Encoded in place of Partition.Rows, which allocates far less.
 	Encoded bool
@@ -75,7 +75,7 @@ type ScanResult struct {
 	End  Position
 }
 
-var errSkipWindows = errors.New("coordinator: a scan can skip windows only without a filter, and once all members are upgraded")
+var errSkipWindows = errors.New("coordinator: a scan can skip windows only without a filter")
 
 // Scan returns a page of a table. Errors: those of Read, and *CursorError.
 func (c *Coordinator) Scan(ctx context.Context, req *ScanRequest) (*ScanResult, error) {
@@ -85,7 +85,7 @@ func (c *Coordinator) Scan(ctx context.Context, req *ScanRequest) (*ScanResult, 
 		if record.CheckPartition(req.After.Partition) != nil {
 			return 0, &CursorError{Reason: "its position is not a row of the table"}
 		}
-		if len(req.SkipWindows) > 0 && (e.view.Features < schema.FeatureSkippingBackups || len(req.Filter) > 0) {
+		if len(req.SkipWindows) > 0 && len(req.Filter) > 0 {
 			return 0, errSkipWindows
 		}
 		s := newScanner(e, req)

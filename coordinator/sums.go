@@ -23,13 +23,13 @@ type SumsRequest struct {
 
 // Sums returns for each window the record.LeafContent.Sum of its rows in the request's ranges. It
 // leaves a window out unless, in every range, enough replicas for the level know their sum and agree.
-// It leaves all out while one of the ranges moves, and below schema.FeatureSkippingBackups.
+// It leaves all out while one of the ranges moves.
 // Errors: those of Read.
 func (c *Coordinator) Sums(ctx context.Context, req *SumsRequest) (sums map[uint32]record.Digest, err error) {
 	scan := &ScanRequest{First: req.First.First(), Last: req.Last.Last(), Options: ReadOptions{Level: req.Level}}
 	ranges := token.Between(req.First, req.Last)
 	err = c.serveRead(ctx, opScan, req.Table, scan.Options, func(ctx context.Context, e execution) (int, error) {
-		if e.view.Features < schema.FeatureSkippingBackups || len(req.Windows) == 0 || e.anyMoves(ranges) {
+		if len(req.Windows) == 0 || e.anyMoves(ranges) {
 			return 0, nil
 		}
 		s := newScanner(e, scan)

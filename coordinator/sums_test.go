@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
@@ -53,11 +52,8 @@ func TestSumsNeedEveryResponder(t *testing.T) {
 	r.expectSum(t, 0, 0)
 }
 
-func TestSumsWaitForMovesAndUpgrades(t *testing.T) {
+func TestSumsWaitForMoves(t *testing.T) {
 	catalog := kit.Cluster(t, kit.Members(3), 3, kit.Rows)
 	joining := catalog.Announce(ring.Plan{Kind: "join", Join: []ring.Member{kit.Member(4)}}).Advance()
-	catalog.Features = schema.FeatureSkippingBackups - 1
-	for _, c := range []kit.Catalog{joining, catalog} {
-		newReplicasOf(t, c.View(), nil).expectSum(t, 0, 0)
-	}
+	newReplicasOf(t, joining.View(), nil).expectSum(t, 0, 0)
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/replica"
@@ -51,20 +50,16 @@ func (r *replicas) readSpan(t *testing.T, level quorum.Level, from, to int) *Rea
 
 func TestReadsCarryOnlyTheRangeTombstonesTheyNeed(t *testing.T) {
 	for _, c := range []struct {
-		features schema.FeatureLevel
 		level    quorum.Level
 		from, to int
 		want     int
 	}{
-		{schema.FeatureLargeRows, quorum.All, 2, 5, 3},
-		{schema.FeatureLargeRows, quorum.One, 2, 5, 0},
-		{schema.FeatureLargeRows, quorum.One, 2, 2, 10}, // the head alone
-		{schema.FeatureCQL, quorum.All, 2, 5, 10},
-		{schema.FeatureCQL, quorum.One, 2, 5, 10},
+		{quorum.All, 2, 5, 3},
+		{quorum.One, 2, 5, 0},
+		{quorum.One, 2, 2, 10}, // the head alone
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			catalog := kit.Cluster(t, kit.Members(2), 2, kit.Rows)
-			catalog.Origin.Features = c.features
 			r := newReplicasOf(t, catalog.View(), nil)
 			for number := range 10 {
 				r.storeOn(t, rangeOver(number), r.nodes...)

@@ -52,10 +52,6 @@ type UpdateResult struct {
 	Rows, Bytes int
 }
 
-// ErrSerialNeedsUpgrade means that the cluster is below schema.FeatureConditionalWrites.
-var ErrSerialNeedsUpgrade = errors.New(
-	"coordinator: conditional writes and serial reads are available once all members of the cluster have been upgraded")
-
 // SerialError means that a conditional write or a serial read has not reached its majority.
 type SerialError struct {
 	// Err is a *quorum.UnavailableError or a *quorum.TimeoutError; always the latter if Proposed.
@@ -87,7 +83,7 @@ func (e *SerialError) Unwrap() error { return e.Err }
 // Update carries out a conditional write. Those of one partition are linearizable, together with
 // its serial reads, and each takes effect at most once.
 //
-// Errors: that of Decide, *SerialError, ErrSerialNeedsUpgrade, *TooLargeError, and those of Read and
+// Errors: that of Decide, *SerialError, *TooLargeError, and those of Read and
 // NewWrite. Only after a *SerialError with Proposed can anything have been written.
 func (c *Coordinator) Update(ctx context.Context, req *UpdateRequest) (*UpdateResult, error) {
 	if req.Write.Timestamp != 0 || req.Write.Sloppy {

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/test/kit"
@@ -331,13 +330,6 @@ func TestUpdateRefusals(t *testing.T) {
 			}
 		}
 		p.shows(0, "")
-
-		old := kit.Cluster(t, kit.Members(3), 3, kit.Rows)
-		old.Features = schema.FeatureSustainedIngest
-		p.adopt(old.View())
-		if _, err := p.nodes[0].coordinator.Update(t.Context(), p.appending("x")); !errors.Is(err, ErrSerialNeedsUpgrade) {
-			t.Errorf("before the upgrade: %v", err)
-		}
 	})
 }
 

@@ -37,8 +37,6 @@ func (c *Coordinator) votersOf(u *update) (*voters, error) {
 	switch {
 	case view == nil:
 		return nil, ErrNoCatalog
-	case view.Features < schema.FeatureConditionalWrites:
-		return nil, ErrSerialNeedsUpgrade
 	case c.env.Vote == nil:
 		return nil, errors.New("coordinator: conditional writes and serial reads need Env.Vote")
 	}

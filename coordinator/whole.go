@@ -28,16 +28,8 @@ func (r *row) size() int {
 	return r.end - r.start
 }
 
-// limit applies WriteOptions.MaxBytes to a configured limit, which is what older members accept.
-func (w *Write) limit(configured int) int {
-	switch {
-	case w.maxBytes == 0:
-		return configured
-	case w.terms.view.Features < schema.FeatureLargeRows:
-		return min(configured, w.maxBytes)
-	}
-	return w.maxBytes
-}
+// limit applies WriteOptions.MaxBytes to a configured limit.
+func (w *Write) limit(configured int) int { return cmp.Or(w.maxBytes, configured) }
 
 // rowLimit is the largest row of a table. Those of the built-in ones must stay readable over HTTP,
 // unless they come from a backup: its cluster may have had higher limits.

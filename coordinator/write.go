@@ -43,8 +43,7 @@ type WriteOptions struct {
 	// Config.MutationBytes.
 	Whole bool
 	// MaxBytes, unless 0, limits a mutation and a logged batch instead of Config.MutationBytes, and a
-	// row of any but the built-in tables instead of Config.RowBytes. It can raise those only from
-	// schema.FeatureLargeRows on.
+	// row of any but the built-in tables instead of Config.RowBytes.
 	MaxBytes int
 }
 

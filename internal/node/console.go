@@ -34,9 +34,6 @@ func (n *Node) consoleCluster() (name string, users access.Users) {
 
 // executeForConsole runs a statement with the executor of the CQL port, and so with its permission checks.
 func (n *Node) executeForConsole(ctx context.Context, caller login.Caller, r *wire.Request, permits usage.Permits) (wire.Result, []string, *wire.Error) {
-	if !n.catalog.Upgraded() {
-		return nil, nil, wire.Errorf(wire.CodeBootstrapping, "CQL is not available until all members run a version that supports it: finish the upgrade")
-	}
 	cfg := n.cfg.cql()
 	session := &exec.Session{
 		Keyspace: string(r.Keyspace), Caller: caller, Version: 5, Arrived: time.Now(), Permits: permits,

@@ -53,7 +53,7 @@ func (n *Node) openCQL(keeper *certs.Keeper) (*cqlDoor, error) {
 		return nil, err
 	}
 	d.server, err = cql.New(n.cfg.cql(), cql.Env{
-		Executor: d.executor, Logins: n.logins, Upgraded: n.catalog.Upgraded, Clock: n.clock, Logger: n.log, Registerer: n.env.Registry,
+		Executor: d.executor, Logins: n.logins, Clock: n.clock, Logger: n.log, Registerer: n.env.Registry,
 		Panics: n.panics,
 	})
 	return d, err

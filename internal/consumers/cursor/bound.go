@@ -3,13 +3,12 @@ package cursor
 import (
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // The bounds of the text that a client gets.
 const (
-	// spansOfVersion1 is the most spans that release 0.4 reads.
+	// spansOfVersion1 is the most spans of version 1.
 	spansOfVersion1 = 4
 	// spansMax is the most spans of version 2.
 	spansMax = 32
@@ -18,19 +17,15 @@ const (
 	boundedBytes = 8 << 10
 )
 
-// Bounded writes the cursor for a client, in a form that all nodes of a feature level can read. If
-// the cursor has too many spans for that, the text sets some ranges back, and a client that resumes
-// from the text gets some of their events again. The cursor itself does not change.
-func (c *Cursor) Bounded(level schema.FeatureLevel, stalled token.Set) string {
+// Bounded writes the cursor for a client. If the cursor has too many spans for that, the text sets some
+// ranges back, and a client that resumes from the text gets some of their events again. The cursor
+// itself does not change.
+func (c *Cursor) Bounded(stalled token.Set) string {
 	if len(c.Spans) <= spansOfVersion1 {
 		return c.String()
 	}
-	most := spansOfVersion1
-	if level >= schema.FeatureGroupReports {
-		most = spansMax
-	}
 	short := Cursor{Part: c.Part, Spans: slices.Clone(c.Spans), History: c.History}
-	for len(short.Spans) > most {
+	for len(short.Spans) > spansMax {
 		short.coarsen(stalled)
 	}
 	text := short.String()

@@ -9,7 +9,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/ring/token"
 )
@@ -49,9 +48,8 @@ func parsed(t interface{ Fatal(...any) }, text string) Cursor {
 func TestBoundedIsNeverAhead(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c, _ := drawCursor(t, 40)
-		level := rapid.SampledFrom([]schema.FeatureLevel{schema.FeatureGroupReports - 1, schema.FeatureGroupReports}).Draw(t, "level")
 		exact := c.String()
-		short := parsed(t, c.Bounded(level, drawRanges(t, "stalled")))
+		short := parsed(t, c.Bounded(drawRanges(t, "stalled")))
 		if c.String() != exact {
 			t.Error("the reader's own cursor has changed")
 		}
@@ -65,23 +63,20 @@ func TestBoundedIsNeverAhead(t *testing.T) {
 }
 
 func TestBounds(t *testing.T) {
-	const before, since = schema.FeatureGroupReports - 1, schema.FeatureGroupReports
 	for _, test := range []struct {
-		level           schema.FeatureLevel
 		spans, keyBytes int
 		want            int
 		version         byte
 	}{
-		{before, 4, 1060, 4, 1}, // the longest stream name, with the rest of a key
-		{before, 5, 40, 4, 1},
-		{since, 4, 40, 4, 1},
-		{since, 5, 40, 5, 2},
-		{since, 32, 40, 32, 2},
-		{since, 100, 40, 32, 2},
-		{since, 32, 1060, 6, 2},
+		{4, 1060, 4, 1}, // the longest stream name, with the rest of a key
+		{4, 40, 4, 1},
+		{5, 40, 5, 2},
+		{32, 40, 32, 2},
+		{100, 40, 32, 2},
+		{32, 1060, 6, 2},
 	} {
 		c := staircase(test.spans, test.keyBytes)
-		text := c.Bounded(test.level, token.Set{})
+		text := c.Bounded(token.Set{})
 		_, more, _ := strings.Cut(text, "~")
 		body, _ := base64.RawURLEncoding.DecodeString(more)
 		if got := len(parsed(t, text).Spans); got != test.want || body[0] != test.version || len(text) > 8<<10 {
@@ -91,13 +86,13 @@ func TestBounds(t *testing.T) {
 }
 
 func TestBoundedKeepsTheSpanThatIsBeingRead(t *testing.T) {
-	c := staircase(6, 10)
-	for live := range token.RangeID(6) { // the ranges before it are stalled
+	c := staircase(spansMax+2, 10)
+	for live := range token.RangeID(spansMax + 2) { // the ranges before it are stalled
 		var stalled token.Set
 		for id := range live {
 			stalled.Add(id)
 		}
-		short := parsed(t, c.Bounded(schema.FeatureGroupReports-1, stalled))
+		short := parsed(t, c.Bounded(stalled))
 		if got, want := spanOf(short, live), spanOf(c, live); !reflect.DeepEqual(got, want) {
 			t.Errorf("range %d is at %+v, and the text says %+v", live, want, got)
 		}

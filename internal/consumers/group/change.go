@@ -29,12 +29,8 @@ func (s *State) Set(change apitypes.GroupChange, at Stamp) error {
 	if err := checkConfig(&next); err != nil {
 		return err
 	}
-	if next.LeaseSeconds != s.Config.LeaseSeconds && !at.Reports {
-		return Errorf(Unsupported, "a group's lease can be changed once all members of the cluster have been upgraded: "+
-			"an older member would end the leases that workers already have")
-	}
 	if change.DeadLetterStreams != nil {
-		declared, err := declaredStreams(change.DeadLetterStreams, at)
+		declared, err := declaredStreams(change.DeadLetterStreams)
 		if err != nil {
 			return err
 		}

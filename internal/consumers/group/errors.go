@@ -11,7 +11,6 @@ const (
 	Conflict                // the request does not fit the stored state
 	NotFound                // there is no such group
 	Denied                  // the user is not one of the group's
-	Unsupported             // the cluster's feature level is too low
 	Unavailable             // a retry may succeed
 )
 

@@ -2,9 +2,6 @@ package group
 
 import (
 	"testing"
-	"time"
-
-	"github.com/dunlindb/dunlin/client/groupsync"
 )
 
 // storedByRelease04 has every field that release 0.4 writes.
@@ -45,23 +42,6 @@ func TestStoredFormatKeepsItsBytes(t *testing.T) {
 		got, err := s.Encode("t")
 		if err != nil || string(got) != want {
 			t.Errorf("got %s, %v\nwant %s", got, err, want)
-		}
-	}
-}
-
-// Below the feature level, reports are not stored. From it on, a healthy worker has none to store.
-func TestSyncKeepsTheBytesOfRelease04(t *testing.T) {
-	for reports, commit := range map[bool]groupsync.Commit{
-		false: {Stall: &groupsync.Stall{Reason: groupsync.StallFailing}, DeadLetters: &groupsync.DeadLetters{InARow: 1}},
-		true:  {DeadLetters: &groupsync.DeadLetters{}},
-	} {
-		s := &stored{t: t, text: []byte(storedByRelease04), table: "t"}
-		s.at = Stamp{Now: time.Date(2026, 1, 2, 3, 4, 6, 0, time.UTC), Reports: reports}
-		commit.Trial = &groupsync.Trial{Key: "k"}
-		commit.Part, commit.Token, commit.After = 1, 7, "2026-01-02T03:04:05Z"
-		_, err := s.sync(groupsync.Request{Worker: "w", Seq: 3, Stopping: true, ValidSeconds: 594, Parts: []groupsync.Commit{commit}})
-		if err != nil || string(s.text) != storedByRelease04 {
-			t.Errorf("with reports %v: got %s, %v\nwant %s", reports, s.text, err, storedByRelease04)
 		}
 	}
 }

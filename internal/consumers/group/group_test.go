@@ -37,7 +37,7 @@ func (s *stored) create(parts int) { s.createWith(apitypes.GroupConfig{Parts: pa
 func (s *stored) createWith(given apitypes.GroupConfig) {
 	config, err := Normalize(given)
 	s.must(err)
-	s.at = Stamp{Now: time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC), Reports: true, Failures: true}
+	s.at = Stamp{Now: time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)}
 	s.text, err = New(config, "", position+"start", s.at).Encode(s.table)
 	s.must(err)
 }
@@ -169,13 +169,13 @@ func (s *stored) setStory(t *testing.T, d *datadriven.TestData) string {
 	return fmt.Sprintf("lease=%d users=%v\n%s", state.Config.LeaseSeconds, state.Config.Users, strings.Join(state.RemovalWarnings(before), "\n"))
 }
 
-func TestStories(t *testing.T) { runStories(t, "testdata/stories", false) }
+func TestStories(t *testing.T) { runStories(t, "testdata/stories") }
 
-func TestStoriesOfFailures(t *testing.T) { runStories(t, "testdata/failures", true) }
+func TestStoriesOfFailures(t *testing.T) { runStories(t, "testdata/failures") }
 
-func TestStoriesOfPauses(t *testing.T) { runStories(t, "testdata/pauses", true) }
+func TestStoriesOfPauses(t *testing.T) { runStories(t, "testdata/pauses") }
 
-func TestStoriesOfLetterStreams(t *testing.T) { runStories(t, "testdata/letterstreams", true) }
+func TestStoriesOfLetterStreams(t *testing.T) { runStories(t, "testdata/letterstreams") }
 
 func (s *stored) streamsStory(d *datadriven.TestData) string {
 	if found, given := d.Arg("found"); given {
@@ -194,17 +194,13 @@ func (s *stored) streamsStory(d *datadriven.TestData) string {
 	return fmt.Sprint(l.Streams)
 }
 
-// runStories takes failures for Stamp.Failures. The lines of a sync are commits. With "old", a command goes to
-// a node that is below the feature level of reports, and with "level9" to one that has pauses.
-func runStories(t *testing.T, file string, failures bool) {
+// runStories takes the lines of a sync for commits.
+func runStories(t *testing.T, file string) {
 	s := &stored{t: t}
 	datadriven.RunTest(t, file, func(t *testing.T, d *datadriven.TestData) string {
 		var number, wait int
 		d.MaybeScanArgs(t, "wait", &wait)
 		s.at.Now = s.at.Now.Add(time.Duration(wait) * time.Second)
-		s.at.Reports = !d.HasArg("old")
-		s.at.Failures = failures
-		s.at.Pauses = d.HasArg("level9")
 		var out strings.Builder
 		switch d.Cmd {
 		case "create":
@@ -233,6 +229,11 @@ func runStories(t *testing.T, file string, failures bool) {
 			}))
 		case "streams":
 			return s.streamsStory(d)
+		case "older": // as release 0.6 leaves the row
+			s.must(s.update(func(state *State) error {
+				state.LetterStreams = nil
+				return nil
+			}))
 		case "restore":
 			s.table += "copy"
 		case "show":

@@ -71,8 +71,8 @@ func (l *LetterStreams) add(stream LetterStream) {
 }
 
 // noteStream takes the dead-letter stream of a worker's request.
-func (s *State) noteStream(name *string, at Stamp) {
-	if name == nil || !at.Pauses {
+func (s *State) noteStream(name *string) {
+	if name == nil {
 		return
 	}
 	isFirst := s.LetterStreams == nil
@@ -91,8 +91,8 @@ func (s *State) noteStream(name *string, at Stamp) {
 
 // noteLetters takes a part's begun letters before and after a commit. Workers since release 0.5 commit each
 // letter before they append it, so no letter escapes this function.
-func (s *State) noteLetters(stream *string, before, after *DeadLetters, at Stamp) {
-	if after == nil || (!at.Pauses && s.LetterStreams == nil) {
+func (s *State) noteLetters(stream *string, before, after *DeadLetters) {
+	if after == nil {
 		return
 	}
 	for _, letter := range after.Begun {
@@ -152,10 +152,7 @@ func (s *State) DropWarnings(name string) (warnings []string) {
 }
 
 // declaredStreams takes an operator's word that all dead letters are in some streams.
-func declaredStreams(names []string, at Stamp) (*LetterStreams, error) {
-	if !at.Pauses {
-		return nil, Errorf(Unsupported, "a group records its dead-letter streams once all members of the cluster have been upgraded")
-	}
+func declaredStreams(names []string) (*LetterStreams, error) {
 	declared := new(LetterStreams)
 	for _, name := range names {
 		if name == "" || strings.HasSuffix(name, "*") {

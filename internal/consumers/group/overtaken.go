@@ -12,7 +12,7 @@ import (
 // must outlast a weekend.
 const overtakenFor = 7 * 24 * time.Hour
 
-// Overtaken is the stored form of a apitypes.GroupOvertaken. It needs schema.FeatureGroupReports.
+// Overtaken is the stored form of a apitypes.GroupOvertaken.
 type Overtaken struct {
 	At        time.Time `json:"at"`
 	Before    time.Time `json:"before"`

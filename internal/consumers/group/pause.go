@@ -35,9 +35,6 @@ func (s *State) PauseFor(seconds int, at Stamp) error {
 	if seconds < 0 || seconds > pauseSecondsMax {
 		return invalid("seconds", "is %d: give 1 to %d, or leave it out for a pause without an end", seconds, pauseSecondsMax)
 	}
-	if !at.Pauses {
-		return Errorf(Unsupported, "a group can be paused once all members of the cluster have been upgraded: until then, stop its workers")
-	}
 	s.Pause = &Pause{Since: at.Now, Seconds: seconds}
 	return nil
 }

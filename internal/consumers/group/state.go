@@ -33,29 +33,27 @@ type State struct {
 	Left map[string]Worker
 	// Overtaken is the latest loss to retention, also after its notice has ended.
 	Overtaken *Overtaken
-	// Recent has the latest dead letters of all parts, oldest first. It needs Stamp.Failures.
+	// Recent has the latest dead letters of all parts, oldest first.
 	Recent []Letter
-	// Pause and LetterStreams need Stamp.Pauses. A group from before that level has no LetterStreams
-	// until a worker or an operator says where its dead letters are.
-	Pause         *Pause
+	Pause  *Pause
+	// LetterStreams is nil in a group from before release 0.7, until a worker or an operator says where
+	// its dead letters are.
 	LetterStreams *LetterStreams
 }
 
 // Part is a fixed set of token ranges.
 type Part struct {
-	After string    `json:"after"`
-	Moved time.Time `json:"moved"` // when After last changed
-	Reset time.Time `json:"reset"` // when the group was created, or a seek set After
-	Owner string    `json:"owner,omitempty"`
-	Token int64     `json:"token,omitempty"`
-	// Stall and DeadLetters need Stamp.Reports.
+	After       string       `json:"after"`
+	Moved       time.Time    `json:"moved"` // when After last changed
+	Reset       time.Time    `json:"reset"` // when the group was created, or a seek set After
+	Owner       string       `json:"owner,omitempty"`
+	Token       int64        `json:"token,omitempty"`
 	Stall       *Stall       `json:"stall,omitempty"`
 	DeadLetters *DeadLetters `json:"dead_letters,omitempty"`
-	// The fields below need Stamp.Failures.
-	Spent *Spent `json:"spent,omitempty"`
-	Hold  *Hold  `json:"hold,omitempty"`
-	Trial *Trial `json:"trial,omitempty"`
-	Crash *Crash `json:"crash,omitempty"`
+	Spent       *Spent       `json:"spent,omitempty"`
+	Hold        *Hold        `json:"hold,omitempty"`
+	Trial       *Trial       `json:"trial,omitempty"`
+	Crash       *Crash       `json:"crash,omitempty"`
 }
 
 // Worker is a member of a group.
@@ -63,8 +61,7 @@ type Worker struct {
 	Seq      int64     `json:"seq"` // of its latest request
 	Renewed  time.Time `json:"renewed"`
 	Stopping bool      `json:"stopping,omitempty"`
-	// LeaseSeconds is the worker's lease, if that is not the group's. Only a change of the lease
-	// sets it, which needs Stamp.Reports.
+	// LeaseSeconds is the worker's lease, if that is not the group's. Only a change of the lease sets it.
 	LeaseSeconds int `json:"lease_seconds,omitempty"`
 }
 
@@ -74,13 +71,6 @@ type Stamp struct {
 	// Token is the write's timestamp. Unlike a counter in the state, it also rises across a drop
 	// or a restore.
 	Token int64
-	// Reports says that the cluster has schema.FeatureGroupReports. Without it, a write adds no field
-	// that release 0.4 lacks. It keeps those that it finds: another node may have learned of the level first.
-	Reports bool
-	// Failures is the same for schema.FeatureGroupFailures, and the fields that release 0.5 lacks.
-	Failures bool
-	// Pauses is the same for schema.FeatureGroupPauses, and the fields that release 0.6 lacks.
-	Pauses bool
 }
 
 // New returns a group with a normalized configuration, whose parts begin after a cursor.
@@ -89,9 +79,7 @@ func New(config apitypes.GroupConfig, creator, after string, at Stamp) *State {
 	for i := range s.Parts {
 		s.Parts[i].seek(after, at)
 	}
-	if at.Pauses {
-		s.LetterStreams = new(LetterStreams)
-	}
+	s.LetterStreams = new(LetterStreams)
 	return s
 }
 

@@ -30,32 +30,27 @@ func (s *State) Sync(r *groupsync.Request, at Stamp) (groupsync.Response, error)
 	s.fenceRollback(r, at.Token)
 	s.expireRecent(at.Now)
 	s.expirePause(at.Now)
-	s.noteStream(r.DeadLetter, at)
+	s.noteStream(r.DeadLetter)
 	// A caller whose lease has ended keeps the parts that no other sync has freed: nobody has had them.
 	warnings := s.commit(r, at)
 	s.renew(r, at.Now)
 	if r.Leave {
 		s.leave(r.Worker)
 	}
-	if at.Failures {
-		s.noteCrashes(at.Now)
-	}
+	s.noteCrashes(at.Now)
 	s.expire(at.Now)
 	if len(s.Workers) > workersMax {
 		return groupsync.Response{}, Errorf(Conflict, "the group has %d workers, which is the limit: stop some, since only %d can have a part", workersMax, len(s.Parts))
 	}
 	response := groupsync.Response{
 		Prefix: s.Config.Prefix, Type: s.Config.Type, Level: s.Config.Level, Of: len(s.Parts),
-		ValidSeconds:   (s.lease() - leaseMargin).Seconds(),
-		SyncSeconds:    s.syncInterval(r.Worker, at).Seconds(),
-		Parts:          []groupsync.Grant{},
-		Warnings:       append(warnings, s.lossWarnings(at.Now)...),
-		TracksFailures: at.Failures,
-
-		CountsDeadLetters: at.Pauses,
-	}
-	if at.Reports {
-		response.Protocol = groupsync.ProtocolReports
+		ValidSeconds:      (s.lease() - leaseMargin).Seconds(),
+		SyncSeconds:       s.syncInterval(r.Worker, at).Seconds(),
+		Parts:             []groupsync.Grant{},
+		Warnings:          append(warnings, s.lossWarnings(at.Now)...),
+		Protocol:          groupsync.ProtocolReports,
+		TracksFailures:    true,
+		CountsDeadLetters: true,
 	}
 	if !r.Leave {
 		response.Parts = s.assign(r.Worker, at.Token)
@@ -120,17 +115,13 @@ func (s *State) commit(r *groupsync.Request, at Stamp) (warnings []string) {
 		}
 		lettersBefore := p.DeadLetters
 		p.move(c.After, at.Now)
-		if at.Reports {
-			warnings = append(warnings, p.report(&c, at.Now)...)
-		}
-		if at.Failures {
-			p.noteTrial(c.Trial, at.Now)
-			p.refill(c.Recovered, at.Now)
-		}
-		if at.Failures && r.Budget != nil {
+		warnings = append(warnings, p.report(&c, at.Now)...)
+		p.noteTrial(c.Trial, at.Now)
+		p.refill(c.Recovered, at.Now)
+		if r.Budget != nil {
 			s.admitLetters(p, lettersBefore, *r.Budget, at.Now)
 		}
-		s.noteLetters(r.DeadLetter, lettersBefore, p.DeadLetters, at)
+		s.noteLetters(r.DeadLetter, lettersBefore, p.DeadLetters)
 		if c.Release {
 			p.Owner = ""
 		}

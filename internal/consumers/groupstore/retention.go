@@ -213,7 +213,7 @@ func (f *findings) forget(recorded *finding) {
 }
 
 // recordLosses writes the findings whose cutoffs are in force into the groups' rows. A finding that
-// cannot be written, for lack of a majority or of the feature level, stays for the monitor's next step.
+// cannot be written, for lack of a majority, stays for the monitor's next step.
 func (s *Store) recordLosses(ctx context.Context) {
 	events := s.events()
 	if events == nil {
@@ -221,7 +221,7 @@ func (s *Store) recordLosses(ctx context.Context) {
 	}
 	end := time.Now().Add(recordTimeout)
 	for _, found := range s.findings.due(events, s.Now()) {
-		if s.Catalog.View().Features < schema.FeatureGroupReports || time.Now().After(end) {
+		if time.Now().After(end) {
 			return
 		}
 		_, err := s.Update(ctx, found.Name, recordTimeout, func(row *Row, _ group.Stamp) (*group.State, any, error) {

@@ -113,9 +113,6 @@ func (s *Store) update(ctx context.Context, name string, timeout time.Duration, 
 		Decide: func(current *coordinator.ReadResult, w *coordinator.Write) (any, error) {
 			// Leases go by the ballot's time. The timestamp would stand still after CQL has written a later one.
 			at := group.Stamp{Now: w.Born().Time().UTC(), Token: int64(w.Timestamp())}
-			at.Reports = w.View().Features >= schema.FeatureGroupReports
-			at.Failures = w.View().Features >= schema.FeatureGroupFailures
-			at.Pauses = w.View().Features >= schema.FeatureGroupPauses
 			next, response, err := change(t.decode(name, current.Rows), at)
 			if err != nil {
 				return nil, err

@@ -37,9 +37,6 @@ func tableIn(v *schema.View) (*table, error) {
 	if v == nil {
 		return nil, coordinator.ErrNoCatalog
 	}
-	if v.Features < schema.FeatureConsumerGroups {
-		return nil, group.Errorf(group.Unsupported, "consumer groups are available once all members of the cluster have been upgraded")
-	}
 	t := v.TableNamed(schema.BuiltinKeyspace, TableName)
 	if t == nil {
 		return nil, nil

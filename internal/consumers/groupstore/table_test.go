@@ -22,16 +22,13 @@ func (c fixedCatalog) Refresh(context.Context) error { return c.refresh }
 
 func TestOnlyACurrentCatalogDeniesAGroup(t *testing.T) {
 	for _, c := range []struct {
-		level   schema.FeatureLevel
 		refresh error
 		want    group.Kind
 	}{
-		{schema.FeatureConsumerGroups, nil, group.NotFound},
-		{schema.FeatureConsumerGroups, errors.New("no majority"), group.Unavailable},
-		{schema.FeatureConsumerGroups - 1, nil, group.Unsupported},
+		{nil, group.NotFound},
+		{errors.New("no majority"), group.Unavailable},
 	} {
 		view := kit.Cluster(t, kit.Members(1), 1).View()
-		view.Features = c.level
 		store := Store{Catalog: fixedCatalog{view: view, refresh: c.refresh}}
 		_, err := store.Update(t.Context(), "g", 0, nil)
 		if refused, ok := errors.AsType[*group.Error](err); !ok || refused.Kind != c.want {

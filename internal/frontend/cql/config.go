@@ -60,8 +60,6 @@ type Executor interface {
 type Env struct {
 	Executor Executor
 	Logins   *login.Logins
-	// Upgraded reports whether all members run a version that has this door. Until then it serves nobody.
-	Upgraded func() bool
 	// Clock clamps the timestamps of a connection's requests in the order in which they arrive.
 	// Without it the Executor does that, in the order in which they happen to run.
 	Clock      *hlc.Clock
@@ -72,7 +70,7 @@ type Env struct {
 }
 
 func (e *Env) validate() error {
-	if e.Executor == nil || e.Logins == nil || e.Upgraded == nil || e.Logger == nil || e.Registerer == nil {
+	if e.Executor == nil || e.Logins == nil || e.Logger == nil || e.Registerer == nil {
 		return errors.New("cql: every field of Env is needed")
 	}
 	return nil

@@ -76,7 +76,6 @@ type door struct {
 	users     *kit.Users
 	authority certs.Authorities
 	puppet    puppet
-	old       atomic.Bool
 	stop      func()
 }
 
@@ -92,7 +91,7 @@ func withDoor(t *testing.T, tune func(*Config), test func(t *testing.T, d *door)
 		}
 		keeper, err := certs.New(certs.Config{Hosts: []string{"10.0.0.1"}}, certs.Env{Authorities: func() certs.Authorities { return d.authority }, Now: time.Now, Logger: log, Registerer: d.users.Metrics})
 		d.check(err)
-		d.Server, err = New(cfg, Env{Executor: &d.puppet, Logins: d.users.Logins, Upgraded: func() bool { return !d.old.Load() }, Logger: log, Registerer: d.users.Metrics})
+		d.Server, err = New(cfg, Env{Executor: &d.puppet, Logins: d.users.Logins, Logger: log, Registerer: d.users.Metrics})
 		d.check(err)
 		l, err := d.host("10.0.0.1").Listen(doorAddress)
 		d.check(err)

@@ -40,9 +40,8 @@ func compressions(version int) []string {
 }
 
 var (
-	errNotUpgraded = wire.Errorf(wire.CodeBootstrapping, "CQL is not available until all members of the cluster run a version of Dunlin that supports it: finish the upgrade")
-	errPlain       = wire.Errorf(wire.CodeBadCredentials, `This cluster needs TLS: enable it in the driver, and trust the CA certificate that "dunlin ca" prints`)
-	errEarlyBulk   = wire.Errorf(wire.CodeProtocol, "Before the handshake completes, a connection may send at most %d frames of %d bytes", handshakeFrames, handshakeFrameBytes)
+	errPlain     = wire.Errorf(wire.CodeBadCredentials, `This cluster needs TLS: enable it in the driver, and trust the CA certificate that "dunlin ca" prints`)
+	errEarlyBulk = wire.Errorf(wire.CodeProtocol, "Before the handshake completes, a connection may send at most %d frames of %d bytes", handshakeFrames, handshakeFrameBytes)
 )
 
 // handshake answers one frame after the other until the connection is ready. A refusal ends it.
@@ -118,9 +117,6 @@ func (r *reader) startup(h wire.Header, body []byte, reply wire.Reply) error {
 	framing, err := negotiate(h.Version, options)
 	if err != nil {
 		return err
-	}
-	if !r.server.env.Upgraded() {
-		return errNotUpgraded
 	}
 	timeout := r.server.cfg.timeoutOf(options)
 	patient := timeout > r.server.cfg.timeoutOf(nil)

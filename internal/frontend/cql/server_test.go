@@ -69,9 +69,6 @@ func TestStartupTakesAllThatIsSupported(t *testing.T) {
 				}
 			}
 		}
-		d.old.Store(true)
-		_, err := driver.Connect(t.Context(), d.dial("127.0.0.2"), driver.Options{})
-		want(t, "during an upgrade", outcome(wire.Response{}, err), "bootstrapping")
 	})
 }
 

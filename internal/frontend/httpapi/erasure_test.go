@@ -162,14 +162,3 @@ func TestErasureSparesALaterVersion(t *testing.T) {
 		}
 	}
 }
-
-func TestErasureWaitsForTheUpgrade(t *testing.T) {
-	store := newFakeStore(t)
-	catalog := threeNodes(t)
-	catalog.Features = schema.FeatureEventErasure - 1
-	store.view = catalog.View()
-	f := start(t, store, nil)
-	for _, request := range []string{erasureSearch, erasureDelete, erasureCheck} {
-		f.want(f.do(request, "{}", jsonType), 501)
-	}
-}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/query/loki"
 )
 
@@ -30,7 +29,6 @@ const (
 	keyNeedsLaterTime = keyIgnored + "on a conditional append whose time is not after that of the stream's last event, so a retry is not recognised: send a later time"
 	keyIsEmpty        = keyIgnored + "because it is empty: send a value that is unique to the request, such as a UUID"
 	keyBesideKey      = keyIgnored + "beside the parameter key, which identifies the events: send only one of the two"
-	keyOnOlderNodes   = keyIgnored + "on nodes of release 0.4: until the upgrade is finished, give each event an id, or a key and a time"
 	keyOnCloudEvents  = keyIgnored + "on CloudEvents, which are identified by source, id and time: send all three"
 	keyOnLogs         = keyIgnored + "on OTLP and Loki's pushes, whose records are identified by content: give each record a time, and repeat the request unchanged"
 	keyOnOtherWrites  = keyIgnored + "on this request, because only appends use it: a retry is carried out again. To guard the write of a value, send If-Match"
@@ -51,8 +49,6 @@ func (w *answer) idempotencyKey(q *request, r *http.Request) string {
 	case q.query["key"] != "": // the ids must stay those that release 0.4 derives
 		w.warn(keyBesideKey)
 		return ""
-	case w.api.env.View().Features < schema.FeatureLabelSets: // the first level that 0.4 lacks
-		w.warn(keyOnOlderNodes)
 	}
 	// The digest is hashed again with each line, where a long key would be costly.
 	digest := sha256.Sum256(fmt.Appendf(nil, "%d:%s%s", len(w.caller.Name), w.caller.Name, key))

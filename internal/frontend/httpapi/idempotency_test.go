@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 const (
@@ -213,18 +211,4 @@ func TestAnIdempotencyKeyYieldsToOtherIDs(t *testing.T) {
 		}
 	}
 	f.wantEvents(3)
-}
-
-func TestAnIdempotencyKeyDuringAnUpgrade(t *testing.T) {
-	store := newFakeStore(t)
-	catalog := threeNodes(t)
-	catalog.Features = schema.FeatureQueries
-	store.view = catalog.View()
-	f := start(t, store, nil)
-	for range 2 {
-		if r := f.do(postToS, timedEvent, jsonType, keyed("k")); !strings.Contains(r.body, keyOnOlderNodes) {
-			t.Errorf("%d %s", r.StatusCode, r.body)
-		}
-	}
-	f.wantEvents(1)
 }

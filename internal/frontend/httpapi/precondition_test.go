@@ -252,7 +252,6 @@ func TestProblemsSayWhetherAConditionalWriteMayBeApplied(t *testing.T) {
 		&coordinator.SerialError{Err: timeout}:                                     {Status: 504},
 		&coordinator.SerialError{Err: timeout, Proposed: true}:                     {Status: 504, MayHaveApplied: true},
 		&coordinator.SerialError{Err: &quorum.UnavailableError{Need: 2, Alive: 1}}: {Status: 503},
-		coordinator.ErrSerialNeedsUpgrade:                                          {Status: 501},
 	} {
 		if p := problem.OfWrite(err); p.Status != want.Status || p.MayHaveApplied != want.MayHaveApplied {
 			t.Errorf("%v: %+v", err, p)

@@ -11,9 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/otlp"
-	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/push"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // The routes of Loki's shippers.
@@ -62,13 +60,8 @@ func (a *API) postPush(w *answer, r *http.Request) error {
 	return a.serveBulk(w, r, http.NoBody, bulk)
 }
 
-// pushOptions checks that the cluster can store label sets, and that the tenant is valid.
+// pushOptions checks that the tenant is valid.
 func (a *API) pushOptions(tenant string) (push.Options, error) {
-	if a.env.View().Features < schema.FeatureLabelSets {
-		return push.Options{}, &problem.NotImplementedError{
-			Detail: "Loki's shippers must wait until all nodes are upgraded, because older nodes cannot keep tenants apart in queries: finish the upgrade",
-		}
-	}
 	return push.Options{Tenant: tenant, NameBytes: a.cfg.KeyBytes}, push.CheckTenant(tenant)
 }
 

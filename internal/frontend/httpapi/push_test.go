@@ -13,7 +13,6 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/push"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/quorum"
 )
 
@@ -154,19 +153,6 @@ func TestPushBombs(t *testing.T) {
 	// This request is within the limit, but larger than all memory for bodies.
 	padded := append([]byte(pushJSON(cartJSON, "a")), strings.Repeat(" ", 30<<20)...)
 	f.wantText(f.do(pushRoute, string(s2.EncodeSnappy(nil, padded)), jsonType, "Content-Encoding: snappy"), 204, "")
-}
-
-func TestPushWaitsForTheUpgrade(t *testing.T) {
-	store := newFakeStore(t)
-	catalog := threeNodes(t)
-	catalog.Features = schema.FeatureLabelSets - 1
-	store.view = catalog.View()
-	f := start(t, store, nil)
-	f.wantText(f.do(pushRoute, pushJSON(cartJSON, "a"), jsonType), 503, "until all nodes are upgraded")
-	f.wantText(f.do("POST "+lokiLogsPath, logsJSON("s", logAt(0, "a")), jsonType), 503, `{"code":14,"message":"Loki's shippers must wait`)
-	if len(store.commits) > 0 {
-		t.Errorf("%v rows are written", store.commits)
-	}
 }
 
 // TestPushWithinAPrefix: neither the header nor a label leads out of what the user may write.

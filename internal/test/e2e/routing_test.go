@@ -160,7 +160,7 @@ func serveCatalog(t *testing.T, v *schema.View, m *ring.Member) {
 		t.Fatal(err)
 	}
 	server, err := cql.New(cql.DefaultConfig(), cql.Env{
-		Executor: executor, Logins: kit.NewUsers(t).Logins, Upgraded: func() bool { return true }, Logger: kit.Logger(), Registerer: registry,
+		Executor: executor, Logins: kit.NewUsers(t).Logins, Logger: kit.Logger(), Registerer: registry,
 	})
 	if err != nil {
 		t.Fatal(err)

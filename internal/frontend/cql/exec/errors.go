@@ -55,7 +55,7 @@ func (c *call) tell(err error) *wire.Error {
 	case is[*document.DatacenterError](err):
 		told.Code = wire.CodeConfig
 	case is[*quorum.LevelError](err), is[*coordinator.TooLargeError](err), is[*coordinator.RetiredError](err),
-		is[*rows.TooLargeError](err), is[*event.FieldError](err), errors.Is(err, quorum.ErrRowTooLarge), errors.Is(err, coordinator.ErrSerialNeedsUpgrade),
+		is[*rows.TooLargeError](err), is[*event.FieldError](err), errors.Is(err, quorum.ErrRowTooLarge),
 		is[*document.InvalidError](err), is[*document.ConflictError](err), errors.Is(err, ring.ErrChanging):
 		told.Code = wire.CodeInvalid
 	case gone(err), errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):

@@ -14,18 +14,12 @@ import (
 // requestBytes limits the mutations of one request, unless Env.MutationBytes allows more.
 const requestBytes = 8 << 20
 
-// requestLimit is how many bytes of mutations one request may make.
-func (w *writer) requestLimit() int {
-	if w.write.View().Features < schema.FeatureLargeRows {
-		return requestBytes
-	}
-	return max(requestBytes, w.env.MutationBytes)
-}
+const sizeAdvice = "The setting limits.cql_row_bytes limits rows, statements and batches"
 
 // checkRequest refuses a request whose mutations have become too large.
 func (w *writer) checkRequest() error {
-	if limit := w.requestLimit(); w.bytes > limit {
-		return wire.Invalidf("Batch too large: the request takes more than %d MiB; split it. %s", limit>>20, w.sizeAdvice(w.bytes))
+	if limit := max(requestBytes, w.env.MutationBytes); w.bytes > limit {
+		return wire.Invalidf("Batch too large: the request takes more than %d MiB; split it. %s", limit>>20, sizeAdvice)
 	}
 	return nil
 }
@@ -36,7 +30,7 @@ func (w *writer) explainSize(err error, t *schema.TableView) error {
 	if !ok {
 		return err
 	}
-	advice := w.sizeAdvice(e.Bytes)
+	advice := sizeAdvice
 	if w.call.writing == wire.WriteCAS && e.Max < w.env.MutationBytes {
 		advice = "A conditional write has a lower limit than a plain one: store large values first, and refer to them"
 	}
@@ -44,13 +38,6 @@ func (w *writer) explainSize(err error, t *schema.TableView) error {
 		advice = fmt.Sprintf("Rows of %s are limited by limits.value_bytes and limits.event_bytes", t.FullName())
 	}
 	return wire.Invalidf("%v. %s", e, advice)
-}
-
-func (w *writer) sizeAdvice(bytes int) string {
-	if bytes <= w.env.MutationBytes && w.write.View().Features < schema.FeatureLargeRows {
-		return `Sizes up to limits.cql_row_bytes are accepted once all members run this release: finish the upgrade ("dunlin status" shows the feature level)`
-	}
-	return "The setting limits.cql_row_bytes limits rows, statements and batches"
 }
 
 // timeout is how long the call waits for replicas each time. The session's deadline holds as well.

@@ -7,34 +7,25 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/cql/plan"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 	"github.com/dunlindb/dunlin/internal/model/record"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // A paging state is
 //
 //	version | rows given | of them in this partition | partition key, suffix | checksum
 //
-// The checksum also covers the table and, by version, which statements the position is good for.
+// The checksum also covers the table and the order of its rows: the position is good for every statement
+// that has the same two.
 // It is no secret: a position that a client makes up can only leave out rows of those that the
 // statement may read.
-const (
-	pagingByText  = 1 // for the very same statement; all that nodes below FeatureLargeRows read
-	pagingByOrder = 2 // for every statement that returns the table's rows in the same order
-)
+const pagingVersion = 2
 
 func pagingSum(state []byte, b *bound) uint32 {
-	scope := b.id[:]
-	if state[0] == pagingByOrder {
-		scope = []byte(b.Select.Table.FullName() + b.Select.Order())
-	}
+	scope := []byte(b.Select.Table.FullName() + b.Select.Order())
 	return crc32.Update(crc32.Update(b.Select.Table.Identity(), crc32.IEEETable, scope), crc32.IEEETable, state)
 }
 
-func encodePaging(at plan.Position, b *bound, features schema.FeatureLevel) []byte {
-	state := []byte{pagingByText}
-	if features >= schema.FeatureLargeRows {
-		state[0] = pagingByOrder
-	}
+func encodePaging(at plan.Position, b *bound) []byte {
+	state := []byte{pagingVersion}
 	state = binary.BigEndian.AppendUint64(state, uint64(at.Given))
 	state = binary.BigEndian.AppendUint64(state, uint64(at.Taken))
 	state = record.AppendEntry(state, at.Partition, at.Suffix)
@@ -55,7 +46,7 @@ func decodePaging(state []byte, b *bound) (at plan.Position, err error) {
 		return at, nil
 	}
 	end := len(state) - crc32.Size
-	if end < head || state[0] != pagingByText && state[0] != pagingByOrder {
+	if end < head || state[0] != pagingVersion {
 		return at, errPagingMalformed
 	}
 	partition, suffix, rest, err := record.NextEntry(state[head:end])

@@ -69,7 +69,7 @@ func (c *call) read(b *bound) (_ wire.Result, err error) {
 	}
 	result := &wire.Rows{Columns: b.columns, Values: values}
 	if more {
-		result.PagingState = encodePaging(at, b, c.env.Catalog.View().Features)
+		result.PagingState = encodePaging(at, b)
 	}
 	if r.from.Partition == nil {
 		r.warnOfCutoff()

@@ -15,7 +15,6 @@ var groupProblems = map[group.Kind]struct {
 	group.Conflict:    {"conflict", http.StatusConflict},
 	group.NotFound:    {"not-found", http.StatusNotFound},
 	group.Denied:      {"no-right", http.StatusForbidden},
-	group.Unsupported: {"not-implemented", http.StatusNotImplemented},
 	group.Unavailable: {"unavailable", http.StatusServiceUnavailable},
 }
 

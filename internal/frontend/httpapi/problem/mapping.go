@@ -142,9 +142,6 @@ func conditionProblem(err error) (apitypes.Problem, bool) {
 		p.Field, p.Version = failed.Header, failed.Version
 		return p, true
 	}
-	if errors.Is(err, coordinator.ErrSerialNeedsUpgrade) {
-		return New("not-implemented", http.StatusNotImplemented, err.Error()), true
-	}
 	return apitypes.Problem{}, false
 }
 

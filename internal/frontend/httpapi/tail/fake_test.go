@@ -73,13 +73,7 @@ type written struct {
 const sourceLag = time.Second
 
 func newSource(tb testing.TB) *source {
-	return &source{view: viewAt(tb, schema.NewestFeatureLevel()), ids: event.NewIDs(7)}
-}
-
-func viewAt(tb testing.TB, level schema.FeatureLevel) *schema.View {
-	catalog := kit.Cluster(tb, kit.Members(3), 3)
-	catalog.Origin.Features = level
-	return catalog.View()
+	return &source{view: kit.Cluster(tb, kit.Members(3), 3).View(), ids: event.NewIDs(7)}
 }
 
 func (s *source) Clock() hlc.Timestamp { return s.now() + hlc.Timestamp(s.ahead.Load()) }

@@ -14,21 +14,21 @@ import (
 	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/consumers/cursor"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 
+// spansMax is the most spans that a cursor may have.
+const spansMax = 32
+
 // world is a cluster of two nodes, on which events are written and followed.
 type world struct {
-	t       *testing.T
-	s       *source
-	nodes   [2]atomic.Pointer[Tailer]
-	names   []string
-	trouble bool
-	// spansMax is the most spans that a cursor may have at the cluster's feature level.
-	spansMax   int
+	t          *testing.T
+	s          *source
+	nodes      [2]atomic.Pointer[Tailer]
+	names      []string
+	trouble    bool
 	began, end time.Time
 }
 
@@ -103,7 +103,7 @@ func (c *consumer) mark(m apitypes.Mark, events []string) (hangUp bool) {
 	if c.q.Batch > 0 && len(events) > c.q.Batch {
 		c.w.t.Errorf("%s got %d events between two watermarks", c, len(events))
 	}
-	if n := c.spans(m.After); n > c.w.spansMax {
+	if n := c.spans(m.After); n > spansMax {
 		c.w.t.Errorf("%s got a cursor with %d spans", c, n)
 	}
 	for _, id := range events {
@@ -123,7 +123,7 @@ func (c *consumer) mark(m apitypes.Mark, events []string) (hangUp bool) {
 // connect follows events at a node, until the client or the node ends the response.
 func (c *consumer) connect(node *Tailer, stay time.Duration, marks int) {
 	c.onConnection, c.marksLeft = map[string]int{}, marks
-	c.setBack = c.setBack || c.spans(c.after) == c.w.spansMax
+	c.setBack = c.setBack || c.spans(c.after) == spansMax
 	before := len(c.marks)
 	err := c.listen(node, stay)
 	if err != nil && !errors.Is(err, errPlanned) && !errors.Is(err, coordinator.ErrStopping) {
@@ -287,14 +287,11 @@ func TestWatermarksKeepTheirPromise(t *testing.T) {
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := &world{t: t, s: newSource(t), names: streams(30), trouble: seed%4 != 0, spansMax: 32}
+				w := &world{t: t, s: newSource(t), names: streams(30), trouble: seed%4 != 0}
 				for i := range 8 {
 					w.names = append(w.names, fmt.Sprint(foreignPrefix, i))
 				}
 				w.names = append(w.names, "loki/shop/1")
-				if seed%4 == 3 { // in a rolling upgrade
-					w.s.view, w.spansMax = viewAt(t, schema.FeatureGroupReports-1), 4
-				}
 				w.s.slow = time.Duration(seed%3) * 5 * time.Millisecond
 				w.run(random(seed), 40*time.Second)
 			})

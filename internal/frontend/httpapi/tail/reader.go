@@ -12,7 +12,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/consumers/cursor"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/bounds"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
@@ -329,12 +328,8 @@ func (d *reader) addMark() error {
 	if d.out.sink != nil {
 		return d.out.tick()
 	}
-	features := schema.FeatureBase
-	if v := d.t.env.View(); v != nil {
-		features = v.Features
-	}
 	m := apitypes.Mark{
-		After:     d.hidden.censored(d.cursor).Bounded(features, d.alone.stalled.Or(d.standing.ranges())),
+		After:     d.hidden.censored(d.cursor).Bounded(d.alone.stalled.Or(d.standing.ranges())),
 		Waiting:   d.standing.waiting(d.ranges),
 		Uncovered: d.t.uncovered(d.q.Level),
 	}

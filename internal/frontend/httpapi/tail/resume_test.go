@@ -8,7 +8,6 @@ import (
 	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/consumers/cursor"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring/token"
@@ -127,16 +126,14 @@ func TestASliceThatCannotEndBeginsAgain(t *testing.T) {
 	}
 }
 
-// Each of the first pages loses a range, so that the reader has more positions than a cursor of
-// release 0.4 can hold.
+// Each of the first pages loses a range, so that the reader has more positions than a cursor can hold.
 func TestManyStallsRepeatNothingOnOneConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSource(t)
-		s.view = viewAt(t, schema.FeatureGroupReports-1)
 		s.burst()
 		time.Sleep(time.Minute)
 		var stalls []token.Set
-		for _, w := range s.rows[:10] {
+		for _, w := range s.rows[:2*spansMax] {
 			stalls = append(stalls, rangesOf(w.stream))
 		}
 		s.fault = func(q *coordinator.ChangesRequest) (f fault) {
@@ -155,18 +152,17 @@ func TestManyStallsRepeatNothingOnOneConnection(t *testing.T) {
 func TestPollsAdvanceBesideManyStalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSource(t)
-		s.view = viewAt(t, schema.FeatureGroupReports-1)
 		n, _ := newNode(t, s, smallPages)
-		c, names := cursor.At(s.now(), cursor.Part{}), streams(5)
-		for i := range 3 {
+		c, names := cursor.At(s.now(), cursor.Part{}), streams(spansMax+1)
+		for i := range spansMax - 1 {
 			time.Sleep(time.Second)
 			c.Move(token.AllRanges().Without(rangesOf(names[:i+1]...)), s.now())
 		}
 		time.Sleep(time.Second)
 		for range 30 {
-			s.write(names[4], "", 0)
+			s.write(names[spansMax], "", 0)
 		}
-		s.stand(rangesOf(names[:4]...))
+		s.stand(rangesOf(names[:spansMax]...))
 		time.Sleep(time.Minute)
 		l := &listener{q: Request{Wait: time.Second}, after: c.String()}
 		for range 10 {
