@@ -43,7 +43,7 @@ func (c *Catalog) vote(ctx context.Context, kind string, req *ballotRequest) (*b
 		return nil, err
 	}
 	defer c.voting.release()
-	answer := &ballotAnswer{Self: c.identity()}
+	answer := &ballotAnswer{Self: c.identity}
 	cur := c.current.Load()
 	switch {
 	case cur == nil:

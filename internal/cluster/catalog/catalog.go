@@ -134,12 +134,13 @@ func (s slot) release() { <-s }
 
 // Catalog is this node's copy of the document, and its part in deciding the next.
 type Catalog struct {
-	cfg     Config
-	env     Env
-	self    ring.NodeID
-	startID uuid.UUID // random, told to others beside the boot number
-	log     *slog.Logger
-	metrics *metrics
+	cfg      Config
+	env      Env
+	self     ring.NodeID
+	identity Identity
+	log      *slog.Logger
+	metrics  *metrics
+	jitter   *jitter
 
 	current atomic.Pointer[decided] // what the node serves by
 	durable atomic.Pointer[decided] // what is on disk: current, or the one that OnAdopt is at
@@ -176,8 +177,6 @@ type Catalog struct {
 	doubted  chan struct{}                 // this node may be no member any more
 	later    atomic.Pointer[chan struct{}] // closed when the current version changes
 
-	randMu sync.Mutex // guards rand
-	rand   *rand.Rand
 }
 
 // Open loads what an earlier run left in Meta. The first start gives the node its
@@ -190,11 +189,19 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 	if env.OnJoin == nil {
 		env.OnJoin = func(ring.Member, error) {}
 	}
+	if env.Now == nil {
+		env.Now = time.Now
+	}
 	if env.Alive == nil {
 		env.Alive = func(ring.NodeID) bool { return true }
 	}
+	id, err := loadIdentity(env)
+	if err != nil {
+		return nil, err
+	}
 	c := &Catalog{
-		cfg: cfg, env: env, log: env.Logger, rand: env.Rand,
+		cfg: cfg, env: env, self: id.Node, identity: id, log: env.Logger, metrics: newMetrics(env.Registerer),
+		jitter:    &jitter{min: cfg.BackoffMin, max: cfg.BackoffMax, rand: env.Rand},
 		proposing: newSlot(), adopting: newSlot(), voting: newSlot(), pulling: newSlot(), recovering: newSlot(),
 		joins:      joinQueue{turn: newSlot()},
 		refreshing: shared{turn: newSlot()}, publishing: shared{turn: newSlot()},
@@ -202,39 +209,40 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 		compare: make(chan struct{}, 1), doubted: make(chan struct{}, 1), entered: make(chan struct{}),
 	}
 	c.later.Store(newLater())
-	for _, load := range []func() error{c.loadNode, c.loadDocument, c.loadAcceptor, c.loadPeers} {
+	for _, load := range []func() error{c.loadDocument, c.loadAcceptor, c.loadPeers} {
 		if err := load(); err != nil {
 			return nil, err
 		}
 	}
-	c.metrics = newMetrics(env.Registerer)
 	if e := c.current.Load(); e != nil {
 		c.metrics.serve(e)
 	}
 	return c, nil
 }
 
-func (c *Catalog) loadNode() (err error) {
-	if c.startID, err = uuid.NewRandomFromReader(c.env.Entropy); err != nil {
-		return fmt.Errorf("catalog: generate an id for this start: %w", err)
+// loadIdentity gives this start a random id, and the node one if it is its first start.
+func loadIdentity(env Env) (id Identity, err error) {
+	id = Identity{Store: env.Store, Boot: env.Boot, Ceiling: env.Ceiling}
+	if id.Start, err = uuid.NewRandomFromReader(env.Entropy); err != nil {
+		return id, fmt.Errorf("catalog: generate an id for this start: %w", err)
 	}
-	text, ok, err := c.env.Meta.Get(nodeKey)
+	text, ok, err := env.Meta.Get(nodeKey)
 	if err != nil {
-		return fmt.Errorf("catalog: read this node's id: %w", err)
+		return id, fmt.Errorf("catalog: read this node's id: %w", err)
 	}
 	if ok {
-		if c.self, err = uuid.ParseBytes(text); err != nil {
-			return fmt.Errorf("catalog: this node's stored id is not a UUID: %w", err)
+		if id.Node, err = uuid.ParseBytes(text); err != nil {
+			return id, fmt.Errorf("catalog: this node's stored id is not a UUID: %w", err)
 		}
-		return nil
+		return id, nil
 	}
-	if c.self, err = uuid.NewRandomFromReader(c.env.Entropy); err != nil {
-		return fmt.Errorf("catalog: generate this node's id: %w", err)
+	if id.Node, err = uuid.NewRandomFromReader(env.Entropy); err != nil {
+		return id, fmt.Errorf("catalog: generate this node's id: %w", err)
 	}
-	if err := c.env.Meta.Set(nodeKey, []byte(c.self.String())); err != nil {
-		return fmt.Errorf("catalog: store this node's id: %w", err)
+	if err := env.Meta.Set(nodeKey, []byte(id.Node.String())); err != nil {
+		return id, fmt.Errorf("catalog: store this node's id: %w", err)
 	}
-	return nil
+	return id, nil
 }
 
 func (c *Catalog) loadDocument() error {
@@ -399,7 +407,7 @@ func versionOf(h wire.Hello) schema.Version {
 // Hello is what this node says of itself to others.
 func (c *Catalog) Hello() wire.Hello {
 	h := wire.Hello{
-		Node: c.self, Key: c.env.Key, Store: c.env.Store, Boot: c.env.Boot, Start: c.startID, Ceiling: c.env.Ceiling, Addresses: c.cfg.Addresses,
+		Node: c.self, Key: c.env.Key, Store: c.env.Store, Boot: c.env.Boot, Start: c.identity.Start, Ceiling: c.env.Ceiling, Addresses: c.cfg.Addresses,
 	}
 	// A joiner dials its peers from its first OnAdopt, when the document is stored but not served yet.
 	confirmed := cmp.Or(c.current.Load(), c.durable.Load())
@@ -408,10 +416,6 @@ func (c *Catalog) Hello() wire.Hello {
 		h.Cluster, h.ClusterName, h.Generation = known.doc.Cluster, known.doc.Name, known.doc.Generation
 	}
 	return h
-}
-
-func (c *Catalog) identity() Identity {
-	return Identity{Node: c.self, Store: c.env.Store, Boot: c.env.Boot, Start: c.startID, Ceiling: c.env.Ceiling}
 }
 
 // member is this node as it wants to be a member.
@@ -472,28 +476,4 @@ func (c *Catalog) handle(ctx context.Context, from wire.Hello, kind string, body
 		return nil, c.handleRecover(ctx, from, body)
 	}
 	return nil, document.Invalidf("unknown request type %q", kind)
-}
-
-// bounded gives a context a deadline unless it has one.
-func bounded(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
-	if _, ok := ctx.Deadline(); ok {
-		return context.WithCancel(ctx)
-	}
-	return context.WithTimeout(ctx, limit)
-}
-
-// backoff counts the pauses of one operation, each of which may be twice as long as the last.
-type backoff struct{ retries int }
-
-// manyRetries gives a pause the full range up to Config.BackoffMax.
-const manyRetries = 64
-
-// pause waits for a random while; false: ctx ended first.
-func (c *Catalog) pause(ctx context.Context, b *backoff) bool {
-	upper := conc.Backoff(2*c.cfg.BackoffMin, c.cfg.BackoffMax, b.retries)
-	b.retries++
-	c.randMu.Lock()
-	wait := c.cfg.BackoffMin + time.Duration(c.rand.Int64N(int64(upper)))
-	c.randMu.Unlock()
-	return conc.Sleep(ctx, wait) == nil
 }

@@ -70,7 +70,7 @@ func (c *Catalog) runReplaced(ctx context.Context) {
 				break
 			}
 			c.log.Warn("this node is marked for replacement, and could not cancel that yet", "error", err)
-			if !c.pause(ctx, &wait) {
+			if !c.jitter.pause(ctx, &wait) {
 				return
 			}
 		}
@@ -132,7 +132,7 @@ func (c *Catalog) agreeAddresses(ctx context.Context) {
 			log = log.With("advice", moved.Advice())
 		}
 		log.Warn("this node's new addresses are not agreed yet", "error", err)
-		if !c.pause(ctx, &wait) {
+		if !c.jitter.pause(ctx, &wait) {
 			return
 		}
 	}
@@ -162,24 +162,4 @@ func (c *Catalog) proposeAddresses(ctx context.Context) error {
 		d.Layout, err = d.Layout.WithAddresses(c.self, c.cfg.Addresses)
 		return d, err
 	})
-}
-
-// runKeys has the gossip key changed once more after a node was taken out: that one had a vote
-// on it, and so was told the key which came with it.
-func (c *Catalog) runKeys(ctx context.Context) {
-	for c.await(ctx, (*document.Document).TookOut) {
-		// All members want that. Most find it done if they wait for a while.
-		if !c.pause(ctx, &backoff{retries: manyRetries}) {
-			return
-		}
-		err := c.Propose(ctx, func(d document.Document) (document.Document, error) {
-			if !d.TookOut() {
-				return d, document.ErrUnchanged
-			}
-			return d, nil // each change brings a new key now
-		})
-		if err != nil && ctx.Err() == nil {
-			c.log.Warn("the gossip key is known to a removed node, and could not be rotated yet", "error", err)
-		}
-	}
 }

@@ -29,7 +29,7 @@ func (c *Catalog) ConfirmDead(ctx context.Context, ids []ring.NodeID) error {
 		if m.ID == c.self {
 			return c.reached(ctx, ids), nil
 		}
-		text, err := c.control(ctx, m, callReaches, body)
+		text, err := control(ctx, c.env.Caller, m, callReaches, body)
 		if wire.RefusalKind(err) == kindInvalid {
 			return nil, nil // an older release, which cannot tell
 		}

@@ -27,7 +27,7 @@ func (c *Catalog) Define(ctx context.Context, change schema.Change) (changed boo
 
 // Enact is Define for any change that Propose takes.
 func (c *Catalog) Enact(ctx context.Context, change func(document.Document) (document.Document, error)) (changed bool, err error) {
-	ctx, cancel := bounded(ctx, c.cfg.ProposeTimeout)
+	ctx, cancel := withDefaultTimeout(ctx, c.cfg.ProposeTimeout)
 	defer cancel()
 	p := newProposal(0, func(d document.Document) (document.Document, error) {
 		next, err := change(d)

@@ -63,7 +63,7 @@ func (c *Catalog) found(ctx context.Context, first func(document.Document) (docu
 			return false, fmt.Errorf("catalog: generate the cluster's ids: %w", err)
 		}
 	}
-	if d.GossipKey, err = c.newGossipKey(); err != nil {
+	if d.GossipKey, err = newGossipKey(c.env.Entropy); err != nil {
 		return false, err
 	}
 	e, err := document.Encode(d, nil)

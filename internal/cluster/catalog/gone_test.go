@@ -138,7 +138,7 @@ func TestWhoIsDroppedIsNotTold(t *testing.T) {
 				return err
 			}
 			var answer pullAnswer
-			if text, err := joiner.catalog.control(within(t, time.Minute), m, callPull, body); err == nil && json.Unmarshal(text, &answer) == nil && len(answer.Document) > 0 {
+			if text, err := control(within(t, time.Minute), joiner.catalog.env.Caller, m, callPull, body); err == nil && json.Unmarshal(text, &answer) == nil && len(answer.Document) > 0 {
 				t.Error("a node that was dropped is told the next gossip key")
 			}
 			return nil

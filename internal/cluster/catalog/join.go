@@ -116,7 +116,7 @@ func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRe
 			level = slog.LevelInfo
 		}
 		c.log.Log(ctx, level, "could not join yet; retrying", "error", errors.Join(errs...))
-		if !c.pause(ctx, &wait) {
+		if !c.jitter.pause(ctx, &wait) {
 			return fmt.Errorf("catalog: join: %w; last error: %w", ctx.Err(), errors.Join(errs...))
 		}
 	}
@@ -138,7 +138,7 @@ func (c *Catalog) joinInTurn(ctx context.Context, seed string, req *joinRequest)
 		if time.Since(asked) < c.cfg.BackoffMax {
 			wait.retries = manyRetries
 		}
-		if !c.pause(ctx, &wait) {
+		if !c.jitter.pause(ctx, &wait) {
 			return err
 		}
 	}

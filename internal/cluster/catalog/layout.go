@@ -56,12 +56,6 @@ func (c *Catalog) Abort(ctx context.Context, change uint64) error {
 	})
 }
 
-// AbortAny is AbortPending, for callers that need only the kind and the id of what was dropped.
-func (c *Catalog) AbortAny(ctx context.Context) (kind string, id uint64, err error) {
-	aborted, err := c.AbortPending(ctx)
-	return aborted.Kind, aborted.Change, err
-}
-
 // AbortPending drops what document.Document.AbortPending drops, and returns that.
 func (c *Catalog) AbortPending(ctx context.Context) (apitypes.Aborted, error) {
 	var dropped atomic.Pointer[apitypes.Aborted] // another proposal of this node may call the change

@@ -86,7 +86,7 @@ func (c *Catalog) runLearner(ctx context.Context) {
 // followNews is reach for the learner, which does not take the requests' turn. The sender of news may
 // have died since, and requests would then wait for that call to time out.
 func (c *Catalog) followNews(ctx context.Context, h news) error {
-	ctx, cancel := bounded(ctx, c.cfg.ProposeTimeout)
+	ctx, cancel := withDefaultTimeout(ctx, c.cfg.ProposeTimeout)
 	defer cancel()
 	return c.pullUntil(ctx, h)
 }
@@ -130,7 +130,7 @@ func (c *Catalog) reach(ctx context.Context, h news) error {
 			return fmt.Errorf("catalog: cannot store version %s: %w", h.version, err)
 		}
 	}
-	ctx, cancel := bounded(ctx, c.cfg.ProposeTimeout)
+	ctx, cancel := withDefaultTimeout(ctx, c.cfg.ProposeTimeout)
 	defer cancel()
 	if err := c.awaitAdoption(ctx, h.version); err != nil || c.knows(h) {
 		return err
@@ -190,9 +190,7 @@ func (c *Catalog) others(first ring.NodeID) []ring.Member {
 		return nil
 	}
 	list := slices.DeleteFunc(slices.Clone(cur.doc.Layout.Members), func(m ring.Member) bool { return m.ID == c.self })
-	c.randMu.Lock()
-	c.rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
-	c.randMu.Unlock()
+	c.jitter.shuffle(list)
 	if i := slices.IndexFunc(list, func(m ring.Member) bool { return m.ID == first }); i > 0 {
 		list[0], list[i] = list[i], list[0]
 	}
@@ -215,7 +213,7 @@ func (c *Catalog) pull(ctx context.Context, m ring.Member) (err error) {
 	}
 	call, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
 	defer cancel()
-	text, err := c.control(call, m, callPull, body)
+	text, err := control(call, c.env.Caller, m, callPull, body)
 	if wire.RefusalKind(err) == kindGivenUp { // an operator has said so, to one survivor at first
 		c.end(c.removed(cur.doc, apitypes.KindRecover))
 	}
@@ -244,7 +242,7 @@ func (c *Catalog) handlePull(from wire.Hello, body []byte) ([]byte, error) {
 	if err := c.Admit(from); err != nil {
 		return nil, err
 	}
-	answer := pullAnswer{Self: c.identity()}
+	answer := pullAnswer{Self: c.identity}
 	known := c.durable.Load()
 	if m, _ := known.doc.Member(from.Node); m.Key != from.Key { // it is no member by the next one
 		return nil, c.unknown(known, from)
@@ -297,9 +295,9 @@ func (c *Catalog) tell(ctx context.Context, others []ring.Member, before *decide
 	}
 	tell := func(ctx context.Context, m ring.Member) ([]byte, error) {
 		if slices.Contains(gone, m) { // a former member has no right to the document
-			return c.control(ctx, m, callGone, nil)
+			return control(ctx, c.env.Caller, m, callGone, nil)
 		}
-		return c.control(ctx, m, callLearn, e.raw)
+		return control(ctx, c.env.Caller, m, callLearn, e.raw)
 	}
 	for got := range askAll(ctx, slices.Concat(others, gone), tell) {
 		if got.err == nil {

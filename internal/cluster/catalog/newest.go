@@ -36,7 +36,7 @@ func (c *Catalog) AwaitNewest(ctx context.Context) error {
 		if err == nil || errors.Is(err, ErrNoCatalog) || c.checkDiskToPropose() != nil {
 			return err
 		}
-		if time.Since(begun) >= loneMax || !c.pause(ctx, &wait) {
+		if time.Since(begun) >= loneMax || !c.jitter.pause(ctx, &wait) {
 			return err
 		}
 	}
@@ -111,7 +111,7 @@ func (c *Catalog) standingOf(ctx context.Context, m ring.Member) (*standing, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
 	defer cancel()
-	text, err := c.control(ctx, m, callStanding, nil)
+	text, err := control(ctx, c.env.Caller, m, callStanding, nil)
 	if err != nil {
 		return nil, fmt.Errorf("catalog: %s at node %s: %w", callStanding, m.ID, err)
 	}
@@ -138,7 +138,7 @@ func (c *Catalog) standing(ctx context.Context) (*standing, error) {
 		return nil, err
 	}
 	defer c.voting.release()
-	s := &standing{Self: c.identity(), Has: c.durable.Load().at(), Format: document.FormatOf(c.supportedLevel()), CQL: c.cfg.Addresses.CQL}
+	s := &standing{Self: c.identity, Has: c.durable.Load().at(), Format: document.FormatOf(c.supportedLevel()), CQL: c.cfg.Addresses.CQL}
 	s.Voted = c.acceptor.Version.After(s.Has) && len(c.acceptor.State.Value) > 0
 	return s, nil
 }

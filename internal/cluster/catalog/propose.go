@@ -5,10 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"iter"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -109,7 +106,7 @@ func (c *Catalog) propose(ctx context.Context, p *proposal) error {
 	if err := c.checkDiskToPropose(); err != nil {
 		return err
 	}
-	ctx, cancel := bounded(ctx, c.cfg.ProposeTimeout)
+	ctx, cancel := withDefaultTimeout(ctx, c.cfg.ProposeTimeout)
 	defer cancel()
 	c.waiting.add(p)
 	defer c.waiting.remove(p)
@@ -176,7 +173,7 @@ func (c *Catalog) decide(ctx context.Context, own *proposal) error {
 		if round.alive > round.voters/2 {
 			heard = time.Now()
 		}
-		if time.Since(heard) >= loneMax || !c.pause(ctx, &wait) {
+		if time.Since(heard) >= loneMax || !c.jitter.pause(ctx, &wait) {
 			round.offered = offered
 			return round.failure(ctx.Err())
 		}
@@ -270,37 +267,14 @@ func (c *Catalog) follow(cur *decided, from *document.Document, p *proposal) (*d
 		return nil, err
 	}
 	cur.doc.Precede(&next, cur.hash)
-	cur.doc.TrackCompleteness(&next, c.now())
-	if err := c.renewKey(cur.doc, &next); err != nil {
+	cur.doc.TrackCompleteness(&next, c.env.Now())
+	if err := renewKey(c.env.Entropy, cur.doc, &next); err != nil {
 		return nil, err
 	}
 	if err := cur.doc.CheckSuccessor(&next); err != nil {
 		return nil, &aloneError{err}
 	}
 	return &next, nil
-}
-
-func (c *Catalog) now() time.Time {
-	if c.env.Now == nil {
-		return time.Now()
-	}
-	return c.env.Now()
-}
-
-// renewKey gives a document another gossip key if somebody who is gone knows the present one.
-func (c *Catalog) renewKey(cur, next *document.Document) (err error) {
-	if cur.Rekeys(next) && slices.Equal(cur.GossipKey, next.GossipKey) {
-		next.GossipKey, err = c.newGossipKey()
-	}
-	return err
-}
-
-func (c *Catalog) newGossipKey() ([]byte, error) {
-	key := make([]byte, document.GossipKeyBytes)
-	if _, err := io.ReadFull(c.env.Entropy, key); err != nil {
-		return nil, fmt.Errorf("catalog: generate a gossip key: %w", err)
-	}
-	return key, nil
 }
 
 // conclude adopts the document that a round has brought, and reports whether it is the
@@ -384,36 +358,6 @@ func (c *Catalog) gather(ctx context.Context, cur *decided, voters []ring.Member
 	}
 }
 
-// reply is how a question to a member has ended.
-type reply[T any] struct {
-	from   ring.Member
-	answer T
-	err    error
-}
-
-// askAll asks members at once, and yields their replies as they come. When the loop ends, the
-// questions that are still open are cancelled and waited for.
-func askAll[T any](ctx context.Context, members []ring.Member, ask func(context.Context, ring.Member) (T, error)) iter.Seq[reply[T]] {
-	return func(yield func(reply[T]) bool) {
-		ctx, cancel := context.WithCancel(ctx)
-		replies := make(chan reply[T], len(members))
-		var wg sync.WaitGroup
-		defer wg.Wait()
-		defer cancel()
-		for _, m := range members {
-			wg.Go(func() {
-				answer, err := ask(ctx, m)
-				replies <- reply[T]{m, answer, err}
-			})
-		}
-		for range members {
-			if !yield(<-replies) {
-				return
-			}
-		}
-	}
-}
-
 // ask sends a request to one voter, bringing it up to date first if it is behind.
 func (c *Catalog) ask(ctx context.Context, cur *decided, voter ring.Member, kind string, req *ballotRequest) (*ballotAnswer, error) {
 	if voter.ID == c.self {
@@ -427,7 +371,7 @@ func (c *Catalog) ask(ctx context.Context, cur *decided, voter ring.Member, kind
 	}
 	answer, err := c.askOnce(ctx, voter, kind, body)
 	if err == nil && answer.Behind {
-		if _, err := c.control(ctx, voter, callLearn, cur.raw); err != nil {
+		if _, err := control(ctx, c.env.Caller, voter, callLearn, cur.raw); err != nil {
 			return nil, fmt.Errorf("catalog: bring node %s up to date: %w", voter.ID, err)
 		}
 		answer, err = c.askOnce(ctx, voter, kind, body)
@@ -441,13 +385,8 @@ func (c *Catalog) ask(ctx context.Context, cur *decided, voter ring.Member, kind
 	return answer, nil
 }
 
-// control makes a control call to a member, wherever it is.
-func (c *Catalog) control(ctx context.Context, m ring.Member, kind string, body []byte) ([]byte, error) {
-	return c.env.Caller.Control(ctx, c.env.Caller.Where(m), kind, body)
-}
-
 func (c *Catalog) askOnce(ctx context.Context, voter ring.Member, kind string, body []byte) (*ballotAnswer, error) {
-	text, err := c.control(ctx, voter, kind, body)
+	text, err := control(ctx, c.env.Caller, voter, kind, body)
 	if typed := (*wire.ControlError)(nil); errors.As(err, &typed) && typed.Kind == kindClock {
 		return nil, &document.ClockError{Detail: typed.Text}
 	}

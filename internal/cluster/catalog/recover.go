@@ -35,7 +35,7 @@ func (c *Catalog) Recover(ctx context.Context, survivors []ring.NodeID, reason s
 	if m, _ := cur.doc.Member(survivors[0]); m.ID == c.self {
 		err = c.handleRecover(ctx, c.Hello(), raw)
 	} else {
-		_, err = c.control(ctx, m, callRecover, raw)
+		_, err = control(ctx, c.env.Caller, m, callRecover, raw)
 	}
 	if err != nil {
 		return document.Conflictf("survivor %s, which arbitrates recoveries, refused or did not respond: repeat the command (%v)", survivors[0], err)
@@ -143,7 +143,7 @@ func (c *Catalog) recovered(cur *decided, r document.Recovery, alive func(ring.N
 	cur.doc.Precede(&d, cur.hash)
 	d.Generation = cur.doc.Generation + 1
 	cur.doc.TrackCompleteness(&d, r.At)
-	if err := c.renewKey(cur.doc, &d); err != nil {
+	if err := renewKey(c.env.Entropy, cur.doc, &d); err != nil {
 		return nil, err
 	}
 	if d.Proposal, err = uuid.NewRandomFromReader(c.env.Entropy); err != nil {
@@ -194,7 +194,9 @@ func (c *Catalog) spread(ctx context.Context, survivors []ring.NodeID) error {
 	others := slices.DeleteFunc(slices.Clone(e.doc.Layout.Members), func(m ring.Member) bool {
 		return m.ID == c.self || !slices.Contains(survivors, m.ID)
 	})
-	tell := func(ctx context.Context, m ring.Member) ([]byte, error) { return c.control(ctx, m, callLearn, e.raw) }
+	tell := func(ctx context.Context, m ring.Member) ([]byte, error) {
+		return control(ctx, c.env.Caller, m, callLearn, e.raw)
+	}
 	var errs []error
 	for got := range askAll(ctx, others, tell) {
 		if got.err != nil {

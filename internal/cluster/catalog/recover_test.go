@@ -197,7 +197,7 @@ func TestRecoveredAgain(t *testing.T) {
 		}
 		f.settle(nodes[:3])
 		var conflict *document.ConflictError
-		if _, _, err := nodes[1].catalog.AbortAny(within(t, time.Minute)); !errors.As(err, &conflict) || !strings.Contains(err.Error(), "recover again") {
+		if _, err := nodes[1].catalog.AbortPending(within(t, time.Minute)); !errors.As(err, &conflict) || !strings.Contains(err.Error(), "recover again") {
 			t.Errorf("a recovery is aborted: %v", err)
 		}
 		nodes[2].crash()
@@ -232,7 +232,7 @@ func TestAbortedWhileDown(t *testing.T) {
 			t.Fatal(err)
 		}
 		joiner.crash()
-		if _, _, err := nodes[0].catalog.AbortAny(within(t, time.Hour)); err != nil {
+		if _, err := nodes[0].catalog.AbortPending(within(t, time.Hour)); err != nil {
 			t.Fatal(err)
 		}
 		f.settle(nodes)
@@ -296,7 +296,7 @@ func TestAbortedBetweenTwoWrites(t *testing.T) {
 			t.Fatal(err)
 		}
 		joiner.meta.breaks(abortedKey, errors.New("it dies here"))
-		if _, _, err := nodes[0].catalog.AbortAny(within(t, time.Hour)); err != nil {
+		if _, err := nodes[0].catalog.AbortPending(within(t, time.Hour)); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)

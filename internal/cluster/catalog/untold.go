@@ -40,7 +40,7 @@ func (c *Catalog) UntoldWarning(ctx context.Context, v *schema.View, tables []*s
 		return ""
 	}
 	tell := func(ctx context.Context, m ring.Member) ([]byte, error) {
-		return c.control(ctx, m, callLearn, adopted.raw)
+		return control(ctx, c.env.Caller, m, callLearn, adopted.raw)
 	}
 	for got := range askAll(ctx, others, tell) {
 		if got.err != nil {

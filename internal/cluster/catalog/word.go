@@ -68,7 +68,7 @@ func (c *Catalog) believe(ctx context.Context, next *decided) error {
 // do not.
 func (c *Catalog) anyKnows(ctx context.Context, members []ring.Member, body []byte) (known bool, denied int) {
 	ask := func(ctx context.Context, m ring.Member) (answer knowsAnswer, err error) {
-		text, err := c.control(ctx, m, callKnows, body)
+		text, err := control(ctx, c.env.Caller, m, callKnows, body)
 		if err == nil {
 			err = parse(callKnows, text, &answer)
 		}
@@ -157,7 +157,7 @@ func (c *Catalog) askWhetherGone(ctx context.Context) {
 		default:
 			return
 		}
-		if !c.pause(ctx, &wait) {
+		if !c.jitter.pause(ctx, &wait) {
 			return
 		}
 	}
