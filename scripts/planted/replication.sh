@@ -43,7 +43,7 @@ plant 'an acceptor is never stored' \
 
 plant 'takeover: the stored catalog goes back' \
   --test ./internal/cluster/catalog TestFailedAdoptionIsNotUndone \
-  --edit internal/cluster/catalog/adopt.go 's/^\t\t\tnext = stored$//'
+  --edit internal/cluster/catalog/local.go 's/^\t\t\tnext = stored$//'
 
 plant 'batches: the log is not synced' \
   --test ./internal/test/sim TestHoldersFinishABatch \

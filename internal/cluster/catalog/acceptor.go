@@ -44,7 +44,7 @@ func (c *Catalog) vote(ctx context.Context, kind string, req *ballotRequest) (*b
 	}
 	defer c.voting.release()
 	answer := &ballotAnswer{Self: c.identity}
-	cur := c.current.Load()
+	cur := c.local.current()
 	switch {
 	case cur == nil:
 		return nil, ErrNoCatalog
@@ -69,7 +69,7 @@ func (c *Catalog) vote(ctx context.Context, kind string, req *ballotRequest) (*b
 	if record.Version != req.Version {
 		record = acceptorRecord{Version: req.Version}
 	}
-	changed, err := c.step(ctx, &record, kind, req, cur, answer)
+	changed, err := c.step(&record, kind, req, cur, answer)
 	if err != nil {
 		return nil, err
 	}
@@ -82,14 +82,14 @@ func (c *Catalog) vote(ctx context.Context, kind string, req *ballotRequest) (*b
 }
 
 // step runs the acceptor and reports whether there is something to make durable.
-func (c *Catalog) step(ctx context.Context, r *acceptorRecord, kind string, req *ballotRequest, cur *decided, answer *ballotAnswer) (bool, error) {
+func (c *Catalog) step(r *acceptorRecord, kind string, req *ballotRequest, cur *decided, answer *ballotAnswer) (bool, error) {
 	if kind == callPrepare {
 		next, promise := r.State.Prepare(req.Ballot)
 		r.State, answer.Promise = next, &promise
 		return promise.OK, nil
 	}
 	// What is new in it is with it, and durable with the vote; the rest is on disk already.
-	proposed, err := c.read(ctx, req.Value, "")
+	proposed, err := c.local.decode(req.Value)
 	if err != nil {
 		return false, err
 	}

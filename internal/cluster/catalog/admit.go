@@ -97,7 +97,7 @@ func (p *peers) wrote(id Identity) {
 
 func (c *Catalog) loadPeers() error {
 	c.peers = &peers{writing: newSlot(), known: map[ring.NodeID]*peer{}}
-	d := c.belongs()
+	d := c.local.lastDocument()
 	if d == nil {
 		return nil
 	}
@@ -157,7 +157,7 @@ func (c *Catalog) Admit(h wire.Hello) error {
 }
 
 func (c *Catalog) admit(h wire.Hello) error {
-	cur := c.current.Load()
+	cur := c.local.current()
 	if cur == nil {
 		return ErrNoCatalog
 	}

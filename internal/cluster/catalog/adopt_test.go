@@ -27,7 +27,7 @@ func TestFailedAdoptionIsNotUndone(t *testing.T) {
 			if err := nodes[0].catalog.Confirm(within(t, time.Minute)); err != nil {
 				t.Fatal(err)
 			}
-			return nodes[0].catalog.current.Load()
+			return nodes[0].catalog.local.current()
 		}
 		older := decide()
 		newer := decide()
@@ -58,11 +58,11 @@ func TestFailedFirstAdoptionIsNotUndone(t *testing.T) {
 		if err := joiner.catalog.Join(within(t, time.Second), []string{seed.address}); err == nil {
 			t.Fatal("the node joined without an adoption")
 		}
-		older := seed.catalog.current.Load()
+		older := seed.catalog.local.current()
 		if err := seed.catalog.Confirm(within(t, time.Minute)); err != nil {
 			t.Fatal(err)
 		}
-		newer := seed.catalog.current.Load()
+		newer := seed.catalog.local.current()
 		if err := joiner.catalog.adopt(t.Context(), newer.raw, ""); !errors.Is(err, errCommittersBusy) {
 			t.Fatalf("the adoption of the newer version: %v", err)
 		}
@@ -70,7 +70,7 @@ func TestFailedFirstAdoptionIsNotUndone(t *testing.T) {
 		if err := joiner.catalog.adopt(t.Context(), older.raw, ""); err == nil {
 			t.Error("the older version was adopted")
 		}
-		if got := joiner.catalog.durable.Load().at(); got != newer.at() {
+		if got := joiner.catalog.local.stored().at(); got != newer.at() {
 			t.Errorf("version %s replaced the stored version %s", got, newer.at())
 		}
 	})

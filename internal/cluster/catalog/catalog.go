@@ -141,27 +141,14 @@ type Catalog struct {
 	log      *slog.Logger
 	metrics  *metrics
 	jitter   *jitter
+	local    *localCopy
 
-	current atomic.Pointer[decided] // what the node serves by
-	durable atomic.Pointer[decided] // what is on disk: current, or the one that OnAdopt is at
-	last    atomic.Pointer[decided] // the document that was read last, decided or not
-	onDisk  *decided                // guarded by adopting
-	// was is by what this node was joining when it stopped: a member has to confirm it
-	// before it counts. It does not change after Open.
-	was *decided
-	// entered is closed once this node is a member.
-	entered chan struct{}
-	// previous is the document before; its members hear of the current one too.
-	previous atomic.Pointer[decided]
-	gone     atomic.Bool
-	heldBack atomic.Bool // see HeldBack
 	obstacle lastError   // what keeps the feature level from rising, or this node from joining an older cluster
 	founding atomic.Bool // this node looks whether there is a cluster already
 
 	joins      joinQueue
 	waiting    waiting
 	proposing  slot // one proposal of this node at a time
-	adopting   slot // guards the move from one version to the next
 	voting     slot // guards acceptor and its copy on disk
 	pulling    slot // one catch-up at a time
 	recovering slot // guards the decision on a recovery
@@ -171,11 +158,10 @@ type Catalog struct {
 	publishing shared // tells the others of a definition
 
 	peers    *peers
-	news     chan news                     // newer documents that were heard of
-	announce chan struct{}                 // a document was decided here: tell the others
-	compare  chan struct{}                 // a stranger has a newer document, it says: ask a member
-	doubted  chan struct{}                 // this node may be no member any more
-	later    atomic.Pointer[chan struct{}] // closed when the current version changes
+	news     chan news     // newer documents that were heard of
+	announce chan struct{} // a document was decided here: tell the others
+	compare  chan struct{} // a stranger has a newer document, it says: ask a member
+	doubted  chan struct{} // this node may be no member any more
 
 }
 
@@ -202,20 +188,17 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 	c := &Catalog{
 		cfg: cfg, env: env, self: id.Node, identity: id, log: env.Logger, metrics: newMetrics(env.Registerer),
 		jitter:    &jitter{min: cfg.BackoffMin, max: cfg.BackoffMax, rand: env.Rand},
-		proposing: newSlot(), adopting: newSlot(), voting: newSlot(), pulling: newSlot(), recovering: newSlot(),
+		proposing: newSlot(), voting: newSlot(), pulling: newSlot(), recovering: newSlot(),
 		joins:      joinQueue{turn: newSlot()},
 		refreshing: shared{turn: newSlot()}, publishing: shared{turn: newSlot()},
 		news: make(chan news, newsMax), announce: make(chan struct{}, 1),
-		compare: make(chan struct{}, 1), doubted: make(chan struct{}, 1), entered: make(chan struct{}),
+		compare: make(chan struct{}, 1), doubted: make(chan struct{}, 1),
 	}
-	c.later.Store(newLater())
-	for _, load := range []func() error{c.loadDocument, c.loadAcceptor, c.loadPeers} {
+	c.local = newLocalCopy(c.self, env, c.metrics)
+	for _, load := range []func() error{c.local.load, c.checkMembership, c.loadAcceptor, c.loadPeers} {
 		if err := load(); err != nil {
 			return nil, err
 		}
-	}
-	if e := c.current.Load(); e != nil {
-		c.metrics.serve(e)
 	}
 	return c, nil
 }
@@ -245,39 +228,17 @@ func loadIdentity(env Env) (id Identity, err error) {
 	return id, nil
 }
 
-func (c *Catalog) loadDocument() error {
-	e, err := c.load()
-	if err != nil {
-		return fmt.Errorf("catalog: read the stored catalog: %w", err)
-	}
-	if e == nil {
+// checkMembership refuses settings that contradict the stored document.
+func (c *Catalog) checkMembership() error {
+	d := c.local.lastDocument()
+	if d == nil {
 		return nil
 	}
-	me, ok := e.doc.Member(c.self)
-	if r, removed := e.doc.WasRemoved(c.self); !ok && removed {
-		return &document.GoneError{Kind: r.Kind, Version: r.Version}
-	}
-	if kind, gone, err := c.env.Meta.Get(goneKey); err == nil && gone {
-		return &document.GoneError{Kind: string(kind), Version: e.doc.Number}
-	}
-	if _, aborted, err := c.env.Meta.Get(abortedKey); !ok && err == nil && aborted {
-		c.log.Info("this node's join was aborted; it can join again", "cluster", e.doc.Name, "catalog_version", e.doc.Number)
-		return nil
-	}
-	if !ok {
-		return fmt.Errorf("catalog: the stored catalog of cluster %s does not list this node, %s, as a member", e.doc.Cluster, c.self)
-	}
-	if err := cmp.Or(c.place(zoneOf(e.doc, me), me.Datacenter), e.doc.CheckExposed(c.cfg.Exposed)); err != nil {
+	me, _ := d.Member(c.self)
+	if err := c.place(zoneOf(d, me), me.Datacenter); err != nil {
 		return err
 	}
-	if e.doc.OnlyJoins(c.self) {
-		c.was = e
-		return nil
-	}
-	c.durable.Store(e)
-	c.current.Store(e)
-	close(c.entered)
-	return nil
+	return d.CheckExposed(c.cfg.Exposed)
 }
 
 // place takes from the document where this node is, if the configuration leaves it open,
@@ -309,18 +270,7 @@ func (c *Catalog) place(zone, datacenter string) error {
 
 // Rejoining reports whether this node was joining a cluster when it stopped, and has not
 // been confirmed yet: Join does that, without seeds too.
-func (c *Catalog) Rejoining() bool { return c.was != nil && c.current.Load() == nil }
-
-// belongs is the last document of the cluster that this node belongs to; nil: to none.
-func (c *Catalog) belongs() *document.Document {
-	if e := c.current.Load(); e != nil {
-		return e.doc
-	}
-	if c.was != nil {
-		return c.was.doc
-	}
-	return nil
-}
+func (c *Catalog) Rejoining() bool { return c.local.unconfirmed != nil && c.local.current() == nil }
 
 // zoneOf is the zone that a member is in or on its way to.
 func zoneOf(d *document.Document, m ring.Member) string {
@@ -359,16 +309,25 @@ func (c *Catalog) MemberOf(key ring.Key) (ring.NodeID, bool) {
 
 // View is what to serve by; nil before the node is a member.
 func (c *Catalog) View() *schema.View {
-	if e := c.current.Load(); e != nil {
+	if e := c.local.current(); e != nil {
 		return e.view
 	}
 	return nil
 }
 
+// AwaitOther returns true once this node serves by another view than v, and false when ctx ends before.
+func (c *Catalog) AwaitOther(ctx context.Context, v *schema.View) bool {
+	return c.local.await(ctx, func(*document.Document) bool { return c.View() != v })
+}
+
+// LastDocument is the adopted document, or the one by which this node was joining when it
+// stopped; nil if it belongs to no cluster. It is shared and must not be changed.
+func (c *Catalog) LastDocument() *document.Document { return c.local.lastDocument() }
+
 // Document is the adopted document, nil before the node is a member. It is shared
 // and must not be changed.
 func (c *Catalog) Document() *document.Document {
-	if e := c.current.Load(); e != nil {
+	if e := c.local.current(); e != nil {
 		return e.doc
 	}
 	return nil
@@ -376,7 +335,7 @@ func (c *Catalog) Document() *document.Document {
 
 // Version is the adopted document's version; 0 before the node is a member.
 func (c *Catalog) Version() uint64 {
-	if e := c.current.Load(); e != nil {
+	if e := c.local.current(); e != nil {
 		return e.doc.Number
 	}
 	return 0
@@ -385,7 +344,7 @@ func (c *Catalog) Version() uint64 {
 // Durable is which catalog version this node has on disk, and the hash of its document:
 // during OnAdopt it is the new one.
 func (c *Catalog) Durable() (schema.Version, document.Hash) {
-	if d := c.durable.Load(); d != nil {
+	if d := c.local.stored(); d != nil {
 		return d.at(), d.hash
 	}
 	return schema.Version{}, document.Hash{}
@@ -393,7 +352,7 @@ func (c *Catalog) Durable() (schema.Version, document.Hash) {
 
 // GossipKey is that of the document on disk, whose version Durable tells.
 func (c *Catalog) GossipKey() []byte {
-	if d := c.durable.Load(); d != nil {
+	if d := c.local.stored(); d != nil {
 		return d.doc.GossipKey
 	}
 	return nil
@@ -410,9 +369,9 @@ func (c *Catalog) Hello() wire.Hello {
 		Node: c.self, Key: c.env.Key, Store: c.env.Store, Boot: c.env.Boot, Start: c.identity.Start, Ceiling: c.env.Ceiling, Addresses: c.cfg.Addresses,
 	}
 	// A joiner dials its peers from its first OnAdopt, when the document is stored but not served yet.
-	confirmed := cmp.Or(c.current.Load(), c.durable.Load())
+	confirmed := cmp.Or(c.local.current(), c.local.stored())
 	h.Version = confirmed.at().Number
-	if known := cmp.Or(confirmed, c.was); known != nil {
+	if known := cmp.Or(confirmed, c.local.unconfirmed); known != nil {
 		h.Cluster, h.ClusterName, h.Generation = known.doc.Cluster, known.doc.Name, known.doc.Generation
 	}
 	return h
@@ -436,7 +395,7 @@ func (c *Catalog) Run(ctx context.Context) error {
 		wg.Go(func() { loop(ctx) })
 	}
 	// These propose changes, which an older cluster must not get.
-	if c.await(ctx, func(d *document.Document) bool { return d.CheckLevel() == nil }) {
+	if c.local.await(ctx, func(d *document.Document) bool { return d.CheckLevel() == nil }) {
 		for _, loop := range []func(context.Context){c.runAddresses, c.runReplaced, c.runKeys, c.runVotes, c.runQueued} {
 			wg.Go(func() { loop(ctx) })
 		}

@@ -74,7 +74,7 @@ func (c *Catalog) runReplaced(ctx context.Context) {
 				return
 			}
 		}
-		if !c.await(ctx, func(d *document.Document) bool { return d.Replaces(c.self) }) {
+		if !c.local.await(ctx, func(d *document.Document) bool { return d.Replaces(c.self) }) {
 			return
 		}
 		wait = backoff{}
@@ -99,7 +99,7 @@ func (c *Catalog) takeBack(ctx context.Context) error {
 // lack what was agreed in an earlier one.
 func (c *Catalog) runAddresses(ctx context.Context) {
 	due := func(*document.Document) bool { return true }
-	for c.await(ctx, due) {
+	for c.local.await(ctx, due) {
 		generation := c.Document().Generation
 		c.agreeAddresses(ctx)
 		due = func(d *document.Document) bool { return d.Generation > generation }
@@ -143,7 +143,7 @@ func (c *Catalog) agreeAddresses(ctx context.Context) {
 // has moved, or is down and cannot come back there. If nobody answers at all, the
 // address has to be free.
 func (c *Catalog) proposeAddresses(ctx context.Context) error {
-	if me, ok := c.current.Load().doc.Member(c.self); ok && me.Addresses == c.cfg.Addresses {
+	if me, ok := c.local.current().doc.Member(c.self); ok && me.Addresses == c.cfg.Addresses {
 		return nil
 	}
 	silent := c.identify(ctx, c.member())

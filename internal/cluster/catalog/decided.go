@@ -62,15 +62,15 @@ func decode(raw []byte, before *decided, others ...*decided) (*decided, error) {
 // Policy says who may do what. It is that of the document on disk, so that a user is refused
 // without waiting for the stores. A node that is no member has no users.
 func (c *Catalog) Policy() *access.Policy {
-	if d := c.durable.Load(); d != nil {
+	if d := c.local.stored(); d != nil {
 		return d.policy
 	}
-	return access.NewPolicy(nil, c.cfg.Exposed != "" || c.was != nil && c.was.doc.Protected())
+	return access.NewPolicy(nil, c.cfg.Exposed != "" || (c.local.unconfirmed != nil && c.local.unconfirmed.doc.Protected()))
 }
 
 // Authorities are those of the same document.
 func (c *Catalog) Authorities() certs.Authorities {
-	if d := c.durable.Load(); d != nil {
+	if d := c.local.stored(); d != nil {
 		return d.doc.Authorities
 	}
 	return nil

@@ -40,7 +40,7 @@ func (c *Catalog) Enact(ctx context.Context, change func(document.Document) (doc
 		return next, nil
 	})
 	err = c.proposeOnNewest(ctx, p)
-	for errors.Is(err, ring.ErrChanging) && c.awaitTurn(ctx) {
+	for errors.Is(err, ring.ErrChanging) && c.local.awaitStableLayout(ctx) {
 		err = c.proposeOnNewest(ctx, p)
 	}
 	changed = err == nil || errors.Is(err, errMade)
@@ -57,24 +57,19 @@ type declinedError struct{ error }
 // proposeOnNewest is propose for a change that is tried again on the newest version if it declines.
 func (c *Catalog) proposeOnNewest(ctx context.Context, p *proposal) error {
 	var declined *declinedError
-	before := c.current.Load()
+	before := c.local.current()
 	if err := c.propose(ctx, p); !errors.As(err, &declined) {
 		return err
 	}
 	if err := c.AwaitNewest(ctx); err != nil {
 		return err
 	}
-	if c.current.Load() != before {
+	if c.local.current() != before {
 		if err := c.propose(ctx, p); !errors.As(err, &declined) {
 			return err
 		}
 	}
 	return declined.error
-}
-
-// awaitTurn waits until no change of the layout is on its way; false: ctx has ended.
-func (c *Catalog) awaitTurn(ctx context.Context) bool {
-	return c.await(ctx, func(d *document.Document) bool { return d.Layout.Change == nil }) && ctx.Err() == nil
 }
 
 // publish has all nodes that are alive adopt what this one has. Who is too slow for that finds

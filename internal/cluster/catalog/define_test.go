@@ -142,7 +142,7 @@ func TestTypesAreAPart(t *testing.T) {
 		nodes[2].crash()
 		nodes[0].defines(tables(1).Then(schema.CreateType(point)))
 		nodes[0].defines(schema.Truncate("ks", "t0"))
-		if strings.Contains(string(nodes[0].catalog.current.Load().raw), "point") {
+		if strings.Contains(string(nodes[0].catalog.local.current().raw), "point") {
 			t.Error("types travel with changes of other things")
 		}
 		nodes[2].start()

@@ -492,7 +492,7 @@ func (f *fabric) settle(nodes []*node) {
 	for range 200 {
 		served = map[uint64]document.Hash{}
 		for _, n := range nodes {
-			if e := n.catalog.current.Load(); e != nil {
+			if e := n.catalog.local.current(); e != nil {
 				served[e.doc.Number] = e.hash
 			} else {
 				served[0] = document.Hash{}

@@ -20,7 +20,7 @@ import (
 // The nodes at seeds have to answer, and to be in no cluster: if one is, this node joins it.
 // Two nodes that know of each other never both found one: each tells the other what it is at.
 func (c *Catalog) Found(ctx context.Context, seeds []string, first func(document.Document) (document.Document, error)) (founded bool, err error) {
-	if d := c.belongs(); d != nil {
+	if d := c.local.lastDocument(); d != nil {
 		c.log.Info("this node is already a member of a cluster: bootstrap is ignored", "cluster", d.Name, "id", d.Cluster)
 		return false, nil
 	}

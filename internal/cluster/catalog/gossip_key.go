@@ -28,7 +28,7 @@ func newGossipKey(entropy io.Reader) ([]byte, error) {
 // runKeys has the gossip key changed once more after a node was taken out: that one had a vote
 // on it, and so was told the key which came with it.
 func (c *Catalog) runKeys(ctx context.Context) {
-	for c.await(ctx, (*document.Document).TookOut) {
+	for c.local.await(ctx, (*document.Document).TookOut) {
 		// All members want that. Most find it done if they wait for a while.
 		if !c.jitter.pause(ctx, &backoff{retries: manyRetries}) {
 			return

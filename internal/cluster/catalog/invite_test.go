@@ -91,7 +91,7 @@ func TestAnImpostorAtTheSeed(t *testing.T) {
 		}
 		// The impostor says yes to everything.
 		secret, _ := invite.ReadToken("another-token-altogether-by-far")
-		lies := nodes[0].catalog.current.Load().encoded.Bundle(nil, bundleMax)
+		lies := nodes[0].catalog.local.current().encoded.Bundle(nil, bundleMax)
 		for name, proof := range map[string]func(theirs wire.Hello, sent []byte) []byte{
 			"no proof":          func(wire.Hello, []byte) []byte { return nil },
 			"another token's":   func(h wire.Hello, _ []byte) []byte { return secret.Prove(invite.Member, h.Binding) },
@@ -183,7 +183,7 @@ func TestOneMemberIsWrong(t *testing.T) {
 		nodes := f.cluster(4)
 		defer func() { stopAll(nodes) }()
 		wrong, right := nodes[0].catalog, nodes[1].catalog
-		d, err := wrong.draft(wrong.current.Load(), &proposal{change: withColumn("undecided")})
+		d, err := wrong.draft(wrong.local.current(), &proposal{change: withColumn("undecided")})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -196,7 +196,7 @@ func TestOneMemberIsWrong(t *testing.T) {
 			t.Errorf("a document that nobody has decided is adopted: %v", err)
 		}
 		gone := false
-		right.env.OnGone = func(error) { gone = true }
+		right.local.onGone = func(error) { gone = true }
 		f.set(func() {
 			f.refuse = func(from, by string) bool { return from == nodes[1].address && by == nodes[0].address }
 		})

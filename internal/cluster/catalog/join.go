@@ -28,16 +28,16 @@ import (
 // joining when it stopped asks the members too: it goes on if it is joining still, and
 // joins anew if it was dropped, unless there are no seeds.
 func (c *Catalog) Join(ctx context.Context, seeds []string) error {
-	if c.belongs() != nil {
-		if err := c.checkSeeds(ctx, seeds); err != nil || c.current.Load() != nil {
+	if c.local.lastDocument() != nil {
+		if err := c.checkSeeds(ctx, seeds); err != nil || c.local.current() != nil {
 			return err
 		}
 	}
 	req := c.joinRequest()
 	asked := slices.Clone(seeds)
-	if c.was != nil {
-		req.Was, req.Only = new(c.was.at()), len(seeds) == 0
-		for _, m := range c.was.doc.Layout.Members {
+	if c.local.unconfirmed != nil {
+		req.Was, req.Only = new(c.local.unconfirmed.at()), len(seeds) == 0
+		for _, m := range c.local.unconfirmed.doc.Layout.Members {
 			if m.ID != c.self && !slices.Contains(asked, m.Internode) {
 				asked = append(asked, m.Internode)
 			}
@@ -77,7 +77,7 @@ const seedGrace = 30 * time.Second
 func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRequest) error {
 	began := time.Now()
 	wait := backoff{}
-	for c.current.Load() == nil { // it may found a cluster meanwhile
+	for c.local.current() == nil { // it may found a cluster meanwhile
 		var errs []error
 		wrongPorts := 0
 		conflict := false
@@ -229,9 +229,9 @@ func (c *Catalog) requestJoin(ctx context.Context, seed string, request func(the
 		switch kind := wire.RefusalKind(err); {
 		case !c.wasWith(theirs.Key):
 		case kind == kindGone:
-			return c.removed(c.was.doc, "removed")
+			return c.local.recordRemoval(c.local.unconfirmed.doc, "removed")
 		case kind == kindGivenUp:
-			return c.removed(c.was.doc, apitypes.KindRecover)
+			return c.local.recordRemoval(c.local.unconfirmed.doc, apitypes.KindRecover)
 		}
 		return err
 	}
@@ -248,10 +248,10 @@ func (c *Catalog) requestJoin(ctx context.Context, seed string, request func(the
 // wasWith reports whether a key is that of a member by what this node was joining when it
 // stopped.
 func (c *Catalog) wasWith(key ring.Key) bool {
-	if c.was == nil {
+	if c.local.unconfirmed == nil {
 		return false
 	}
-	_, member := c.was.doc.MemberOf(key)
+	_, member := c.local.unconfirmed.doc.MemberOf(key)
 	return member
 }
 
@@ -264,7 +264,7 @@ func (c *Catalog) secret() (invite.Secret, error) {
 		return nil, err
 	case token != "":
 		return invite.ReadToken(token)
-	case c.was != nil:
+	case c.local.unconfirmed != nil:
 		return nil, nil
 	}
 	return nil, &document.TokenError{Detail: askForToken}
@@ -275,7 +275,7 @@ func (c *Catalog) secret() (invite.Secret, error) {
 func (c *Catalog) checkSeeds(ctx context.Context, seeds []string) error {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
 	defer cancel()
-	ours := c.belongs()
+	ours := c.local.lastDocument()
 	errs := make([]error, len(seeds))
 	var wg sync.WaitGroup
 	for i, seed := range seeds {

@@ -26,13 +26,13 @@ type news struct {
 // Learn takes note that a node has a version of the catalog; Run pulls it if it is
 // newer. It never blocks, and may be called for every frame.
 func (c *Catalog) Learn(from ring.NodeID, version uint64) {
-	if cur := c.current.Load(); cur != nil {
+	if cur := c.local.current(); cur != nil {
 		c.learn(news{from, schema.Version{Generation: cur.doc.Generation, Number: version}})
 	}
 }
 
 func (c *Catalog) learn(h news) {
-	if !h.version.After(c.current.Load().at()) || h.from == c.self {
+	if !h.version.After(c.local.current().at()) || h.from == c.self {
 		return
 	}
 	select {
@@ -46,7 +46,7 @@ func (c *Catalog) learn(h news) {
 // also finds out when two nodes have different documents of one version, which must never
 // be, and is counted.
 func (c *Catalog) LearnOf(from ring.NodeID, version schema.Version, hash document.Hash) {
-	cur := c.current.Load()
+	cur := c.local.current()
 	if cur == nil {
 		return
 	}
@@ -70,7 +70,7 @@ func (c *Catalog) runLearner(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case h := <-c.news:
-			if err := c.followNews(ctx, h); err != nil && ctx.Err() == nil && !c.gone.Load() {
+			if err := c.followNews(ctx, h); err != nil && ctx.Err() == nil && !c.local.gone.Load() {
 				c.log.Warn("could not fetch a newer catalog", "from", h.from, "catalog_version", h.version, "error", err)
 			}
 		case <-ticker.C:
@@ -89,6 +89,24 @@ func (c *Catalog) followNews(ctx context.Context, h news) error {
 	ctx, cancel := withDefaultTimeout(ctx, c.cfg.ProposeTimeout)
 	defer cancel()
 	return c.pullUntil(ctx, h)
+}
+
+// adopt takes a decided document that came from an address, unless this node has it or a
+// later one. An empty address means that it was decided here.
+func (c *Catalog) adopt(ctx context.Context, raw []byte, from string) error {
+	if cur := c.local.current(); cur != nil && document.HashOf(raw) == cur.hash {
+		return nil
+	}
+	next, err := c.read(ctx, raw, from)
+	if err != nil {
+		return err
+	}
+	if from != "" {
+		if err := c.believe(ctx, next); err != nil {
+			return err
+		}
+	}
+	return c.local.install(ctx, next)
 }
 
 // pullFromAnyone asks one member, chosen at random, for a newer document.
@@ -111,7 +129,7 @@ func (c *Catalog) pullFromAnyone(ctx context.Context) {
 // CatchUp returns once this node has adopted at least a version, which a node
 // said it has: that node is asked first, then the others.
 func (c *Catalog) CatchUp(ctx context.Context, from ring.NodeID, version uint64) error {
-	cur := c.current.Load()
+	cur := c.local.current()
 	if cur == nil {
 		return ErrNoCatalog
 	}
@@ -132,7 +150,7 @@ func (c *Catalog) reach(ctx context.Context, h news) error {
 	}
 	ctx, cancel := withDefaultTimeout(ctx, c.cfg.ProposeTimeout)
 	defer cancel()
-	if err := c.awaitAdoption(ctx, h.version); err != nil || c.knows(h) {
+	if err := c.local.awaitAdoption(ctx, h.version); err != nil || c.knows(h) {
 		return err
 	}
 	if err := c.pulling.acquire(ctx); err != nil {
@@ -142,25 +160,12 @@ func (c *Catalog) reach(ctx context.Context, h news) error {
 	return c.pullUntil(ctx, h)
 }
 
-// awaitAdoption waits while this node applies a version. Its replica refuses requests of older versions
-// from the start of that work. If this node has proposed the version, no other member can supply it yet.
-func (c *Catalog) awaitAdoption(ctx context.Context, version schema.Version) error {
-	if version.After(c.durable.Load().at()) {
-		return nil
-	}
-	if err := c.adopting.acquire(ctx); err != nil {
-		return fmt.Errorf("catalog: waiting for version %s to be applied: %w", version, err)
-	}
-	c.adopting.release()
-	return nil
-}
-
-func (c *Catalog) knows(h news) bool { return !h.version.After(c.current.Load().at()) }
+func (c *Catalog) knows(h news) bool { return !h.version.After(c.local.current().at()) }
 
 // pullUntil asks the sender of news, and then the other members, until the news is reached.
 func (c *Catalog) pullUntil(ctx context.Context, h news) error {
 	if c.HeldBack() { // each frame brings the news again, and must not fetch the document again
-		if err := c.checkSpace(); err != nil {
+		if err := c.local.checkSpace(); err != nil {
 			return err
 		}
 	}
@@ -185,7 +190,7 @@ func (c *Catalog) pullUntil(ctx context.Context, h news) error {
 
 // others are the other members in random order, except that first comes first.
 func (c *Catalog) others(first ring.NodeID) []ring.Member {
-	cur := c.current.Load()
+	cur := c.local.current()
 	if cur == nil {
 		return nil
 	}
@@ -206,7 +211,7 @@ func (c *Catalog) pull(ctx context.Context, m ring.Member) (err error) {
 		}
 		c.metrics.pulls.WithLabelValues(outcome).Inc()
 	}()
-	cur := c.current.Load()
+	cur := c.local.current()
 	body, err := json.Marshal(cur.at())
 	if err != nil {
 		return fmt.Errorf("catalog: encode a pull request: %w", err)
@@ -215,7 +220,7 @@ func (c *Catalog) pull(ctx context.Context, m ring.Member) (err error) {
 	defer cancel()
 	text, err := control(call, c.env.Caller, m, callPull, body)
 	if wire.RefusalKind(err) == kindGivenUp { // an operator has said so, to one survivor at first
-		c.end(c.removed(cur.doc, apitypes.KindRecover))
+		c.local.reportGone(c.local.recordRemoval(cur.doc, apitypes.KindRecover))
 	}
 	if err != nil {
 		return fmt.Errorf("catalog: pull from node %s: %w", m.ID, err)
@@ -243,7 +248,7 @@ func (c *Catalog) handlePull(from wire.Hello, body []byte) ([]byte, error) {
 		return nil, err
 	}
 	answer := pullAnswer{Self: c.identity}
-	known := c.durable.Load()
+	known := c.local.stored()
 	if m, _ := known.doc.Member(from.Node); m.Key != from.Key { // it is no member by the next one
 		return nil, c.unknown(known, from)
 	}
@@ -278,14 +283,14 @@ func (c *Catalog) runAnnouncer(ctx context.Context) {
 
 // Tell tells all members of the adopted document, and returns those that may not have it.
 func (c *Catalog) Tell(ctx context.Context) (unreached []ring.Member) {
-	return c.tell(ctx, c.others(ring.NodeID{}), c.previous.Load())
+	return c.tell(ctx, c.others(ring.NodeID{}), c.local.previous())
 }
 
 // tell is Tell for some members, and for those that only a document before has, which may be nil.
 func (c *Catalog) tell(ctx context.Context, others []ring.Member, before *decided) (unreached []ring.Member) {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
 	defer cancel()
-	e := c.current.Load()
+	e := c.local.current()
 	var gone []ring.Member
 	if before != nil {
 		gone = slices.DeleteFunc(slices.Clone(before.doc.Layout.Members), func(m ring.Member) bool {

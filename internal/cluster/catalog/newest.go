@@ -45,7 +45,7 @@ func (c *Catalog) AwaitNewest(ctx context.Context) error {
 // newest adopts all that was decided before the call. Of any majority of voters, one has voted
 // for that or has adopted it. Unless a vote was left open, nothing is written.
 func (c *Catalog) newest(ctx context.Context) error {
-	if c.current.Load() == nil {
+	if c.local.current() == nil {
 		return ErrNoCatalog
 	}
 	return c.refreshing.do(ctx, func() error {
@@ -73,7 +73,7 @@ func (c *Catalog) closeVote(ctx context.Context, s *standing) error {
 	over := func(d *document.Document) bool { return d.Version.After(s.Has) }
 	soon, cancel := context.WithTimeout(ctx, voteMax)
 	defer cancel()
-	if c.await(soon, over) {
+	if c.local.await(soon, over) {
 		return nil
 	}
 	return c.Propose(ctx, func(d document.Document) (document.Document, error) {
@@ -138,7 +138,7 @@ func (c *Catalog) standing(ctx context.Context) (*standing, error) {
 		return nil, err
 	}
 	defer c.voting.release()
-	s := &standing{Self: c.identity, Has: c.durable.Load().at(), Format: document.FormatOf(c.supportedLevel()), CQL: c.cfg.Addresses.CQL}
+	s := &standing{Self: c.identity, Has: c.local.stored().at(), Format: document.FormatOf(c.supportedLevel()), CQL: c.cfg.Addresses.CQL}
 	s.Voted = c.acceptor.Version.After(s.Has) && len(c.acceptor.State.Value) > 0
 	return s, nil
 }

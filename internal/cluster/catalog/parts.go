@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,16 +19,10 @@ const partsMax = 1024
 // read reads a document that came from an address, and asks there for the parts that it
 // names and that are lacking here.
 func (c *Catalog) read(ctx context.Context, raw []byte, from string) (*decided, error) {
-	if e := c.last.Load(); e != nil && e.hash == document.HashOf(raw) {
-		return e, nil // it was proposed or voted on here
-	}
 	for {
-		e, err := decode(raw, c.current.Load(), c.durable.Load(), c.was)
+		e, err := c.local.decode(raw)
 		var lacking *document.LackingError
 		if !errors.As(err, &lacking) || from == "" {
-			if err == nil {
-				c.last.Store(e)
-			}
 			return e, err
 		}
 		parts, err := c.askParts(ctx, from, lacking.Parts)
@@ -76,7 +69,7 @@ func (c *Catalog) handleParts(from wire.Hello, body []byte) ([]byte, error) {
 	if err := parse(callParts, body, &req); err != nil {
 		return nil, err
 	}
-	cur := c.current.Load()
+	cur := c.local.current()
 	if cur == nil {
 		return nil, ErrNoCatalog
 	}
@@ -89,7 +82,7 @@ func (c *Catalog) handleParts(from wire.Hello, body []byte) ([]byte, error) {
 	var answer partsAnswer
 	size := 0
 	for _, hash := range req.Parts {
-		for _, e := range []*decided{c.durable.Load(), cur, c.previous.Load()} {
+		for _, e := range []*decided{c.local.stored(), cur, c.local.previous()} {
 			if e == nil || e.encoded.Part(hash) == nil {
 				continue
 			}
@@ -102,54 +95,4 @@ func (c *Catalog) handleParts(from wire.Hello, body []byte) ([]byte, error) {
 		}
 	}
 	return json.Marshal(answer)
-}
-
-func partKey(hash document.Hash) string { return partPrefix + hex.EncodeToString(hash[:]) }
-
-// store makes a document durable, with other values: the parts that are not on disk yet
-// come with it, and those that it does not name go. c.adopting is held.
-func (c *Catalog) store(next *decided, values map[string][]byte) error {
-	values[documentKey] = next.encoded.Root
-	var before *document.Encoded
-	if c.onDisk != nil {
-		before = c.onDisk.encoded
-		for _, p := range before.Without(next.encoded) {
-			values[partKey(p.Hash)] = nil
-		}
-	}
-	for _, p := range next.encoded.Without(before) {
-		values[partKey(p.Hash)] = p.Raw
-	}
-	if err := c.env.Meta.SetAll(values); err != nil {
-		return fmt.Errorf("catalog: store version %s: %w", next.doc.Version, err)
-	}
-	c.onDisk = next
-	return nil
-}
-
-// load reads the document on disk; nil if there is none.
-func (c *Catalog) load() (*decided, error) {
-	root, ok, err := c.env.Meta.Get(documentKey)
-	if err != nil || !ok {
-		return nil, err
-	}
-	raw := document.AddParts(nil, [][]byte{root})
-	for {
-		e, err := decode(raw, nil)
-		var lacking *document.LackingError
-		if !errors.As(err, &lacking) {
-			c.onDisk = e
-			return e, err
-		}
-		for _, hash := range lacking.Parts {
-			part, ok, err := c.env.Meta.Get(partKey(hash))
-			if err != nil {
-				return nil, err
-			}
-			if !ok {
-				return nil, fmt.Errorf("its part %s is missing", hash)
-			}
-			raw = document.AddParts(raw, [][]byte{part})
-		}
-	}
 }

@@ -141,7 +141,7 @@ func (c *Catalog) decide(ctx context.Context, own *proposal) error {
 		offered = len(own.drafts) > 0 // by another caller, who has given up
 	)
 	for {
-		cur := c.current.Load()
+		cur := c.local.current()
 		if cur == nil {
 			return ErrNoCatalog
 		}
@@ -183,7 +183,7 @@ func (c *Catalog) decide(ctx context.Context, own *proposal) error {
 // overtaken reports whether a document could not be read because it has parts of the version
 // that it follows, and this node has gone on to a later one.
 func (c *Catalog) overtaken(followed *decided, err error) bool {
-	return errors.As(err, new(*document.LackingError)) && c.current.Load() != followed
+	return errors.As(err, new(*document.LackingError)) && c.local.current() != followed
 }
 
 // draft is a document that is to follow another.
@@ -243,7 +243,7 @@ func (c *Catalog) together(cur *decided, own *proposal, others []*proposal) (*dr
 		return d, err
 	}
 	d.raw = e.Bundle(cur.encoded, 0)
-	_, err = c.read(context.Background(), d.raw, "")
+	_, err = c.local.decode(d.raw)
 	return d, err
 }
 
@@ -285,7 +285,7 @@ func (c *Catalog) conclude(ctx context.Context, proposal uuid.UUID, r *round) (b
 		return false, err
 	}
 	conc.Signal(c.announce)
-	return c.current.Load().doc.Proposal == proposal, nil
+	return c.local.current().doc.Proposal == proposal, nil
 }
 
 // round is how a ballot went.

@@ -62,7 +62,7 @@ func (c *Catalog) takeIn(ctx context.Context, req *joinRequest) error {
 	queued, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
 	defer cancel()
 	for {
-		changed := *c.later.Load() // before the look, so that no version is missed
+		changed := c.local.nextVersion() // before the look, so that no version is missed
 		if c.hasJoined(req) {
 			return nil
 		}
@@ -101,7 +101,7 @@ func (c *Catalog) proposeJoin(ctx, queued context.Context, req *joinRequest) err
 		if !errors.Is(err, ring.ErrChanging) {
 			return err
 		}
-		if !c.awaitTurn(queued) {
+		if !c.local.awaitStableLayout(queued) {
 			return c.errWait()
 		}
 	}

@@ -25,7 +25,7 @@ func (c *Catalog) runQueued(ctx context.Context) {
 	if c.cfg.Still {
 		return
 	}
-	for c.await(ctx, func(d *document.Document) bool { return d.QueueDue(document.Everybody) }) {
+	for c.local.await(ctx, func(d *document.Document) bool { return d.QueueDue(document.Everybody) }) {
 		err := c.beginQueued(ctx)
 		if err == nil {
 			continue
@@ -51,7 +51,7 @@ func (c *Catalog) beginQueued(ctx context.Context) error {
 	}
 	turn, cancel := context.WithTimeout(ctx, time.Duration(rank)*queuedTakeOver)
 	defer cancel()
-	if c.await(turn, func(d *document.Document) bool { return !d.QueueDue(alive) }) {
+	if c.local.await(turn, func(d *document.Document) bool { return !d.QueueDue(alive) }) {
 		return nil
 	}
 	if err := c.Propose(ctx, func(d document.Document) (document.Document, error) { return d.BeginQueued(alive) }); err != nil {

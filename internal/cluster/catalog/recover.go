@@ -50,10 +50,10 @@ func (c *Catalog) Recover(ctx context.Context, survivors []ring.NodeID, reason s
 // adoptStored completes a member's adoption for which OnAdopt has failed. A stored version is decided,
 // and this node may have the only copy of a stored recovery, so no message would bring that again.
 func (c *Catalog) adoptStored(ctx context.Context) error {
-	if c.current.Load() == nil {
+	if c.local.current() == nil {
 		return nil
 	}
-	return c.adopt(context.WithoutCancel(ctx), c.durable.Load().raw, "")
+	return c.adopt(context.WithoutCancel(ctx), c.local.stored().raw, "")
 }
 
 // CheckRecovery returns what would keep Recover from its work. It decides no recovery, but
@@ -100,7 +100,7 @@ func sorted(ids []ring.NodeID) []ring.NodeID {
 
 // newestOf asks all survivors what they have, and returns the newest of it.
 func (c *Catalog) newestOf(ctx context.Context, survivors []ring.NodeID) (*decided, error) {
-	cur := c.current.Load()
+	cur := c.local.current()
 	if cur == nil {
 		return nil, ErrNoCatalog
 	}
@@ -113,7 +113,7 @@ func (c *Catalog) newestOf(ctx context.Context, survivors []ring.NodeID) (*decid
 			return nil, err
 		}
 	}
-	return c.current.Load(), nil
+	return c.local.current(), nil
 }
 
 func (c *Catalog) catchUpWith(ctx context.Context, m ring.Member) error {
@@ -125,7 +125,7 @@ func (c *Catalog) catchUpWith(ctx context.Context, m ring.Member) error {
 		return document.Conflictf("survivor %s does not respond at %s: all survivors must be running (%v)", m.ID, at, err)
 	}
 	theirs := versionOf(h)
-	if !theirs.After(c.current.Load().at()) {
+	if !theirs.After(c.local.current().at()) {
 		return nil
 	}
 	if err := c.pull(ctx, m); err != nil {
@@ -172,7 +172,7 @@ func (c *Catalog) handleRecover(ctx context.Context, from wire.Hello, raw []byte
 	if err := c.adoptStored(ctx); err != nil {
 		return err
 	}
-	cur := c.current.Load()
+	cur := c.local.current()
 	if cur == nil {
 		return ErrNoCatalog
 	}
@@ -190,7 +190,7 @@ func (c *Catalog) handleRecover(ctx context.Context, from wire.Hello, raw []byte
 func (c *Catalog) spread(ctx context.Context, survivors []ring.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
 	defer cancel()
-	e := c.current.Load()
+	e := c.local.current()
 	others := slices.DeleteFunc(slices.Clone(e.doc.Layout.Members), func(m ring.Member) bool {
 		return m.ID == c.self || !slices.Contains(survivors, m.ID)
 	})

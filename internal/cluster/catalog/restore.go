@@ -18,7 +18,7 @@ func StoredDocument(meta Meta) (*document.Document, error) {
 }
 
 func loadStored(meta Meta) (*decided, error) {
-	stored, err := (&Catalog{env: Env{Meta: meta}}).load()
+	stored, err := readStored(meta)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("catalog: read the stored catalog: %w", err)

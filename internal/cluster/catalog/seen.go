@@ -1,14 +1,9 @@
 package catalog
 
 import (
-	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/ring"
 )
-
-// LastDocument is the adopted document, or the one by which this node was joining when it
-// stopped; nil if it belongs to no cluster. It is shared and must not be changed.
-func (c *Catalog) LastDocument() *document.Document { return c.belongs() }
 
 // LastSeen is the identity under which a member was last admitted here.
 func (c *Catalog) LastSeen(node ring.NodeID) (Identity, bool) {

@@ -6,11 +6,11 @@ import "fmt"
 // over ranges, drop tables or cut windows, and each of those writes to logs. The check precedes storing
 // the version, so that its repeated attempts write nothing either.
 
-func (c *Catalog) checkSpace() error {
-	if c.env.Space == nil {
+func (l *localCopy) checkSpace() error {
+	if l.space == nil {
 		return nil
 	}
-	if err := c.env.Space(); err != nil {
+	if err := l.space(); err != nil {
 		return fmt.Errorf("catalog: this node takes no change of the catalog now: %w", err)
 	}
 	return nil
@@ -20,20 +20,13 @@ func (c *Catalog) checkSpace() error {
 // decide the change, but its caller would time out.
 func (c *Catalog) checkDiskToPropose() error {
 	if c.env.Stalled == nil {
-		return c.checkSpace()
+		return c.local.checkSpace()
 	}
 	if err := c.env.Stalled(); err != nil {
 		return fmt.Errorf("catalog: this node takes no change of the catalog now: %w", err)
 	}
-	return c.checkSpace()
-}
-
-// checkSpaceToAdopt is checkSpace for a node that knows of a newer version.
-func (c *Catalog) checkSpaceToAdopt() error {
-	err := c.checkSpace()
-	c.heldBack.Store(err != nil)
-	return err
+	return c.local.checkSpace()
 }
 
 // HeldBack reports whether this node serves by an outdated version, because it has had no space for the next.
-func (c *Catalog) HeldBack() bool { return c.heldBack.Load() }
+func (c *Catalog) HeldBack() bool { return c.local.heldBack.Load() }

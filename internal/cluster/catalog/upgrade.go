@@ -67,7 +67,7 @@ func (l *lastError) get() error {
 // time: until the level rises, any of them may be rolled back to an older release.
 func (c *Catalog) runUpgrade(ctx context.Context) {
 	select {
-	case <-c.entered:
+	case <-c.local.entered:
 	case <-ctx.Done():
 	}
 	c.obstacle.set(nil)

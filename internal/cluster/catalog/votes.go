@@ -37,6 +37,6 @@ func (c *Catalog) openVote(ctx context.Context) (has schema.Version, open bool) 
 		return has, false
 	}
 	defer c.voting.release()
-	has = c.current.Load().at()
+	has = c.local.current().at()
 	return has, c.acceptor.Version.After(has)
 }

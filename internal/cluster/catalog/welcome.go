@@ -42,7 +42,7 @@ func (c *Catalog) handleJoin(ctx context.Context, from wire.Hello, body []byte) 
 	if err := parse(CallJoin, body, &req); err != nil {
 		return nil, err
 	}
-	cur := c.current.Load()
+	cur := c.local.current()
 	switch {
 	case cur == nil && c.founding.Load():
 		return nil, errFounding
@@ -68,7 +68,7 @@ func (c *Catalog) handleJoin(ctx context.Context, from wire.Hello, body []byte) 
 		if err := c.welcome(ctx, &req); err != nil {
 			return nil, err
 		}
-		cur = c.current.Load()
+		cur = c.local.current()
 	}
 	answer := joinAnswer{Document: cur.encoded.Bundle(nil, bundleMax)}
 	if secret != nil {
@@ -83,7 +83,7 @@ func (c *Catalog) welcome(ctx context.Context, req *joinRequest) error {
 	if err := c.identify(ctx, req.Member); err != nil {
 		return err
 	}
-	if err := c.checkReplaced(ctx, c.current.Load().doc); err != nil {
+	if err := c.checkReplaced(ctx, c.local.current().doc); err != nil {
 		return err
 	}
 	return c.takeIn(ctx, req)
@@ -119,7 +119,7 @@ func (c *Catalog) invitation(from wire.Hello, proof []byte) (invite.Secret, erro
 			return secret, nil
 		}
 	}
-	for _, i := range c.current.Load().doc.Invitations {
+	for _, i := range c.local.current().doc.Invitations {
 		switch {
 		case !proven(i.Secret):
 		case c.env.Passed(hlc.FromTime(i.Expires)):

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
@@ -34,7 +33,7 @@ type knowsAnswer struct {
 // believe refuses a document of which a member says that it was decided, if most voters say
 // that they have neither it nor voted for it: then it was not. A recovery is not voted on.
 func (c *Catalog) believe(ctx context.Context, next *decided) error {
-	cur := c.current.Load()
+	cur := c.local.current()
 	if cur == nil || next.at().Generation != cur.at().Generation || !next.at().After(cur.at()) || c.votedFor(ctx, next.at(), next.hash) {
 		return nil
 	}
@@ -124,7 +123,7 @@ func (c *Catalog) doubt(err error) {
 func (c *Catalog) askWhetherGone(ctx context.Context) {
 	wait := backoff{}
 	for range 10 {
-		if c.gone.Load() {
+		if c.local.gone.Load() {
 			return
 		}
 		in := 0
@@ -143,16 +142,16 @@ func (c *Catalog) askWhetherGone(ctx context.Context) {
 				break
 			}
 		}
-		cur := c.current.Load()
+		cur := c.local.current()
 		switch {
 		case len(out) == 0:
 			return
 		case in >= out[kindGone]+out[kindUnknown]: // they may not have heard yet
 		case out[kindGone] > 0:
-			c.end(c.removed(cur.doc, "removed"))
+			c.local.reportGone(c.local.recordRemoval(cur.doc, "removed"))
 			return
 		case cur.doc.OnlyJoins(c.self):
-			c.end(&document.GoneError{Version: cur.doc.Number})
+			c.local.reportGone(&document.GoneError{Version: cur.doc.Number})
 			return
 		default:
 			return
@@ -161,18 +160,4 @@ func (c *Catalog) askWhetherGone(ctx context.Context) {
 			return
 		}
 	}
-}
-
-// removed notes that this node, which last had a document, may not come back, and how it went.
-func (c *Catalog) removed(d *document.Document, kind string) *document.GoneError {
-	gone := &document.GoneError{Kind: kind, Version: d.Number}
-	// A recovery gives up a leaving node only before the cutover, when it still holds its ranges.
-	if me, _ := d.Member(c.self); me.State == ring.Leaving && kind != apitypes.KindRecover {
-		gone.Kind = apitypes.KindDecommission // it missed only that it is over
-	}
-	// On disk, so that it does not serve by its old document after a restart.
-	if err := c.env.Meta.Set(goneKey, []byte(gone.Kind)); err != nil {
-		c.log.Warn("could not record that this node is no longer a member", "error", err)
-	}
-	return gone
 }
