@@ -134,6 +134,8 @@ func (s slot) release() { <-s }
 
 // Catalog is this node's copy of the document, and its part in deciding the next.
 type Catalog struct {
+	Identities *Identities
+
 	cfg      Config
 	env      Env
 	self     ring.NodeID
@@ -157,7 +159,6 @@ type Catalog struct {
 	refreshing shared // looks for the newest version
 	publishing shared // tells the others of a definition
 
-	peers    *peers
 	news     chan news     // newer documents that were heard of
 	announce chan struct{} // a document was decided here: tell the others
 	compare  chan struct{} // a stranger has a newer document, it says: ask a member
@@ -195,10 +196,14 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 		compare: make(chan struct{}, 1), doubted: make(chan struct{}, 1),
 	}
 	c.local = newLocalCopy(c.self, env, c.metrics)
-	for _, load := range []func() error{c.local.load, c.checkMembership, c.loadAcceptor, c.loadPeers} {
+	for _, load := range []func() error{c.local.load, c.checkMembership, c.loadAcceptor} {
 		if err := load(); err != nil {
 			return nil, err
 		}
+	}
+	c.Identities = &Identities{meta: env.Meta, rememberEvery: cfg.RememberEvery, writing: newSlot(), known: map[ring.NodeID]*peer{}}
+	if err := c.Identities.load(c.local.lastDocument()); err != nil {
+		return nil, err
 	}
 	return c, nil
 }

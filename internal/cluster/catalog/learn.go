@@ -229,7 +229,7 @@ func (c *Catalog) pull(ctx context.Context, m ring.Member) (err error) {
 	if err := parse(callPull, text, &answer); err != nil {
 		return err
 	}
-	if err := c.checkAnswer(m.ID, answer.Self); err != nil {
+	if err := c.Identities.checkAnswer(m.ID, answer.Self); err != nil {
 		return err
 	}
 	if len(answer.Document) == 0 {

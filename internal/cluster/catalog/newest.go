@@ -119,7 +119,7 @@ func (c *Catalog) standingOf(ctx context.Context, m ring.Member) (*standing, err
 	if err := parse(callStanding, text, s); err != nil {
 		return nil, err
 	}
-	return s, c.checkAnswer(m.ID, s.Self)
+	return s, c.Identities.checkAnswer(m.ID, s.Self)
 }
 
 func (c *Catalog) handleStanding(ctx context.Context, from wire.Hello) ([]byte, error) {

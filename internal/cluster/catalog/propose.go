@@ -397,14 +397,5 @@ func (c *Catalog) askOnce(ctx context.Context, voter ring.Member, kind string, b
 	if err := parse(kind, text, answer); err != nil {
 		return nil, err
 	}
-	return answer, c.checkAnswer(voter.ID, answer.Self)
-}
-
-// checkAnswer refuses the answer of another node than the one asked, and of one
-// that shows an older state than before: it may have forgotten its promises.
-func (c *Catalog) checkAnswer(want ring.NodeID, id Identity) error {
-	if id.Node != want {
-		return &document.RefusedError{Node: id.Node.String(), Reason: "address", Detail: "it responds at the address of node " + want.String()}
-	}
-	return c.vouch(id)
+	return answer, c.Identities.checkAnswer(voter.ID, answer.Self)
 }

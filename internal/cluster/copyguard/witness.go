@@ -166,7 +166,7 @@ func formatSeconds(unix int64) string { return time.Unix(unix, 0).UTC().Format(t
 // displaces reports whether another process of the same node is connected. That connection may be
 // half open, so this is a reason to try again, and no proof.
 func (g *Guard) displaces(c credentials) bool {
-	last, ok := g.env.Catalog.LastSeen(c.Node)
+	last, ok := g.env.Catalog.Identities.LastSeen(c.Node)
 	if !ok || last.Start == c.Start || !g.env.Reachable(c.Node) {
 		return false
 	}
@@ -199,7 +199,7 @@ func (g *Guard) handleStep(from wire.Hello, body []byte) error {
 	if err := json.Unmarshal(body, &req); err != nil {
 		return wire.Refuse("invalid", "%s: %v", CallStep, err)
 	}
-	last, _ := g.env.Catalog.LastSeen(from.Node)
+	last, _ := g.env.Catalog.Identities.LastSeen(from.Node)
 	if from.Purpose != wire.Calls || last.Start != from.Start || req.Mark.Start != from.Start {
 		return wire.Refuse("refused", "%s: this process of node %s is not the admitted one", CallStep, from.Node)
 	}
@@ -220,7 +220,7 @@ func (g *Guard) testify(ctx context.Context, from wire.Hello, m ring.Member, c c
 	t.Synced = g.env.Transport.SyncedBefore(m.ID, c.Start)
 	t.Horizon = g.horizonFor(m)
 	refused := g.checkDirectory(m, c)
-	if boot, ok := errors.AsType[*document.RefusedError](g.env.Catalog.CheckIdentity(c.Identity)); ok {
+	if boot, ok := errors.AsType[*document.RefusedError](g.env.Catalog.Identities.Check(c.Identity)); ok {
 		t.Objection = boot.Detail
 		if refused == nil {
 			refused = boot
@@ -241,7 +241,7 @@ func (g *Guard) testify(ctx context.Context, from wire.Hello, m ring.Member, c c
 
 // clear lets a process take the member's place here, unless another one is about to.
 func (g *Guard) clear(m ring.Member, c credentials) bool {
-	last, _ := g.env.Catalog.LastSeen(m.ID)
+	last, _ := g.env.Catalog.Identities.LastSeen(m.ID)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	p := g.peer(m.ID)
@@ -257,7 +257,7 @@ func (g *Guard) clear(m ring.Member, c credentials) bool {
 
 // findOriginal looks for the process of a member that was admitted last, if that is not the caller.
 func (g *Guard) findOriginal(ctx context.Context, m ring.Member, c credentials) (runningAt string, undecided bool) {
-	last, ok := g.env.Catalog.LastSeen(m.ID)
+	last, ok := g.env.Catalog.Identities.LastSeen(m.ID)
 	address := g.where(m)
 	if !ok || last.Start == c.Start || address == c.Address && !g.env.Reachable(m.ID) {
 		return "", false
