@@ -70,7 +70,7 @@ func (s *server) admit(h wire.Hello) error {
 	if err := s.admission.Check(h); err != nil {
 		return err
 	}
-	switch err := s.catalog.Admit(h); {
+	switch err := s.catalog.Admission.Admit(h); {
 	case errors.Is(err, catalog.ErrNoCatalog):
 		// This node is joining. That says nothing against the sender, which must not count it.
 		return wire.Refuse(copyguard.KindStarting, "%v", err)

@@ -42,7 +42,7 @@ func TestOlderDirectoryIsRefusedByKindAndWords(t *testing.T) {
 	n := runSingleNode(t)
 	later := n.admission.Hello()
 	later.Boot++
-	if err := n.catalog.Admit(later); err != nil {
+	if err := n.catalog.Admission.Admit(later); err != nil {
 		t.Fatal(err)
 	}
 	err := n.newServer().admit(n.admission.Hello())

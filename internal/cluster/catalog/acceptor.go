@@ -24,7 +24,7 @@ func (c *Catalog) handleBallot(ctx context.Context, from wire.Hello, kind string
 	if err := parse(kind, body, &req); err != nil {
 		return nil, err
 	}
-	if err := c.Admit(from); err != nil {
+	if err := c.Admission.Admit(from); err != nil {
 		return nil, err
 	}
 	answer, err := c.vote(ctx, kind, &req)

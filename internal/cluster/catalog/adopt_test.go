@@ -95,10 +95,10 @@ func TestJoinerIsAdmittedDuringItsFirstAdoption(t *testing.T) {
 		if err := joiner.catalog.Join(within(t, time.Minute), []string{seed.address}); err != nil {
 			t.Fatal(err)
 		}
-		if err := seed.catalog.Admit(*first.Load()); err != nil {
+		if err := seed.catalog.Admission.Admit(*first.Load()); err != nil {
 			t.Error(err)
 		}
-		if err := behind.catalog.Admit(*first.Load()); !Transient(err) {
+		if err := behind.catalog.Admission.Admit(*first.Load()); !Transient(err) {
 			t.Errorf("a member that has missed the join responds with: %v", err)
 		}
 	})

@@ -134,6 +134,7 @@ func (s slot) release() { <-s }
 
 // Catalog is this node's copy of the document, and its part in deciding the next.
 type Catalog struct {
+	Admission  *Admission
 	Identities *Identities
 
 	cfg      Config
@@ -161,7 +162,6 @@ type Catalog struct {
 
 	news     chan news     // newer documents that were heard of
 	announce chan struct{} // a document was decided here: tell the others
-	compare  chan struct{} // a stranger has a newer document, it says: ask a member
 	doubted  chan struct{} // this node may be no member any more
 
 }
@@ -193,7 +193,7 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 		joins:      joinQueue{turn: newSlot()},
 		refreshing: shared{turn: newSlot()}, publishing: shared{turn: newSlot()},
 		news: make(chan news, newsMax), announce: make(chan struct{}, 1),
-		compare: make(chan struct{}, 1), doubted: make(chan struct{}, 1),
+		doubted: make(chan struct{}, 1),
 	}
 	c.local = newLocalCopy(c.self, env, c.metrics)
 	for _, load := range []func() error{c.local.load, c.checkMembership, c.loadAcceptor} {
@@ -205,6 +205,7 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 	if err := c.Identities.load(c.local.lastDocument()); err != nil {
 		return nil, err
 	}
+	c.Admission = &Admission{local: c.local, identities: c.Identities, log: c.log, metrics: c.metrics, newerClaimed: make(chan struct{}, 1)}
 	return c, nil
 }
 

@@ -63,7 +63,7 @@ func (c *Catalog) handleReaches(ctx context.Context, from wire.Hello, body []byt
 	if err := parse(callReaches, body, &ids); err != nil {
 		return nil, err
 	}
-	if err := c.Admit(from); err != nil {
+	if err := c.Admission.Admit(from); err != nil {
 		return nil, err
 	}
 	return json.Marshal(c.reached(ctx, ids))

@@ -75,7 +75,7 @@ func (c *Catalog) runLearner(ctx context.Context) {
 			}
 		case <-ticker.C:
 			c.pullFromAnyone(ctx)
-		case <-c.compare:
+		case <-c.Admission.newerClaimed:
 			c.pullFromAnyone(ctx)
 		case <-c.doubted:
 			c.askWhetherGone(ctx)
@@ -244,13 +244,13 @@ func (c *Catalog) handlePull(from wire.Hello, body []byte) ([]byte, error) {
 	if err := parse(callPull, body, &theirs); err != nil {
 		return nil, err
 	}
-	if err := c.Admit(from); err != nil {
+	if err := c.Admission.Admit(from); err != nil {
 		return nil, err
 	}
 	answer := pullAnswer{Self: c.identity}
 	known := c.local.stored()
 	if m, _ := known.doc.Member(from.Node); m.Key != from.Key { // it is no member by the next one
-		return nil, c.unknown(known, from)
+		return nil, c.Admission.refuseNonMember(known, from)
 	}
 	if known.at().After(theirs) {
 		answer.Document = known.raw
@@ -261,7 +261,7 @@ func (c *Catalog) handlePull(from wire.Hello, body []byte) ([]byte, error) {
 
 // handleLearn adopts a document that another member says was decided.
 func (c *Catalog) handleLearn(ctx context.Context, from wire.Hello, raw []byte) error {
-	if err := c.Admit(from); err != nil {
+	if err := c.Admission.Admit(from); err != nil {
 		return err
 	}
 	// A sender that gives up waiting must not interrupt the adoption.

@@ -123,7 +123,7 @@ func (c *Catalog) standingOf(ctx context.Context, m ring.Member) (*standing, err
 }
 
 func (c *Catalog) handleStanding(ctx context.Context, from wire.Hello) ([]byte, error) {
-	if err := c.Admit(from); err != nil {
+	if err := c.Admission.Admit(from); err != nil {
 		return nil, err
 	}
 	s, err := c.standing(ctx)

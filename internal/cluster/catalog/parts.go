@@ -75,7 +75,7 @@ func (c *Catalog) handleParts(from wire.Hello, body []byte) ([]byte, error) {
 	}
 	// A node that has just joined does not know yet that it belongs here.
 	if m, _ := cur.doc.Member(from.Node); m.Key != from.Key || from.Cluster != uuid.Nil {
-		if err := c.Admit(from); err != nil {
+		if err := c.Admission.Admit(from); err != nil {
 			return nil, err
 		}
 	}

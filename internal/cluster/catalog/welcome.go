@@ -24,14 +24,14 @@ func (c *Catalog) Stranger(ctx context.Context, from wire.Hello, kind string, bo
 	if kind == CallJoin {
 		answer, err := c.handleJoin(ctx, from, body)
 		if err != nil && wire.RefusalKind(err) != kindWait {
-			c.refused(from, err)
+			c.Admission.CountRefusal(from, err)
 		}
 		if errors.As(err, new(*document.ConflictError)) {
 			return nil, &wire.ControlError{Kind: kindConflict, Text: err.Error()}
 		}
 		return answer, crossing(err)
 	}
-	return nil, crossing(c.Admit(from))
+	return nil, crossing(c.Admission.Admit(from))
 }
 
 // handleJoin proposes a node as a member that proves to know a join token, after it was
@@ -164,7 +164,7 @@ func (c *Catalog) checkJoiner(cur *decided, from wire.Hello, joiner ring.Member)
 	case joiner.Key != from.Key:
 		return document.Invalidf("node %s sent a join request with another node's key", joiner.ID)
 	case from.Cluster != uuid.Nil && from.Cluster != cur.doc.Cluster:
-		return c.checkCluster(cur, from)
+		return checkCluster(cur, from)
 	case joiner.Zone == "" || len(joiner.Zone) > document.NameMax || joiner.Datacenter == "" || len(joiner.Datacenter) > document.NameMax:
 		return document.Invalidf("node %s has no zone or datacenter", joiner.ID)
 	}

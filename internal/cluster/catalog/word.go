@@ -90,7 +90,7 @@ func (c *Catalog) handleKnows(ctx context.Context, from wire.Hello, body []byte)
 	if err := parse(callKnows, body, &req); err != nil {
 		return nil, err
 	}
-	if err := c.Admit(from); err != nil {
+	if err := c.Admission.Admit(from); err != nil {
 		return nil, err
 	}
 	at, hash := c.Durable()

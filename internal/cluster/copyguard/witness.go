@@ -91,7 +91,7 @@ func (g *Guard) Check(h wire.Hello) error {
 	if refused == nil {
 		return nil
 	}
-	g.env.Catalog.CountRefusal(h, refused)
+	g.env.Catalog.Admission.CountRefusal(h, refused)
 	return wire.Refuse(kindCopy, "%v", refused)
 }
 
@@ -232,7 +232,7 @@ func (g *Guard) testify(ctx context.Context, from wire.Hello, m ring.Member, c c
 	}
 	switch {
 	case refused != nil:
-		g.env.Catalog.CountRefusal(from, refused)
+		g.env.Catalog.Admission.CountRefusal(from, refused)
 	case !t.Undecided:
 		t.Undecided = !g.clear(m, c)
 	}

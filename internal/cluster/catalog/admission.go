@@ -3,6 +3,7 @@ package catalog
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
@@ -10,50 +11,60 @@ import (
 	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
+// Admission decides which peers are members of this node's cluster.
+type Admission struct {
+	local      *localCopy
+	identities *Identities
+	log        *slog.Logger
+	metrics    *metrics
+
+	newerClaimed chan struct{} // signalled when an unknown node claims to be a member of a newer version
+}
+
 // Admit decides whether a node that says hello belongs here: same cluster and
 // generation, a member, not an older copy of itself. The first hello after a
 // member's restart costs a synced write.
-func (c *Catalog) Admit(h wire.Hello) error {
-	err := c.admit(h)
+func (a *Admission) Admit(h wire.Hello) error {
+	err := a.check(h)
 	if err != nil {
-		c.refused(h, err)
+		a.CountRefusal(h, err)
 	}
 	return err
 }
 
-func (c *Catalog) admit(h wire.Hello) error {
-	cur := c.local.current()
+func (a *Admission) check(h wire.Hello) error {
+	cur := a.local.current()
 	if cur == nil {
 		return ErrNoCatalog
 	}
-	if err := c.checkCluster(cur, h); err != nil {
+	if err := checkCluster(cur, h); err != nil {
 		return err
 	}
 	m, ok := cur.doc.Member(h.Node)
 	switch {
 	case !ok:
-		return c.unknown(cur, h)
+		return a.refuseNonMember(cur, h)
 	case m.Key != h.Key:
 		return &document.RefusedError{Node: h.Node.String(), Reason: "key", Detail: "its key differs from the one in the catalog"}
 	}
-	return c.Identities.record(Identity{Node: h.Node, Store: h.Store, Boot: h.Boot, Start: h.Start, Ceiling: h.Ceiling})
+	return a.identities.record(Identity{Node: h.Node, Store: h.Store, Boot: h.Boot, Start: h.Start, Ceiling: h.Ceiling})
 }
 
-// unknown says why a node is no member. By a newer document it may be one: its word for that
+// refuseNonMember says why a node is no member. By a newer document it may be one: that claim
 // is a reason to ask a member, and no more.
-func (c *Catalog) unknown(cur *decided, h wire.Hello) error {
+func (a *Admission) refuseNonMember(cur *decided, h wire.Hello) error {
 	if r, removed := cur.doc.WasRemoved(h.Node); removed {
 		return &document.GoneError{Kind: r.Kind, Version: r.Version}
 	}
 	if versionOf(h).After(cur.at()) {
-		conc.Signal(c.compare)
+		conc.Signal(a.newerClaimed)
 		return fmt.Errorf("catalog: node %s is %w, but claims to be a member in catalog version %s: checking with another member", h.Node, errNotKnownYet, versionOf(h))
 	}
 	return &document.RefusedError{Node: h.Node.String(), Reason: "unknown",
 		Detail: fmt.Sprintf("it is not a member in catalog version %s; if it was removed, keep its directory, and join as a new node with an empty one", cur.doc.Version)}
 }
 
-func (c *Catalog) checkCluster(cur *decided, h wire.Hello) error {
+func checkCluster(cur *decided, h wire.Hello) error {
 	if h.Cluster != cur.doc.Cluster {
 		return foreign("node "+h.Node.String(), h, cur.doc)
 	}
@@ -82,9 +93,9 @@ func Transient(err error) bool {
 	return errors.Is(err, ErrNoCatalog) || errors.Is(err, errFounding) || errors.Is(err, errNotKnownYet)
 }
 
-// refused counts a refusal, and logs it. The reason is part of the message, or a line about
-// one reason would keep the next one about the same node out of the log.
-func (c *Catalog) refused(h wire.Hello, err error) {
+// CountRefusal counts and logs a refusal, also one that was decided elsewhere. The reason is part
+// of the message, or a line about one reason would keep the next one about the same node out of the log.
+func (a *Admission) CountRefusal(h wire.Hello, err error) {
 	reason := "failed"
 	switch e := err.(type) {
 	case *document.RefusedError:
@@ -100,13 +111,15 @@ func (c *Catalog) refused(h wire.Hello, err error) {
 			reason = "unjoined"
 		}
 	}
-	c.metrics.refusals.WithLabelValues(reason).Inc()
+	a.metrics.refusals.WithLabelValues(reason).Inc()
 	if Transient(err) {
 		return
 	}
 	from := "unauthenticated peer" // who could take a new name each time, and so fill the log
-	if id, member := c.MemberOf(h.Key); member {
-		from = id.String()
+	if cur := a.local.current(); cur != nil {
+		if m, ok := cur.doc.MemberOf(h.Key); ok {
+			from = m.ID.String()
+		}
 	}
-	c.log.Warn("node refused: "+reason, "from", from, "node", h.Node, "cluster", h.ClusterName, "error", err)
+	a.log.Warn("node refused: "+reason, "from", from, "node", h.Node, "cluster", h.ClusterName, "error", err)
 }

@@ -33,7 +33,7 @@ func TestAdmit(t *testing.T) {
 		c := nodes[0].catalog
 		good := nodes[1].catalog.Hello()
 		good.Boot, good.Ceiling = 7, 7000
-		if err := c.Admit(good); err != nil {
+		if err := c.Admission.Admit(good); err != nil {
 			t.Fatal(err)
 		}
 		for _, tc := range []struct {
@@ -55,11 +55,11 @@ func TestAdmit(t *testing.T) {
 			tc.change(&h)
 			counter := c.metrics.refusals.WithLabelValues(tc.reason)
 			before := testutil.ToFloat64(counter)
-			if err := c.Admit(h); err == nil || testutil.ToFloat64(counter) != before+1 {
+			if err := c.Admission.Admit(h); err == nil || testutil.ToFloat64(counter) != before+1 {
 				t.Errorf("%s: %+v: %v", tc.reason, h, err)
 			}
 		}
-		if err := c.Admit(good); err != nil {
+		if err := c.Admission.Admit(good); err != nil {
 			t.Errorf("the refused hellos changed what is remembered: %v", err)
 		}
 		fresh := f.node(9)
@@ -67,7 +67,7 @@ func TestAdmit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := lone.Admit(good); !errors.Is(err, ErrNoCatalog) {
+		if err := lone.Admission.Admit(good); !errors.Is(err, ErrNoCatalog) {
 			t.Errorf("a node without a cluster admits %v", err)
 		}
 	})
@@ -84,7 +84,7 @@ func TestIdentitiesAreRemembered(t *testing.T) {
 		h.Boot = 50
 		admit := func(boot uint64, ceiling hlc.Timestamp) error {
 			h.Boot, h.Ceiling = boot, ceiling
-			return nodes[0].catalog.Admit(h)
+			return nodes[0].catalog.Admission.Admit(h)
 		}
 		restart := func() {
 			nodes[0].crash()
@@ -115,7 +115,7 @@ func TestIdentitiesAreRemembered(t *testing.T) {
 			wg.Go(func() {
 				h := h
 				h.Boot = 51 + i
-				_ = nodes[0].catalog.Admit(h) // those that come late are refused
+				_ = nodes[0].catalog.Admission.Admit(h) // those that come late are refused
 			})
 		}
 		wg.Wait()
@@ -150,7 +150,7 @@ func TestOlderCopyOfADirectory(t *testing.T) {
 		n.meta, n.boot, n.ceiling = image, boot, ceiling
 		n.start()
 		h := n.catalog.Hello()
-		err := nodes[0].catalog.Admit(h)
+		err := nodes[0].catalog.Admission.Admit(h)
 		if refused, ok := errors.AsType[*document.RefusedError](err); !ok || !refused.OlderDirectory || !oldtext.OlderDirectory(err.Error()) {
 			t.Errorf("as a peer: %v", err)
 		}
