@@ -39,7 +39,7 @@ plant 'no wipe at a new tenure' \
 
 plant 'an acceptor is never stored' \
   --test ./internal/cluster/catalog TestCrashBetweenPromiseAndAccept \
-  --edit internal/cluster/catalog/acceptor.go 's/if err := c.env.Meta.Set(acceptorKey, text); err != nil {/if err := error(nil); len(text) == 0 {/'
+  --edit internal/cluster/catalog/acceptor.go 's/if err := a.meta.Set(acceptorKey, text); err != nil {/if err := error(nil); len(text) == 0 {/'
 
 plant 'takeover: the stored catalog goes back' \
   --test ./internal/cluster/catalog TestFailedAdoptionIsNotUndone \

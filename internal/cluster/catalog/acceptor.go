@@ -9,7 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/cluster/paxos"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 )
 
 // acceptorRecord is this node's vote on one document, durable in Meta. A record of
@@ -19,32 +19,43 @@ type acceptorRecord struct {
 	State          paxos.Acceptor `json:"state"`
 }
 
-func (c *Catalog) handleBallot(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
-	var req ballotRequest
-	if err := parse(kind, body, &req); err != nil {
-		return nil, err
-	}
-	if err := c.Admission.Admit(from); err != nil {
-		return nil, err
-	}
-	answer, err := c.vote(ctx, kind, &req)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(answer)
+// acceptor is this node as a Paxos acceptor.
+type acceptor struct {
+	identity Identity
+	local    *localCopy
+	meta     Meta
+	passed   func(hlc.Timestamp) bool
+	metrics  *metrics
+
+	voting slot // guards record and its copy on disk
+	record acceptorRecord
 }
 
-// vote is this node as an acceptor. What it answers is durable.
-func (c *Catalog) vote(ctx context.Context, kind string, req *ballotRequest) (*ballotAnswer, error) {
+func (a *acceptor) load() error {
+	text, ok, err := a.meta.Get(acceptorKey)
+	if err != nil {
+		return fmt.Errorf("catalog: read the Paxos state: %w", err)
+	}
+	if !ok {
+		return nil
+	}
+	if err := json.Unmarshal(text, &a.record); err != nil {
+		return fmt.Errorf("catalog: the stored Paxos state cannot be read: %w", err)
+	}
+	return nil
+}
+
+// vote answers a prepare or an accept. What it answers is durable.
+func (a *acceptor) vote(ctx context.Context, kind string, req *ballotRequest) (*ballotAnswer, error) {
 	// The slot is taken before the document is read: a record for the version after
 	// next can then exist only if this document is new enough to answer Decided, and
 	// a late request never resets it.
-	if err := c.voting.acquire(ctx); err != nil {
+	if err := a.voting.acquire(ctx); err != nil {
 		return nil, err
 	}
-	defer c.voting.release()
-	answer := &ballotAnswer{Self: c.identity}
-	cur := c.local.current()
+	defer a.voting.release()
+	answer := &ballotAnswer{Self: a.identity}
+	cur := a.local.current()
 	switch {
 	case cur == nil:
 		return nil, ErrNoCatalog
@@ -55,26 +66,26 @@ func (c *Catalog) vote(ctx context.Context, kind string, req *ballotRequest) (*b
 		answer.Behind = true
 		return answer, nil
 	case req.Previous != cur.hash:
-		c.metrics.conflicts.Inc()
+		a.metrics.conflicts.Inc()
 		return nil, document.Invalidf("version %s was proposed on top of document %s, but on this node version %s is %s: consensus was violated",
 			req.Version, req.Previous, cur.doc.Version, cur.hash)
 	}
-	if me, ok := cur.doc.Member(c.self); !ok || !me.Voter {
-		return nil, document.Invalidf("node %s is not a voter for catalog version %s", c.self, req.Version)
+	if me, ok := cur.doc.Member(a.identity.Node); !ok || !me.Voter {
+		return nil, document.Invalidf("node %s is not a voter for catalog version %s", a.identity.Node, req.Version)
 	}
-	if !c.env.Passed(req.Passed) {
-		return nil, &document.ClockError{Detail: fmt.Sprintf("the clock of node %s has not reached %s yet", c.self, req.Passed.Time().Format(time.RFC3339))}
+	if !a.passed(req.Passed) {
+		return nil, &document.ClockError{Detail: fmt.Sprintf("the clock of node %s has not reached %s yet", a.identity.Node, req.Passed.Time().Format(time.RFC3339))}
 	}
-	record := c.acceptor
+	record := a.record
 	if record.Version != req.Version {
 		record = acceptorRecord{Version: req.Version}
 	}
-	changed, err := c.step(&record, kind, req, cur, answer)
+	changed, err := a.step(&record, kind, req, cur, answer)
 	if err != nil {
 		return nil, err
 	}
 	if changed {
-		if err := c.persist(record); err != nil {
+		if err := a.persist(record); err != nil {
 			return nil, err
 		}
 	}
@@ -82,14 +93,14 @@ func (c *Catalog) vote(ctx context.Context, kind string, req *ballotRequest) (*b
 }
 
 // step runs the acceptor and reports whether there is something to make durable.
-func (c *Catalog) step(r *acceptorRecord, kind string, req *ballotRequest, cur *decided, answer *ballotAnswer) (bool, error) {
+func (a *acceptor) step(r *acceptorRecord, kind string, req *ballotRequest, cur *decided, answer *ballotAnswer) (bool, error) {
 	if kind == callPrepare {
 		next, promise := r.State.Prepare(req.Ballot)
 		r.State, answer.Promise = next, &promise
 		return promise.OK, nil
 	}
 	// What is new in it is with it, and durable with the vote; the rest is on disk already.
-	proposed, err := c.local.decode(req.Value)
+	proposed, err := a.local.decode(req.Value)
 	if err != nil {
 		return false, err
 	}
@@ -105,27 +116,58 @@ func (c *Catalog) step(r *acceptorRecord, kind string, req *ballotRequest, cur *
 }
 
 // persist makes a record durable, then current.
-func (c *Catalog) persist(record acceptorRecord) error {
+func (a *acceptor) persist(record acceptorRecord) error {
 	text, err := json.Marshal(record)
 	if err != nil {
 		return fmt.Errorf("catalog: encode the Paxos state: %w", err)
 	}
-	if err := c.env.Meta.Set(acceptorKey, text); err != nil {
+	if err := a.meta.Set(acceptorKey, text); err != nil {
 		return fmt.Errorf("catalog: store the Paxos state: %w", err)
 	}
-	c.acceptor = record
+	a.record = record
 	return nil
 }
 
 // highestPromised is the largest ballot that this node's acceptor knows for a
 // version, so that its own first ballot need not lose to it.
-func (c *Catalog) highestPromised(ctx context.Context, version schema.Version) paxos.Ballot {
-	if c.voting.acquire(ctx) != nil {
+func (a *acceptor) highestPromised(ctx context.Context, version schema.Version) paxos.Ballot {
+	if a.voting.acquire(ctx) != nil {
 		return paxos.Ballot{}
 	}
-	defer c.voting.release()
-	if c.acceptor.Version != version {
+	defer a.voting.release()
+	if a.record.Version != version {
 		return paxos.Ballot{}
 	}
-	return c.acceptor.State.Promised
+	return a.record.State.Promised
+}
+
+// votedFor reports whether this node has accepted a document as a voter.
+func (a *acceptor) votedFor(ctx context.Context, at schema.Version, hash document.Hash) bool {
+	if a.voting.acquire(ctx) != nil {
+		return false
+	}
+	defer a.voting.release()
+	r := &a.record
+	return r.Version == at && len(r.State.Value) > 0 && document.HashOf(r.State.Value) == hash
+}
+
+// openVote reports whether this node has taken part in a ballot for the version after its own.
+// A promise counts: the only node that has accepted something may be away for long.
+func (a *acceptor) openVote(ctx context.Context) (has schema.Version, open bool) {
+	if a.voting.acquire(ctx) != nil {
+		return has, false
+	}
+	defer a.voting.release()
+	has = a.local.current().at()
+	return has, a.record.Version.After(has)
+}
+
+// progress returns the version on disk, and whether this node has accepted a document to follow it.
+func (a *acceptor) progress(ctx context.Context) (has schema.Version, voted bool, err error) {
+	if err := a.voting.acquire(ctx); err != nil {
+		return has, false, err
+	}
+	defer a.voting.release()
+	has = a.local.stored().at()
+	return has, a.record.Version.After(has) && len(a.record.State.Value) > 0, nil
 }

@@ -144,6 +144,7 @@ type Catalog struct {
 	log      *slog.Logger
 	metrics  *metrics
 	jitter   *jitter
+	acceptor *acceptor
 	local    *localCopy
 
 	obstacle lastError   // what keeps the feature level from rising, or this node from joining an older cluster
@@ -152,10 +153,8 @@ type Catalog struct {
 	joins      joinQueue
 	waiting    waiting
 	proposing  slot // one proposal of this node at a time
-	voting     slot // guards acceptor and its copy on disk
 	pulling    slot // one catch-up at a time
 	recovering slot // guards the decision on a recovery
-	acceptor   acceptorRecord
 
 	refreshing shared // looks for the newest version
 	publishing shared // tells the others of a definition
@@ -189,14 +188,15 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 	c := &Catalog{
 		cfg: cfg, env: env, self: id.Node, identity: id, log: env.Logger, metrics: newMetrics(env.Registerer),
 		jitter:    &jitter{min: cfg.BackoffMin, max: cfg.BackoffMax, rand: env.Rand},
-		proposing: newSlot(), voting: newSlot(), pulling: newSlot(), recovering: newSlot(),
+		proposing: newSlot(), pulling: newSlot(), recovering: newSlot(),
 		joins:      joinQueue{turn: newSlot()},
 		refreshing: shared{turn: newSlot()}, publishing: shared{turn: newSlot()},
 		news: make(chan news, newsMax), announce: make(chan struct{}, 1),
 		doubted: make(chan struct{}, 1),
 	}
 	c.local = newLocalCopy(c.self, env, c.metrics)
-	for _, load := range []func() error{c.local.load, c.checkMembership, c.loadAcceptor} {
+	c.acceptor = &acceptor{identity: id, local: c.local, meta: env.Meta, passed: env.Passed, metrics: c.metrics, voting: newSlot()}
+	for _, load := range []func() error{c.local.load, c.checkMembership, c.acceptor.load} {
 		if err := load(); err != nil {
 			return nil, err
 		}
@@ -284,20 +284,6 @@ func zoneOf(d *document.Document, m ring.Member) string {
 		return c.Zones[m.ID]
 	}
 	return m.Zone
-}
-
-func (c *Catalog) loadAcceptor() error {
-	text, ok, err := c.env.Meta.Get(acceptorKey)
-	if err != nil {
-		return fmt.Errorf("catalog: read the Paxos state: %w", err)
-	}
-	if !ok {
-		return nil
-	}
-	if err := json.Unmarshal(text, &c.acceptor); err != nil {
-		return fmt.Errorf("catalog: the stored Paxos state cannot be read: %w", err)
-	}
-	return nil
 }
 
 // Self is this node's UUID. It never changes.
@@ -441,4 +427,19 @@ func (c *Catalog) handle(ctx context.Context, from wire.Hello, kind string, body
 		return nil, c.handleRecover(ctx, from, body)
 	}
 	return nil, document.Invalidf("unknown request type %q", kind)
+}
+
+func (c *Catalog) handleBallot(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
+	var req ballotRequest
+	if err := parse(kind, body, &req); err != nil {
+		return nil, err
+	}
+	if err := c.Admission.Admit(from); err != nil {
+		return nil, err
+	}
+	answer, err := c.acceptor.vote(ctx, kind, &req)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(answer)
 }

@@ -134,13 +134,11 @@ func (c *Catalog) handleStanding(ctx context.Context, from wire.Hello) ([]byte, 
 }
 
 func (c *Catalog) standing(ctx context.Context) (*standing, error) {
-	if err := c.voting.acquire(ctx); err != nil {
+	has, voted, err := c.acceptor.progress(ctx)
+	if err != nil {
 		return nil, err
 	}
-	defer c.voting.release()
-	s := &standing{Self: c.identity, Has: c.local.stored().at(), Format: document.FormatOf(c.supportedLevel()), CQL: c.cfg.Addresses.CQL}
-	s.Voted = c.acceptor.Version.After(s.Has) && len(c.acceptor.State.Value) > 0
-	return s, nil
+	return &standing{Self: c.identity, Has: has, Voted: voted, Format: document.FormatOf(c.supportedLevel()), CQL: c.cfg.Addresses.CQL}, nil
 }
 
 // shared is work that many callers want done, each at some time after its call.

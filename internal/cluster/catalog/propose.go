@@ -152,7 +152,7 @@ func (c *Catalog) decide(ctx context.Context, own *proposal) error {
 			} else if err != nil {
 				return err
 			}
-			last, above = cur, c.highestPromised(ctx, cur.doc.Version.Next())
+			last, above = cur, c.acceptor.highestPromised(ctx, cur.doc.Version.Next())
 		}
 		round := c.runBallot(ctx, cur, above.Next(c.self), own.passed, d.raw)
 		if round.decided != nil {
@@ -361,7 +361,7 @@ func (c *Catalog) gather(ctx context.Context, cur *decided, voters []ring.Member
 // ask sends a request to one voter, bringing it up to date first if it is behind.
 func (c *Catalog) ask(ctx context.Context, cur *decided, voter ring.Member, kind string, req *ballotRequest) (*ballotAnswer, error) {
 	if voter.ID == c.self {
-		return c.vote(ctx, kind, req)
+		return c.acceptor.vote(ctx, kind, req)
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
 	defer cancel()

@@ -12,7 +12,7 @@ import (
 func (c *Catalog) runVotes(ctx context.Context) {
 	var before schema.Version
 	for conc.Sleep(ctx, loneMax) == nil {
-		has, open := c.openVote(ctx)
+		has, open := c.acceptor.openVote(ctx)
 		if !open {
 			continue
 		}
@@ -28,15 +28,4 @@ func (c *Catalog) runVotes(ctx context.Context) {
 			c.log.Debug("a catalog vote is still undecided", "after", has, "error", err)
 		}
 	}
-}
-
-// openVote reports whether this node has taken part in a ballot for the version after its own.
-// A promise counts: the only node that has accepted something may be away for long.
-func (c *Catalog) openVote(ctx context.Context) (has schema.Version, open bool) {
-	if c.voting.acquire(ctx) != nil {
-		return has, false
-	}
-	defer c.voting.release()
-	has = c.local.current().at()
-	return has, c.acceptor.Version.After(has)
 }

@@ -34,7 +34,7 @@ type knowsAnswer struct {
 // that they have neither it nor voted for it: then it was not. A recovery is not voted on.
 func (c *Catalog) believe(ctx context.Context, next *decided) error {
 	cur := c.local.current()
-	if cur == nil || next.at().Generation != cur.at().Generation || !next.at().After(cur.at()) || c.votedFor(ctx, next.at(), next.hash) {
+	if cur == nil || next.at().Generation != cur.at().Generation || !next.at().After(cur.at()) || c.acceptor.votedFor(ctx, next.at(), next.hash) {
 		return nil
 	}
 	body, err := json.Marshal(knowsRequest{next.at(), next.hash})
@@ -95,19 +95,9 @@ func (c *Catalog) handleKnows(ctx context.Context, from wire.Hello, body []byte)
 	}
 	at, hash := c.Durable()
 	return json.Marshal(knowsAnswer{
-		Knows: at == req.At && hash == req.Hash || c.votedFor(ctx, req.At, req.Hash),
+		Knows: at == req.At && hash == req.Hash || c.acceptor.votedFor(ctx, req.At, req.Hash),
 		Later: at.After(req.At),
 	})
-}
-
-// votedFor reports whether this node has accepted a document as a voter.
-func (c *Catalog) votedFor(ctx context.Context, at schema.Version, hash document.Hash) bool {
-	if c.voting.acquire(ctx) != nil {
-		return false
-	}
-	defer c.voting.release()
-	r := &c.acceptor
-	return r.Version == at && len(r.State.Value) > 0 && document.HashOf(r.State.Value) == hash
 }
 
 // doubt takes note that a member does not know this node any more.
