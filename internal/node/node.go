@@ -171,7 +171,7 @@ func (n *Node) build() error {
 	}
 	n.Healing = &Healing{self: n.Self(), view: n.catalog.View, alive: n.peers.Alive, wasAlive: map[ring.NodeID]bool{}}
 	n.replica, err = replica.New(n.cfg.replica(), replica.Env{
-		Engine: n.engine, Self: n.catalog.Self(), View: n.catalog.View, CatchUp: n.catalog.CatchUp,
+		Engine: n.engine, Self: n.catalog.Self(), View: n.catalog.View, CatchUp: n.catalog.Learner.CatchUp,
 		Clock: n.clock, Stalled: n.ceiling.Stalled, StalledWrites: n.Readiness.stalledReplica, CPUQuota: n.env.CPUQuota,
 		Horizon: n.Healing.Horizon, Panics: n.panics, Logger: n.log, Registerer: n.env.Registry,
 	})
@@ -220,7 +220,7 @@ func (n *Node) openCoordinator() (err error) {
 	}
 	env := coordinator.Env{
 		Self: n.catalog.Self(), View: n.catalog.View, Peers: n.transport, Liveness: n.peers, Clock: n.clock,
-		CatchUp: n.catalog.CatchUp, Unfit: n.Readiness.unfit, Stalled: n.Readiness.stalled, StalledReads: n.Readiness.stalledReads, Rand: n.env.random(2),
+		CatchUp: n.catalog.Learner.CatchUp, Unfit: n.Readiness.unfit, Stalled: n.Readiness.stalled, StalledReads: n.Readiness.stalledReads, Rand: n.env.random(2),
 		Logger: n.log, Registerer: n.metrics.traffic, TableMetrics: n.metrics.tables, Samples: n.staleness, Panics: n.panics,
 		Increment:    n.registerIncrement(),
 		Query:        transport.Register(n.transport, queryMethod, n.replica.Query),
@@ -272,7 +272,7 @@ func (n *Node) openTransport(server *server) error {
 	n.transport, err = transport.New(cfg, transport.Env{
 		Self: n.catalog.Self(), Listener: listener, Dial: n.env.Network.Dial, Handshake: handshake, Handler: server,
 		Member: n.catalog.MemberOf, Admit: server.admit, Transient: transientRefusal, Screen: server.screen, Hello: server.hello, Clock: n.clock, Machine: n.env.Physical,
-		Wall: n.wall.Now, CatalogVersion: n.catalog.Version, OnPeerVersion: n.catalog.Learn, Compresses: n.compresses,
+		Wall: n.wall.Now, CatalogVersion: n.catalog.Version, OnPeerVersion: n.catalog.Learner.Learn, Compresses: n.compresses,
 		Synced: syncedPosition(n.catalog, n.engine.LogPosition()),
 		Rand:   n.env.random(3), Logger: n.log, Registerer: n.env.Registry, Panics: n.panics,
 	})

@@ -160,6 +160,6 @@ func (r *Readiness) learnOfRecovery(peers []transport.PeerStatus) {
 			continue
 		}
 		at, _ := r.catalog.Durable()
-		r.catalog.LearnOf(p.ID, schema.Version{Generation: at.Generation + 1}, document.Hash{})
+		r.catalog.Learner.LearnOf(p.ID, schema.Version{Generation: at.Generation + 1}, document.Hash{})
 	}
 }

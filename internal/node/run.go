@@ -218,7 +218,7 @@ func (n *Node) startGossip(g *group) error {
 	m, err := membership.New(n.cfg.membership(), membership.Env{
 		Self: n.Self(), Cluster: doc.Cluster, Key: doc.GossipKey, Since: doc.Version, Network: n.env.Network,
 		OnNotice: func(id ring.NodeID, f membership.Notice) {
-			n.catalog.LearnOf(id, f.Version, f.Hash)
+			n.catalog.Learner.LearnOf(id, f.Version, f.Hash)
 			n.transport.Heard(id, f.Internode)
 		},
 		Logger: n.log, Registerer: n.env.Registry,

@@ -154,7 +154,7 @@ func TestOlderCopyOfADirectory(t *testing.T) {
 		if refused, ok := errors.AsType[*document.RefusedError](err); !ok || !refused.OlderDirectory || !oldtext.OlderDirectory(err.Error()) {
 			t.Errorf("as a peer: %v", err)
 		}
-		if err := n.catalog.CatchUp(within(t, 10*time.Second), nodes[0].catalog.Self(), n.catalog.Version()+1); err == nil || !strings.Contains(err.Error(), "older copy") {
+		if err := n.catalog.Learner.CatchUp(within(t, 10*time.Second), nodes[0].catalog.Self(), n.catalog.Version()+1); err == nil || !strings.Contains(err.Error(), "older copy") {
 			t.Errorf("pulling: %v", err)
 		}
 		if err := n.catalog.Propose(within(t, 10*time.Second), withKeyspace("old")); err == nil {

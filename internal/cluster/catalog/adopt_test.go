@@ -34,11 +34,11 @@ func TestFailedAdoptionIsNotUndone(t *testing.T) {
 
 		behind := nodes[2]
 		behind.adopt = failAdoption
-		if err := behind.catalog.adopt(t.Context(), newer.raw, ""); !errors.Is(err, errCommittersBusy) {
+		if err := behind.catalog.Learner.adopt(t.Context(), newer.raw, ""); !errors.Is(err, errCommittersBusy) {
 			t.Fatalf("the first adoption: %v", err)
 		}
 		behind.adopt = nil
-		if err := behind.catalog.adopt(t.Context(), older.raw, ""); err != nil {
+		if err := behind.catalog.Learner.adopt(t.Context(), older.raw, ""); err != nil {
 			t.Fatal(err)
 		}
 		if got := behind.catalog.Version(); got != newer.doc.Number {
@@ -63,11 +63,11 @@ func TestFailedFirstAdoptionIsNotUndone(t *testing.T) {
 			t.Fatal(err)
 		}
 		newer := seed.catalog.local.current()
-		if err := joiner.catalog.adopt(t.Context(), newer.raw, ""); !errors.Is(err, errCommittersBusy) {
+		if err := joiner.catalog.Learner.adopt(t.Context(), newer.raw, ""); !errors.Is(err, errCommittersBusy) {
 			t.Fatalf("the adoption of the newer version: %v", err)
 		}
 
-		if err := joiner.catalog.adopt(t.Context(), older.raw, ""); err == nil {
+		if err := joiner.catalog.Learner.adopt(t.Context(), older.raw, ""); err == nil {
 			t.Error("the older version was adopted")
 		}
 		if got := joiner.catalog.local.stored().at(); got != newer.at() {
@@ -188,7 +188,7 @@ func TestCatchUpWaitsForItsOwnAdoption(t *testing.T) {
 		n, caughtUp := nodes[0], make(chan error, 1)
 		n.adopt = func(v *schema.View) error {
 			n.adopt = nil
-			go func() { caughtUp <- n.catalog.CatchUp(t.Context(), n.catalog.Self(), v.Version.Number) }()
+			go func() { caughtUp <- n.catalog.Learner.CatchUp(t.Context(), n.catalog.Self(), v.Version.Number) }()
 			time.Sleep(time.Second)
 			return nil
 		}

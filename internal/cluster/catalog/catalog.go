@@ -134,6 +134,7 @@ func (s slot) release() { <-s }
 
 // Catalog is this node's copy of the document, and its part in deciding the next.
 type Catalog struct {
+	Learner    *Learner
 	Admission  *Admission
 	Identities *Identities
 
@@ -153,15 +154,10 @@ type Catalog struct {
 	joins      joinQueue
 	waiting    waiting
 	proposing  slot // one proposal of this node at a time
-	pulling    slot // one catch-up at a time
 	recovering slot // guards the decision on a recovery
 
 	refreshing shared // looks for the newest version
 	publishing shared // tells the others of a definition
-
-	news     chan news     // newer documents that were heard of
-	announce chan struct{} // a document was decided here: tell the others
-	doubted  chan struct{} // this node may be no member any more
 
 }
 
@@ -188,11 +184,9 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 	c := &Catalog{
 		cfg: cfg, env: env, self: id.Node, identity: id, log: env.Logger, metrics: newMetrics(env.Registerer),
 		jitter:    &jitter{min: cfg.BackoffMin, max: cfg.BackoffMax, rand: env.Rand},
-		proposing: newSlot(), pulling: newSlot(), recovering: newSlot(),
+		proposing: newSlot(), recovering: newSlot(),
 		joins:      joinQueue{turn: newSlot()},
 		refreshing: shared{turn: newSlot()}, publishing: shared{turn: newSlot()},
-		news: make(chan news, newsMax), announce: make(chan struct{}, 1),
-		doubted: make(chan struct{}, 1),
 	}
 	c.local = newLocalCopy(c.self, env, c.metrics)
 	c.acceptor = &acceptor{identity: id, local: c.local, meta: env.Meta, passed: env.Passed, metrics: c.metrics, voting: newSlot()}
@@ -206,6 +200,12 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 		return nil, err
 	}
 	c.Admission = &Admission{local: c.local, identities: c.Identities, log: c.log, metrics: c.metrics, newerClaimed: make(chan struct{}, 1)}
+	c.Learner = &Learner{
+		cfg: c.cfg, identity: id, local: c.local, acceptor: c.acceptor, admission: c.Admission, identities: c.Identities,
+		caller: env.Caller, stalled: env.StalledAdoption, jitter: c.jitter, log: c.log, metrics: c.metrics,
+		pulling: newSlot(), queue: make(chan announcement, announcementsMax),
+		decidedHere: make(chan struct{}, 1), removalClaimed: make(chan struct{}, 1),
+	}
 	return c, nil
 }
 
@@ -383,7 +383,7 @@ func (c *Catalog) member() ring.Member {
 // changes of replication, until ctx ends. It returns when its goroutines have.
 func (c *Catalog) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
-	for _, loop := range []func(context.Context){c.runLearner, c.runAnnouncer, c.runUpgrade} {
+	for _, loop := range []func(context.Context){c.Learner.run, c.Learner.runAnnouncer, c.runUpgrade} {
 		wg.Go(func() { loop(ctx) })
 	}
 	// These propose changes, which an older cluster must not get.
@@ -407,21 +407,21 @@ func (c *Catalog) handle(ctx context.Context, from wire.Hello, kind string, body
 	case callPrepare, callAccept:
 		return c.handleBallot(ctx, from, kind, body)
 	case callParts:
-		return c.handleParts(from, body)
+		return c.Learner.handleParts(from, body)
 	case callPull:
-		return c.handlePull(from, body)
+		return c.Learner.handlePull(from, body)
 	case callStanding:
 		return c.handleStanding(ctx, from)
 	case callLearn:
-		return nil, c.handleLearn(ctx, from, body)
+		return nil, c.Learner.handleLearn(ctx, from, body)
 	case CallJoin:
 		return c.handleJoin(ctx, from, body)
 	case callKnows:
-		return c.handleKnows(ctx, from, body)
+		return c.Learner.handleKnows(ctx, from, body)
 	case callReaches:
 		return c.handleReaches(ctx, from, body)
 	case callGone:
-		conc.Signal(c.doubted)
+		conc.Signal(c.Learner.removalClaimed)
 		return nil, nil
 	case callRecover:
 		return nil, c.handleRecover(ctx, from, body)

@@ -438,10 +438,10 @@ func TestLearnAndCatchUp(t *testing.T) {
 		if v := behind.catalog.Version(); v != before {
 			t.Fatalf("the node that was cut off has version %d", v)
 		}
-		if err := behind.catalog.CatchUp(within(t, time.Minute), nodes[1].catalog.Self(), before+1); err != nil {
+		if err := behind.catalog.Learner.CatchUp(within(t, time.Minute), nodes[1].catalog.Self(), before+1); err != nil {
 			t.Fatalf("catching up: %v", err)
 		}
-		if err := behind.catalog.CatchUp(within(t, time.Minute), nodes[1].catalog.Self(), before+2); err == nil {
+		if err := behind.catalog.Learner.CatchUp(within(t, time.Minute), nodes[1].catalog.Self(), before+2); err == nil {
 			t.Fatal("caught up with a version that nobody has")
 		}
 
@@ -452,14 +452,14 @@ func TestLearnAndCatchUp(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		f.heal()
 		version, hash := nodes[2].catalog.Durable()
-		behind.catalog.LearnOf(nodes[2].catalog.Self(), version, hash)
+		behind.catalog.Learner.LearnOf(nodes[2].catalog.Self(), version, hash)
 		time.Sleep(100 * time.Millisecond)
 		if v := behind.catalog.Version(); v != before+2 {
 			t.Fatalf("after word of version %d: version %d", before+2, v)
 		}
 
 		hash[0]++
-		behind.catalog.LearnOf(nodes[2].catalog.Self(), version, hash)
+		behind.catalog.Learner.LearnOf(nodes[2].catalog.Self(), version, hash)
 		if n := testutil.ToFloat64(behind.catalog.metrics.conflicts); n != 1 {
 			t.Errorf("%v conflicts counted", n)
 		}

@@ -78,7 +78,7 @@ func (c *Catalog) publish(ctx context.Context) {
 	ctx, cancel := publishContext(ctx)
 	defer cancel()
 	err := c.publishing.do(ctx, func() error {
-		c.tell(ctx, slices.DeleteFunc(c.others(ring.NodeID{}), func(m ring.Member) bool { return !c.env.Alive(m.ID) }), nil)
+		c.Learner.announceTo(ctx, slices.DeleteFunc(c.Learner.others(ring.NodeID{}), func(m ring.Member) bool { return !c.env.Alive(m.ID) }), nil)
 		return ctx.Err()
 	})
 	if err != nil {

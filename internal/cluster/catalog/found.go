@@ -70,7 +70,7 @@ func (c *Catalog) found(ctx context.Context, first func(document.Document) (docu
 	if err != nil {
 		return false, err
 	}
-	if err := c.adopt(ctx, e.Bundle(nil, 0), ""); err != nil {
+	if err := c.Learner.adopt(ctx, e.Bundle(nil, 0), ""); err != nil {
 		return false, err
 	}
 	c.log.Info("new cluster", "name", d.Name, "id", d.Cluster, "replication_factor", c.cfg.ReplicationFactor)

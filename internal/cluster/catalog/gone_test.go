@@ -43,7 +43,7 @@ func TestGoneWithoutTheLastDocument(t *testing.T) {
 		}
 		f.heal()
 		m, _ := leaves.catalog.Document().Member(stays.catalog.Self())
-		if err := leaves.catalog.pull(ctx, m); err == nil {
+		if err := leaves.catalog.Learner.pull(ctx, m); err == nil {
 			t.Fatalf("a node that has left may pull: %v", err)
 		}
 		time.Sleep(time.Minute) // it asks by itself
@@ -76,7 +76,7 @@ func TestGivenUpWhileLeaving(t *testing.T) {
 		}
 		f.heal()
 		m, _ := leaves.catalog.Document().Member(stays.catalog.Self())
-		if err := leaves.catalog.pull(within(t, time.Minute), m); wire.RefusalKind(err) != kindGivenUp {
+		if err := leaves.catalog.Learner.pull(within(t, time.Minute), m); wire.RefusalKind(err) != kindGivenUp {
 			t.Fatalf("a node that was given up pulls: %v", err)
 		}
 		leaves.crash()

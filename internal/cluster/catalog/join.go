@@ -242,7 +242,7 @@ func (c *Catalog) requestJoin(ctx context.Context, seed string, request func(the
 	if !secret.Proven(answer.Proof, invite.Member, theirs.Binding) && !c.wasWith(theirs.Key) {
 		return wire.Refuse(kindRefused, "it does not know the join token, so it is not a member of the cluster that issued the token: check the join setting")
 	}
-	return c.adopt(ctx, answer.Document, seed)
+	return c.Learner.adopt(ctx, answer.Document, seed)
 }
 
 // wasWith reports whether a key is that of a member by what this node was joining when it

@@ -26,9 +26,9 @@ func TestCatchUpDoesNotWaitForTheLearner(t *testing.T) {
 			t.Fatal("no node is behind")
 		}
 
-		behind.Learn(silent.Self(), version)
+		behind.Learner.Learn(silent.Self(), version)
 		synctest.Wait()
-		if err := behind.CatchUp(within(t, behind.cfg.CallTimeout/2), sender.Self(), version); err != nil {
+		if err := behind.Learner.CatchUp(within(t, behind.cfg.CallTimeout/2), sender.Self(), version); err != nil {
 			t.Error(err)
 		}
 	})

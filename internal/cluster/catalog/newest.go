@@ -52,7 +52,7 @@ func (c *Catalog) newest(ctx context.Context) error {
 		for {
 			voters := c.Document().Layout.Voters()
 			furthest, few := c.furthest(ctx, voters)
-			if err := c.reach(ctx, news{furthest.Self.Node, furthest.Has}); err != nil {
+			if err := c.Learner.catchUpTo(ctx, announcement{furthest.Self.Node, furthest.Has}); err != nil {
 				return err
 			}
 			if few == nil && furthest.Voted {

@@ -18,14 +18,14 @@ const partsMax = 1024
 
 // read reads a document that came from an address, and asks there for the parts that it
 // names and that are lacking here.
-func (c *Catalog) read(ctx context.Context, raw []byte, from string) (*decided, error) {
+func (l *Learner) read(ctx context.Context, raw []byte, from string) (*decided, error) {
 	for {
-		e, err := c.local.decode(raw)
+		e, err := l.local.decode(raw)
 		var lacking *document.LackingError
 		if !errors.As(err, &lacking) || from == "" {
 			return e, err
 		}
-		parts, err := c.askParts(ctx, from, lacking.Parts)
+		parts, err := l.askParts(ctx, from, lacking.Parts)
 		if err != nil {
 			return nil, err
 		}
@@ -34,14 +34,14 @@ func (c *Catalog) read(ctx context.Context, raw []byte, from string) (*decided, 
 }
 
 // askParts asks a node for parts of the document that it has: it gives some of them.
-func (c *Catalog) askParts(ctx context.Context, from string, hashes []document.Hash) ([][]byte, error) {
+func (l *Learner) askParts(ctx context.Context, from string, hashes []document.Hash) ([][]byte, error) {
 	body, err := json.Marshal(partsRequest{Parts: hashes[:min(len(hashes), partsMax)]})
 	if err != nil {
 		return nil, fmt.Errorf("catalog: encode a request for parts: %w", err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, l.cfg.CallTimeout)
 	defer cancel()
-	text, err := c.env.Caller.Control(ctx, from, callParts, body)
+	text, err := l.caller.Control(ctx, from, callParts, body)
 	if err != nil {
 		return nil, fmt.Errorf("catalog: fetch parts of the catalog from %s: %w", from, err)
 	}
@@ -64,25 +64,25 @@ func (c *Catalog) askParts(ctx context.Context, from string, hashes []document.H
 	return answer.Parts, nil
 }
 
-func (c *Catalog) handleParts(from wire.Hello, body []byte) ([]byte, error) {
+func (l *Learner) handleParts(from wire.Hello, body []byte) ([]byte, error) {
 	var req partsRequest
 	if err := parse(callParts, body, &req); err != nil {
 		return nil, err
 	}
-	cur := c.local.current()
+	cur := l.local.current()
 	if cur == nil {
 		return nil, ErrNoCatalog
 	}
 	// A node that has just joined does not know yet that it belongs here.
 	if m, _ := cur.doc.Member(from.Node); m.Key != from.Key || from.Cluster != uuid.Nil {
-		if err := c.Admission.Admit(from); err != nil {
+		if err := l.admission.Admit(from); err != nil {
 			return nil, err
 		}
 	}
 	var answer partsAnswer
 	size := 0
 	for _, hash := range req.Parts {
-		for _, e := range []*decided{c.local.stored(), cur, c.local.previous()} {
+		for _, e := range []*decided{l.local.stored(), cur, l.local.previous()} {
 			if e == nil || e.encoded.Part(hash) == nil {
 				continue
 			}

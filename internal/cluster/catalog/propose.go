@@ -281,10 +281,10 @@ func (c *Catalog) follow(cur *decided, from *document.Document, p *proposal) (*d
 // proposal.
 func (c *Catalog) conclude(ctx context.Context, proposal uuid.UUID, r *round) (bool, error) {
 	// What is decided is adopted even if the caller has lost patience.
-	if err := c.adopt(context.WithoutCancel(ctx), r.decided, r.from); err != nil {
+	if err := c.Learner.adopt(context.WithoutCancel(ctx), r.decided, r.from); err != nil {
 		return false, err
 	}
-	conc.Signal(c.announce)
+	conc.Signal(c.Learner.decidedHere)
 	return c.local.current().doc.Proposal == proposal, nil
 }
 

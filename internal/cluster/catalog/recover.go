@@ -41,7 +41,7 @@ func (c *Catalog) Recover(ctx context.Context, survivors []ring.NodeID, reason s
 		return document.Conflictf("survivor %s, which arbitrates recoveries, refused or did not respond: repeat the command (%v)", survivors[0], err)
 	}
 	c.log.Warn("RECOVERY: a majority of the members is declared dead", "generation", cur.doc.Generation+1, "survivors", survivors, "reason", reason)
-	if err := c.adopt(context.WithoutCancel(ctx), raw, ""); err != nil {
+	if err := c.Learner.adopt(context.WithoutCancel(ctx), raw, ""); err != nil {
 		return err
 	}
 	return c.spread(ctx, survivors)
@@ -53,7 +53,7 @@ func (c *Catalog) adoptStored(ctx context.Context) error {
 	if c.local.current() == nil {
 		return nil
 	}
-	return c.adopt(context.WithoutCancel(ctx), c.local.stored().raw, "")
+	return c.Learner.adopt(context.WithoutCancel(ctx), c.local.stored().raw, "")
 }
 
 // CheckRecovery returns what would keep Recover from its work. It decides no recovery, but
@@ -128,7 +128,7 @@ func (c *Catalog) catchUpWith(ctx context.Context, m ring.Member) error {
 	if !theirs.After(c.local.current().at()) {
 		return nil
 	}
-	if err := c.pull(ctx, m); err != nil {
+	if err := c.Learner.pull(ctx, m); err != nil {
 		return document.Conflictf("survivor %s has the newer catalog version %s, which this node could not fetch: run the recovery on that node (%v)", m.ID, theirs, err)
 	}
 	return nil
@@ -161,7 +161,7 @@ func (c *Catalog) recovered(cur *decided, r document.Recovery, alive func(ring.N
 // handleRecover decides on a recovery, as the survivor with the smallest id: the first
 // one of a generation is the one, if this node knows nothing that it leaves out.
 func (c *Catalog) handleRecover(ctx context.Context, from wire.Hello, raw []byte) error {
-	next, err := c.read(ctx, raw, from.Addresses.Internode)
+	next, err := c.Learner.read(ctx, raw, from.Addresses.Internode)
 	if err != nil {
 		return err
 	}
@@ -183,7 +183,7 @@ func (c *Catalog) handleRecover(ctx context.Context, from wire.Hello, raw []byte
 		return document.Conflictf("node %s already has catalog version %s, from another recovery or change",
 			c.self, cur.doc.Version)
 	}
-	return c.adopt(context.WithoutCancel(ctx), raw, from.Addresses.Internode)
+	return c.Learner.adopt(context.WithoutCancel(ctx), raw, from.Addresses.Internode)
 }
 
 // spread has the other survivors of a recovery hear of it, and returns who has not.

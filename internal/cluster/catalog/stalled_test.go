@@ -26,7 +26,7 @@ func TestCatchUpWaitsForASlowDiskButNotForAHungOne(t *testing.T) {
 			}
 			time.Sleep(10 * time.Second)
 			f.heal()
-			err := behind.catalog.CatchUp(within(t, time.Minute), nodes[0].catalog.Self(), nodes[0].catalog.Version())
+			err := behind.catalog.Learner.CatchUp(within(t, time.Minute), nodes[0].catalog.Self(), nodes[0].catalog.Version())
 			if !errors.Is(err, hung) {
 				t.Errorf("got %v, want %v", err, hung)
 			}

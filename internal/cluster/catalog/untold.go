@@ -30,7 +30,7 @@ func (c *Catalog) UntoldWarning(ctx context.Context, v *schema.View, tables []*s
 	}
 	ctx, cancel := publishContext(ctx)
 	defer cancel()
-	adopted, others := c.local.current(), c.others(ring.NodeID{})
+	adopted, others := c.local.current(), c.Learner.others(ring.NodeID{})
 	untold := map[ring.NodeID]bool{}
 	for _, m := range others {
 		untold[m.ID] = true

@@ -111,7 +111,7 @@ func (c *Catalog) upgrade(ctx context.Context, first ring.NodeID) (behind ring.N
 	}
 	least := max(current+1, schema.OldestFeatureLevel)
 	supporters := []ring.NodeID{c.self}
-	for _, m := range c.others(first) {
+	for _, m := range c.Learner.others(first) {
 		if !document.MustSupport(m) {
 			continue
 		}
@@ -119,7 +119,7 @@ func (c *Catalog) upgrade(ctx context.Context, first ring.NodeID) (behind ring.N
 		if err != nil {
 			return m.ID, silentMember(m, current, err)
 		}
-		c.learn(news{m.ID, s.Has}) // a node that waits has no gossip to tell it
+		c.Learner.enqueue(announcement{m.ID, s.Has}) // a node that waits has no gossip to tell it
 		if document.LevelOf(s.Format) < least {
 			return m.ID, fmt.Errorf("node %s at %s runs an older release", m.ID, m.Internode)
 		}

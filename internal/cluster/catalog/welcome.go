@@ -99,7 +99,7 @@ func (c *Catalog) invited(ctx context.Context, from wire.Hello, proof []byte) (i
 	}
 	secret, err := c.invitation(from, proof)
 	if secret == nil && err == nil { // it may be newer than what this node knows
-		c.pullFromAnyone(ctx)
+		c.Learner.pullFromAnyone(ctx)
 		secret, err = c.invitation(from, proof)
 	}
 	if secret == nil && err == nil {

@@ -59,7 +59,7 @@ func (s *Issuer) ChangeUser(ctx context.Context, c apitypes.UserChange) (done ap
 func (s *Issuer) unreached(ctx context.Context) (hosts []string) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	for _, m := range s.env.Catalog.Tell(ctx) {
+	for _, m := range s.env.Catalog.Learner.Announce(ctx) {
 		host, _, _ := net.SplitHostPort(m.Internode) // the catalog has checked it
 		hosts = append(hosts, host)
 	}

@@ -30,11 +30,11 @@ type knowsAnswer struct {
 	Later bool `json:"later,omitempty"` // it has a later one, and cannot tell
 }
 
-// believe refuses a document of which a member says that it was decided, if most voters say
+// verifyDecided refuses a document of which a member says that it was decided, if most voters say
 // that they have neither it nor voted for it: then it was not. A recovery is not voted on.
-func (c *Catalog) believe(ctx context.Context, next *decided) error {
-	cur := c.local.current()
-	if cur == nil || next.at().Generation != cur.at().Generation || !next.at().After(cur.at()) || c.acceptor.votedFor(ctx, next.at(), next.hash) {
+func (l *Learner) verifyDecided(ctx context.Context, next *decided) error {
+	cur := l.local.current()
+	if cur == nil || next.at().Generation != cur.at().Generation || !next.at().After(cur.at()) || l.acceptor.votedFor(ctx, next.at(), next.hash) {
 		return nil
 	}
 	body, err := json.Marshal(knowsRequest{next.at(), next.hash})
@@ -42,16 +42,16 @@ func (c *Catalog) believe(ctx context.Context, next *decided) error {
 		return fmt.Errorf("catalog: encode a request: %w", err)
 	}
 	// Whoever brought the document waits: nobody is waited for long.
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout/4)
+	ctx, cancel := context.WithTimeout(ctx, l.cfg.CallTimeout/4)
 	defer cancel()
 	voters := cur.doc.Layout.Voters()
 	deny := 0
-	if me, _ := cur.doc.Member(c.self); me.Voter {
+	if me, _ := cur.doc.Member(l.identity.Node); me.Voter {
 		deny++
 	}
-	others := slices.DeleteFunc(c.others(ring.NodeID{}), func(m ring.Member) bool { return !m.Voter })
+	others := slices.DeleteFunc(l.others(ring.NodeID{}), func(m ring.Member) bool { return !m.Voter })
 	for asked := range slices.Chunk(others, askedTogether) {
-		known, denied := c.anyKnows(ctx, asked, body)
+		known, denied := l.anyKnows(ctx, asked, body)
 		if deny += denied; known {
 			return nil
 		}
@@ -59,15 +59,15 @@ func (c *Catalog) believe(ctx context.Context, next *decided) error {
 	if deny <= len(voters)/2 {
 		return nil
 	}
-	c.metrics.conflicts.Inc()
+	l.metrics.conflicts.Inc()
 	return document.Invalidf("catalog version %s (%s) was never agreed: %d of %d voters do not know it", next.at(), next.hash, deny, len(voters))
 }
 
 // anyKnows asks some members at once, until one knows the document. denied counts those that
 // do not.
-func (c *Catalog) anyKnows(ctx context.Context, members []ring.Member, body []byte) (known bool, denied int) {
+func (l *Learner) anyKnows(ctx context.Context, members []ring.Member, body []byte) (known bool, denied int) {
 	ask := func(ctx context.Context, m ring.Member) (answer knowsAnswer, err error) {
-		text, err := control(ctx, c.env.Caller, m, callKnows, body)
+		text, err := control(ctx, l.caller, m, callKnows, body)
 		if err == nil {
 			err = parse(callKnows, text, &answer)
 		}
@@ -85,41 +85,41 @@ func (c *Catalog) anyKnows(ctx context.Context, members []ring.Member, body []by
 	return false, denied
 }
 
-func (c *Catalog) handleKnows(ctx context.Context, from wire.Hello, body []byte) ([]byte, error) {
+func (l *Learner) handleKnows(ctx context.Context, from wire.Hello, body []byte) ([]byte, error) {
 	var req knowsRequest
 	if err := parse(callKnows, body, &req); err != nil {
 		return nil, err
 	}
-	if err := c.Admission.Admit(from); err != nil {
+	if err := l.admission.Admit(from); err != nil {
 		return nil, err
 	}
-	at, hash := c.Durable()
+	stored := l.local.stored()
 	return json.Marshal(knowsAnswer{
-		Knows: at == req.At && hash == req.Hash || c.acceptor.votedFor(ctx, req.At, req.Hash),
-		Later: at.After(req.At),
+		Knows: (stored.at() == req.At && stored.hash == req.Hash) || l.acceptor.votedFor(ctx, req.At, req.Hash),
+		Later: stored.at().After(req.At),
 	})
 }
 
-// doubt takes note that a member does not know this node any more.
-func (c *Catalog) doubt(err error) {
+// noteRefusal has confirmRemoval run if an error says that a member does not know this node any more.
+func (l *Learner) noteRefusal(err error) {
 	switch wire.RefusalKind(err) {
 	case kindGone, kindUnknown:
-		conc.Signal(c.doubted)
+		conc.Signal(l.removalClaimed)
 	}
 }
 
-// askWhetherGone finds out whether this node is no member any more, as somebody says: two
+// confirmRemoval finds out whether this node is no member any more, as somebody says: two
 // members have to say so, or the only one that answers.
-func (c *Catalog) askWhetherGone(ctx context.Context) {
+func (l *Learner) confirmRemoval(ctx context.Context) {
 	wait := backoff{}
 	for range 10 {
-		if c.local.gone.Load() {
+		if l.local.gone.Load() {
 			return
 		}
 		in := 0
 		out := map[string]int{}
-		for _, m := range c.others(ring.NodeID{}) {
-			err := c.pull(ctx, m)
+		for _, m := range l.others(ring.NodeID{}) {
+			err := l.pull(ctx, m)
 			switch kind := wire.RefusalKind(err); kind {
 			case kindGone, kindUnknown:
 				out[kind]++
@@ -132,21 +132,21 @@ func (c *Catalog) askWhetherGone(ctx context.Context) {
 				break
 			}
 		}
-		cur := c.local.current()
+		cur := l.local.current()
 		switch {
 		case len(out) == 0:
 			return
 		case in >= out[kindGone]+out[kindUnknown]: // they may not have heard yet
 		case out[kindGone] > 0:
-			c.local.reportGone(c.local.recordRemoval(cur.doc, "removed"))
+			l.local.reportGone(l.local.recordRemoval(cur.doc, "removed"))
 			return
-		case cur.doc.OnlyJoins(c.self):
-			c.local.reportGone(&document.GoneError{Version: cur.doc.Number})
+		case cur.doc.OnlyJoins(l.identity.Node):
+			l.local.reportGone(&document.GoneError{Version: cur.doc.Number})
 			return
 		default:
 			return
 		}
-		if !c.jitter.pause(ctx, &wait) {
+		if !l.jitter.pause(ctx, &wait) {
 			return
 		}
 	}
