@@ -29,7 +29,7 @@ func (l BackupLog) RecordBackup(ctx context.Context, r apitypes.BackupReport) er
 	if r.LeftDamage {
 		backup.DamageFound = backup.Finished
 	}
-	return l.catalog.Propose(ctx, func(d document.Document) (document.Document, error) {
+	return l.catalog.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
 		return d.RecordBackup(backup)
 	})
 }

@@ -13,7 +13,7 @@ func (n *Node) recordLostRows(ctx context.Context) error {
 	if n.catalog.Document().Completeness() == nil {
 		return nil
 	}
-	if err := n.catalog.Propose(ctx, document.Document.RecordLostRows); err != nil {
+	if err := n.catalog.Proposer.Propose(ctx, document.Document.RecordLostRows); err != nil {
 		return fmt.Errorf("the damaged rows stay in quarantine, because the catalog cannot record their loss: %w", err)
 	}
 	return nil

@@ -141,7 +141,7 @@ func TestOlderCopyOfADirectory(t *testing.T) {
 		for range 3 {
 			n.crash()
 			n.start()
-			if err := n.catalog.Propose(within(t, time.Minute), withKeyspace(fmt.Sprint("k", n.boot))); err != nil {
+			if err := n.catalog.Proposer.Propose(within(t, time.Minute), withKeyspace(fmt.Sprint("k", n.boot))); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -157,12 +157,12 @@ func TestOlderCopyOfADirectory(t *testing.T) {
 		if err := n.catalog.Learner.CatchUp(within(t, 10*time.Second), nodes[0].catalog.Self(), n.catalog.Version()+1); err == nil || !strings.Contains(err.Error(), "older copy") {
 			t.Errorf("pulling: %v", err)
 		}
-		if err := n.catalog.Propose(within(t, 10*time.Second), withKeyspace("old")); err == nil {
+		if err := n.catalog.Proposer.Propose(within(t, 10*time.Second), withKeyspace("old")); err == nil {
 			t.Error("as a proposer it was answered")
 		}
 		// With one of the two others gone, its vote would be needed.
 		nodes[1].crash()
-		err = nodes[0].catalog.Propose(within(t, 20*time.Second), withKeyspace("new"))
+		err = nodes[0].catalog.Proposer.Propose(within(t, 20*time.Second), withKeyspace("new"))
 		var none *document.NoMajorityError
 		if !errors.As(err, &none) || none.Alive != 1 {
 			t.Errorf("as a voter: %v", err)
@@ -213,7 +213,7 @@ func chaos(t *testing.T, seed uint64) (decided, refused int) {
 					_ = conc.Sleep(ctx, time.Second)
 					continue
 				}
-				err := c.Propose(try, withColumn(name))
+				err := c.Proposer.Propose(try, withColumn(name))
 				cancel()
 				mu.Lock()
 				if err == nil {

@@ -134,6 +134,7 @@ func (s slot) release() { <-s }
 
 // Catalog is this node's copy of the document, and its part in deciding the next.
 type Catalog struct {
+	Proposer   *Proposer
 	Learner    *Learner
 	Admission  *Admission
 	Identities *Identities
@@ -152,8 +153,6 @@ type Catalog struct {
 	founding atomic.Bool // this node looks whether there is a cluster already
 
 	joins      joinQueue
-	waiting    waiting
-	proposing  slot // one proposal of this node at a time
 	recovering slot // guards the decision on a recovery
 
 	refreshing shared // looks for the newest version
@@ -183,8 +182,8 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 	}
 	c := &Catalog{
 		cfg: cfg, env: env, self: id.Node, identity: id, log: env.Logger, metrics: newMetrics(env.Registerer),
-		jitter:    &jitter{min: cfg.BackoffMin, max: cfg.BackoffMax, rand: env.Rand},
-		proposing: newSlot(), recovering: newSlot(),
+		jitter:     &jitter{min: cfg.BackoffMin, max: cfg.BackoffMax, rand: env.Rand},
+		recovering: newSlot(),
 		joins:      joinQueue{turn: newSlot()},
 		refreshing: shared{turn: newSlot()}, publishing: shared{turn: newSlot()},
 	}
@@ -205,6 +204,11 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 		caller: env.Caller, stalled: env.StalledAdoption, jitter: c.jitter, log: c.log, metrics: c.metrics,
 		pulling: newSlot(), queue: make(chan announcement, announcementsMax),
 		decidedHere: make(chan struct{}, 1), removalClaimed: make(chan struct{}, 1),
+	}
+	c.Proposer = &Proposer{
+		cfg: c.cfg, self: c.self, local: c.local, acceptor: c.acceptor, learner: c.Learner, identities: c.Identities,
+		caller: env.Caller, entropy: env.Entropy, now: env.Now, stalled: env.Stalled, panics: env.Panics,
+		jitter: c.jitter, metrics: c.metrics, proposing: newSlot(),
 	}
 	return c, nil
 }

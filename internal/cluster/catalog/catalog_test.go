@@ -162,7 +162,7 @@ func TestConcurrentProposers(t *testing.T) {
 		for i, n := range nodes {
 			name := "k" + string(rune('a'+i))
 			wg.Go(func() {
-				if err := n.catalog.Propose(within(t, 10*time.Minute), withKeyspace(name)); err != nil {
+				if err := n.catalog.Proposer.Propose(within(t, 10*time.Minute), withKeyspace(name)); err != nil {
 					t.Errorf("propose %s: %v", name, err)
 				}
 			})
@@ -200,7 +200,7 @@ func TestMinorityCannotChange(t *testing.T) {
 		before := nodes[0].catalog.Version()
 		f.cut(nodes[:2], nodes[2:])
 		began := time.Now()
-		err := nodes[0].catalog.Propose(within(t, 20*time.Second), withKeyspace("minority"))
+		err := nodes[0].catalog.Proposer.Propose(within(t, 20*time.Second), withKeyspace("minority"))
 		var none *document.NoMajorityError
 		if took := time.Since(began); !errors.As(err, &none) || none.Need != 3 || none.Alive != 2 || took > 10*time.Second {
 			t.Fatalf("in the minority, after %s: %v", took, err)
@@ -208,12 +208,12 @@ func TestMinorityCannotChange(t *testing.T) {
 		if v := nodes[0].catalog.View(); v == nil || v.Version.Number != before {
 			t.Fatal("the minority no longer serves by what it has")
 		}
-		if err := nodes[3].catalog.Propose(within(t, 20*time.Second), withKeyspace("majority")); err != nil {
+		if err := nodes[3].catalog.Proposer.Propose(within(t, 20*time.Second), withKeyspace("majority")); err != nil {
 			t.Fatalf("in the majority: %v", err)
 		}
 		f.heal()
 		// The minority's change was not decided; proposing it again is another version.
-		if err := nodes[0].catalog.Propose(within(t, time.Minute), withKeyspace("minority")); err != nil {
+		if err := nodes[0].catalog.Proposer.Propose(within(t, time.Minute), withKeyspace("minority")); err != nil {
 			t.Fatal(err)
 		}
 		f.settle(nodes)
@@ -242,7 +242,7 @@ func TestCrashBetweenPromiseAndAccept(t *testing.T) {
 		})
 		// a's own vote is not counted either: it cannot be stored.
 		a.meta.breaks(acceptorKey, errors.New("the disk is full"))
-		if err := a.catalog.Propose(within(t, 3*time.Second), withKeyspace("orphan")); err == nil {
+		if err := a.catalog.Proposer.Propose(within(t, 3*time.Second), withKeyspace("orphan")); err == nil {
 			t.Fatal("a proposal without a majority succeeded")
 		}
 		a.crash()
@@ -254,7 +254,7 @@ func TestCrashBetweenPromiseAndAccept(t *testing.T) {
 		b.crash()
 		f.heal()
 		b.start()
-		if err := c.catalog.Propose(within(t, time.Minute), withKeyspace("next")); err != nil {
+		if err := c.catalog.Proposer.Propose(within(t, time.Minute), withKeyspace("next")); err != nil {
 			t.Fatal(err)
 		}
 		a.start()
@@ -668,7 +668,7 @@ func TestDocumentsAreChecked(t *testing.T) {
 			{"no address", func(d *document.Document) { d.Layout.Members[0].HTTP = "" }},
 		} {
 			before := state(c)
-			err := c.Propose(within(t, time.Minute), func(d document.Document) (document.Document, error) {
+			err := c.Proposer.Propose(within(t, time.Minute), func(d document.Document) (document.Document, error) {
 				tc.change(&d)
 				return d, nil
 			})

@@ -19,7 +19,7 @@ func (c *Catalog) SetTable(ctx context.Context, table string, change schema.Sett
 	if !ok || keyspace == "" || name == "" {
 		return fmt.Errorf("catalog: table is %q: give keyspace.table", table)
 	}
-	return c.Propose(ctx, func(doc document.Document) (document.Document, error) {
+	return c.Proposer.Propose(ctx, func(doc document.Document) (document.Document, error) {
 		next, changed, err := doc.Schema.WithSettings(keyspace, name, change)
 		if err != nil {
 			return doc, err
@@ -47,7 +47,7 @@ func (c *Catalog) AdvanceFloors(ctx context.Context, now time.Time) error {
 	if _, due := d.Schema.RaiseFloors(now); !due {
 		return nil
 	}
-	return c.proposeAt(ctx, hlc.FromTime(now), func(d document.Document) (document.Document, error) {
+	return c.Proposer.proposeAt(ctx, hlc.FromTime(now), func(d document.Document) (document.Document, error) {
 		next, due := d.Schema.RaiseFloors(now)
 		if !due {
 			return d, document.ErrUnchanged
@@ -83,7 +83,7 @@ func (c *Catalog) runReplaced(ctx context.Context) {
 
 // takeBack ends an order to replace this node.
 func (c *Catalog) takeBack(ctx context.Context) error {
-	return c.Propose(ctx, func(d document.Document) (document.Document, error) {
+	return c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
 		if !d.Replaces(c.self) {
 			return d, document.ErrUnchanged
 		}
@@ -150,7 +150,7 @@ func (c *Catalog) proposeAddresses(ctx context.Context) error {
 	if other := (*document.RefusedError)(nil); errors.As(silent, &other) {
 		return silent
 	}
-	return c.Propose(ctx, func(d document.Document) (document.Document, error) {
+	return c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
 		me, ok := d.Member(c.self)
 		if !ok || me.Addresses == c.cfg.Addresses {
 			return d, document.ErrUnchanged

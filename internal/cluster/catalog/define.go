@@ -43,8 +43,8 @@ func (c *Catalog) Enact(ctx context.Context, change func(document.Document) (doc
 	for errors.Is(err, ring.ErrChanging) && c.local.awaitStableLayout(ctx) {
 		err = c.proposeOnNewest(ctx, p)
 	}
-	changed = err == nil || errors.Is(err, errMade)
-	if err := c.counted(err); err != nil {
+	changed = err == nil || errors.Is(err, errApplied)
+	if err := c.Proposer.count(err); err != nil {
 		return false, err
 	}
 	c.publish(ctx)
@@ -58,14 +58,14 @@ type declinedError struct{ error }
 func (c *Catalog) proposeOnNewest(ctx context.Context, p *proposal) error {
 	var declined *declinedError
 	before := c.local.current()
-	if err := c.propose(ctx, p); !errors.As(err, &declined) {
+	if err := c.Proposer.propose(ctx, p); !errors.As(err, &declined) {
 		return err
 	}
 	if err := c.AwaitNewest(ctx); err != nil {
 		return err
 	}
 	if c.local.current() != before {
-		if err := c.propose(ctx, p); !errors.As(err, &declined) {
+		if err := c.Proposer.propose(ctx, p); !errors.As(err, &declined) {
 			return err
 		}
 	}

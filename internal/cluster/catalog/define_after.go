@@ -13,7 +13,7 @@ import (
 // It does nothing if another change comes first. Unless the time has passed by the clocks of most
 // voters, the error is a *document.ClockError.
 func (c *Catalog) DefineAfter(ctx context.Context, seen *document.Document, passed time.Time, change schema.Change) error {
-	return c.proposeAt(ctx, hlc.FromTime(passed), func(d document.Document) (document.Document, error) {
+	return c.Proposer.proposeAt(ctx, hlc.FromTime(passed), func(d document.Document) (document.Document, error) {
 		if d.Version != seen.Version {
 			return d, document.ErrUnchanged
 		}

@@ -21,7 +21,7 @@ func (c *Catalog) Expire(ctx context.Context, ids []uint32, now time.Time) error
 	if me, ok := d.Member(c.self); !ok || !me.Voter {
 		return nil
 	}
-	return c.proposeAt(ctx, hlc.FromTime(now), func(d document.Document) (document.Document, error) {
+	return c.Proposer.proposeAt(ctx, hlc.FromTime(now), func(d document.Document) (document.Document, error) {
 		// One may have been undropped since, and dropped again with a new window. Or a merge may have begun.
 		held := d.Schema.Held()
 		due := slices.DeleteFunc(slices.Clone(ids), func(id uint32) bool {

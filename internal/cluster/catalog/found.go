@@ -79,12 +79,12 @@ func (c *Catalog) found(ctx context.Context, first func(document.Document) (docu
 
 // Invite lets nodes join that know a token.
 func (c *Catalog) Invite(ctx context.Context, i document.Invitation, now time.Time) error {
-	return c.Propose(ctx, func(d document.Document) (document.Document, error) { return d.Invite(i, now) })
+	return c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) { return d.Invite(i, now) })
 }
 
 // RevokeInvitations ends all of them.
 func (c *Catalog) RevokeInvitations(ctx context.Context) error {
-	return c.Propose(ctx, func(d document.Document) (document.Document, error) {
+	return c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
 		d.Invitations = nil
 		return d, nil
 	})

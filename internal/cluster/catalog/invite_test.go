@@ -183,7 +183,7 @@ func TestOneMemberIsWrong(t *testing.T) {
 		nodes := f.cluster(4)
 		defer func() { stopAll(nodes) }()
 		wrong, right := nodes[0].catalog, nodes[1].catalog
-		d, err := wrong.draft(wrong.local.current(), &proposal{change: withColumn("undecided")})
+		d, err := wrong.Proposer.draft(wrong.local.current(), &proposal{change: withColumn("undecided")})
 		if err != nil {
 			t.Fatal(err)
 		}

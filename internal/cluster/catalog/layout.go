@@ -15,18 +15,18 @@ import (
 func (c *Catalog) Change(ctx context.Context, r *apitypes.ChangeRequest, alive func(ring.NodeID) bool) error {
 	if r.Kind == apitypes.KindReplace || r.Kind == apitypes.KindRemove {
 		// One version cannot both end a change and announce another.
-		err := c.Propose(ctx, func(d document.Document) (document.Document, error) { return d.MakeWay(r, alive) })
+		err := c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) { return d.MakeWay(r, alive) })
 		if err != nil {
 			return err
 		}
 	}
-	return c.Propose(ctx, func(d document.Document) (document.Document, error) { return d.Begin(r, alive) })
+	return c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) { return d.Begin(r, alive) })
 }
 
 // Advance takes a change on to its next phase, from the one it is in as far as the
 // caller knows. fence is that of ring.Change.
 func (c *Catalog) Advance(ctx context.Context, change uint64, from ring.Phase, fence hlc.Timestamp) error {
-	return c.Propose(ctx, func(d document.Document) (document.Document, error) {
+	return c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
 		if now := d.Layout.Change; now == nil || now.ID != change || now.Phase != from {
 			return d, document.ErrUnchanged
 		}
@@ -38,7 +38,7 @@ func (c *Catalog) Advance(ctx context.Context, change uint64, from ring.Phase, f
 // already comes to light.
 func (c *Catalog) Confirm(ctx context.Context) error {
 	from := c.Version()
-	return c.Propose(ctx, func(d document.Document) (document.Document, error) {
+	return c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
 		if d.Number != from {
 			return d, document.ErrUnchanged
 		}
@@ -48,7 +48,7 @@ func (c *Catalog) Confirm(ctx context.Context) error {
 
 // Abort drops a change, if it is still on its way.
 func (c *Catalog) Abort(ctx context.Context, change uint64) error {
-	return c.Propose(ctx, func(d document.Document) (document.Document, error) {
+	return c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
 		if now := d.Layout.Change; now == nil || now.ID != change {
 			return d, document.ErrUnchanged
 		}
@@ -60,7 +60,7 @@ func (c *Catalog) Abort(ctx context.Context, change uint64) error {
 func (c *Catalog) AbortPending(ctx context.Context) (apitypes.Aborted, error) {
 	var dropped atomic.Pointer[apitypes.Aborted] // another proposal of this node may call the change
 	dropped.Store(&apitypes.Aborted{})
-	err := c.Propose(ctx, func(d document.Document) (document.Document, error) {
+	err := c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
 		next, aborted, err := d.AbortPending()
 		if err == nil { // else an earlier try may have been decided: what it dropped is returned
 			dropped.Store(&aborted)

@@ -33,10 +33,10 @@ func (c *Catalog) AwaitNewest(ctx context.Context) error {
 	var wait backoff
 	for begun := time.Now(); ; {
 		err := c.newest(ctx)
-		if err == nil || errors.Is(err, ErrNoCatalog) || c.checkDiskToPropose() != nil {
+		if err == nil || errors.Is(err, ErrNoCatalog) || c.Proposer.checkDisk() != nil {
 			return err
 		}
-		if time.Since(begun) >= loneMax || !c.jitter.pause(ctx, &wait) {
+		if time.Since(begun) >= noMajorityMax || !c.jitter.pause(ctx, &wait) {
 			return err
 		}
 	}
@@ -76,7 +76,7 @@ func (c *Catalog) closeVote(ctx context.Context, s *standing) error {
 	if c.local.await(soon, over) {
 		return nil
 	}
-	return c.Propose(ctx, func(d document.Document) (document.Document, error) {
+	return c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
 		if over(&d) {
 			return d, document.ErrUnchanged
 		}

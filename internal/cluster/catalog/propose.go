@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
+	"io"
 	"time"
 
 	"github.com/google/uuid"
@@ -19,6 +19,26 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
+// Proposer has changes of the document decided, as a Paxos proposer.
+type Proposer struct {
+	cfg        Config
+	self       ring.NodeID
+	local      *localCopy
+	acceptor   *acceptor
+	learner    *Learner
+	identities *Identities
+	caller     Caller
+	entropy    io.Reader
+	now        func() time.Time
+	stalled    func() error // Env.Stalled
+	panics     *panics.Guard
+	jitter     *jitter
+	metrics    *metrics
+
+	proposing slot // one proposal of this node at a time
+	queue     proposalQueue
+}
+
 // Propose changes the document. change gets a copy of the present document and
 // returns what should follow; version, predecessor and proposal id are filled in.
 // It may be called several times, each time with a newer document, when others
@@ -27,22 +47,22 @@ import (
 // proposal. When Propose succeeds this node has adopted the document.
 //
 // ErrUnchanged and the other errors of change are judged by this node's copy, with no vote. If a
-// client is to hear of them, call AwaitNewest first, as the admin port's routes do, or use Enact.
+// client is to hear of them, call Catalog.AwaitNewest first, as the admin port's routes do, or use Catalog.Enact.
 //
-// Without a majority of voters the error is a *document.NoMajorityError after loneMax, or when ctx
+// Without a majority of voters the error is a *document.NoMajorityError after noMajorityMax, or when ctx
 // ends; the change may then still be decided later.
-func (c *Catalog) Propose(ctx context.Context, change func(document.Document) (document.Document, error)) error {
-	return c.proposeAt(ctx, 0, change)
+func (pr *Proposer) Propose(ctx context.Context, change func(document.Document) (document.Document, error)) error {
+	return pr.proposeAt(ctx, 0, change)
 }
 
 // proposeAt is Propose for a change that is right only once a time has passed: *document.ClockError
 // if that is not so by the clocks of most voters.
-func (c *Catalog) proposeAt(ctx context.Context, passed hlc.Timestamp, change func(document.Document) (document.Document, error)) error {
-	return c.counted(c.propose(ctx, newProposal(passed, change)))
+func (pr *Proposer) proposeAt(ctx context.Context, passed hlc.Timestamp, change func(document.Document) (document.Document, error)) error {
+	return pr.count(pr.propose(ctx, newProposal(passed, change)))
 }
 
-// counted counts how a proposal has ended, and returns its error if it has failed.
-func (c *Catalog) counted(err error) error {
+// count counts how a proposal has ended, and returns its error if it has failed.
+func (pr *Proposer) count(err error) error {
 	outcome := "decided"
 	switch {
 	case errors.Is(err, document.ErrUnchanged):
@@ -50,88 +70,45 @@ func (c *Catalog) counted(err error) error {
 	case err != nil:
 		outcome = "failed"
 	}
-	c.metrics.proposals.WithLabelValues(outcome).Inc()
+	pr.metrics.proposals.WithLabelValues(outcome).Inc()
 	return err
 }
 
-// proposal is a change that somebody waits for.
-type proposal struct {
-	change func(document.Document) (document.Document, error)
-	passed hlc.Timestamp
-	done   chan error // has a place for its result
-	// raisesLevel marks the only change that is proposed below schema.OldestFeatureLevel.
-	raisesLevel bool
-
-	// drafts have the change, and were made for one version. Another node may have had one of
-	// them decided. They belong to who holds Catalog.proposing.
-	drafts  []uuid.UUID
-	version uint64
-}
-
-func newProposal(passed hlc.Timestamp, change func(document.Document) (document.Document, error)) *proposal {
-	return &proposal{change: change, passed: passed, done: make(chan error, 1)}
-}
-
-// errMade is the ErrUnchanged of a change that was decided by the ballot of another node.
-var errMade = fmt.Errorf("%w: the change was already applied", document.ErrUnchanged)
-
-// missed returns errMade if the change was decided already, unknown to this node. Made once more it
-// could undo what others have built on it: drop a table that has the name by now.
-func (p *proposal) missed(cur *document.Document) error {
-	drafted := func(id uuid.UUID) bool { return slices.Contains(p.drafts, id) }
-	switch {
-	case len(p.drafts) == 0 || cur.Number < p.version:
-		return nil
-	case drafted(cur.Proposal) || slices.ContainsFunc(cur.Earlier, drafted):
-		return errMade
-	case cur.Number > p.version+document.EarlierMax:
-		return document.Conflictf("the outcome of the change is unknown, because many other changes were made meanwhile: check whether it took effect, and repeat it if not")
+func (pr *Proposer) propose(ctx context.Context, p *proposal) error {
+	if cur := pr.local.current(); cur != nil && !p.raisesLevel {
+		if err := cur.doc.CheckLevel(); err != nil {
+			return err
+		}
 	}
-	p.drafts = nil
-	return nil
-}
-
-// drafted notes that a draft has the change.
-func (p *proposal) drafted(d *document.Document) {
-	p.drafts, p.version = append(p.drafts, d.Proposal), d.Number
-}
-
-// togetherMax bounds the changes that are decided together.
-const togetherMax = 64
-
-func (c *Catalog) propose(ctx context.Context, p *proposal) error {
-	if err := c.Document().CheckLevel(); err != nil && !p.raisesLevel {
+	if err := pr.checkDisk(); err != nil {
 		return err
 	}
-	if err := c.checkDiskToPropose(); err != nil {
-		return err
-	}
-	ctx, cancel := withDefaultTimeout(ctx, c.cfg.ProposeTimeout)
+	ctx, cancel := withDefaultTimeout(ctx, pr.cfg.ProposeTimeout)
 	defer cancel()
-	c.waiting.add(p)
-	defer c.waiting.remove(p)
+	pr.queue.add(p)
+	defer pr.queue.remove(p)
 	select {
 	case err := <-p.done: // it was decided together with that of another caller
 		return err
-	case c.proposing <- struct{}{}:
+	case pr.proposing <- struct{}{}:
 	case <-ctx.Done():
 		return fmt.Errorf("catalog: waiting for another proposal of this node: %w", ctx.Err())
 	}
-	defer c.proposing.release()
+	defer pr.proposing.release()
 	select {
 	case err := <-p.done:
 		return err
 	default:
-		return c.decide(ctx, p)
+		return pr.decide(ctx, p)
 	}
 }
 
-// loneMax is how long a proposal is tried while no majority of the voters answers: some
+// noMajorityMax is how long a proposal is tried while no majority of the voters answers: some
 // more than a node needs to start again.
-const loneMax = 5 * time.Second
+const noMajorityMax = 5 * time.Second
 
 // decide has a change decided, together with those that wait behind it.
-func (c *Catalog) decide(ctx context.Context, own *proposal) error {
+func (pr *Proposer) decide(ctx context.Context, own *proposal) error {
 	var (
 		wait    backoff
 		above   paxos.Ballot
@@ -141,26 +118,26 @@ func (c *Catalog) decide(ctx context.Context, own *proposal) error {
 		offered = len(own.drafts) > 0 // by another caller, who has given up
 	)
 	for {
-		cur := c.local.current()
+		cur := pr.local.current()
 		if cur == nil {
 			return ErrNoCatalog
 		}
 		if cur != last {
 			var err error
-			if d, err = c.draft(cur, own); c.overtaken(cur, err) {
+			if d, err = pr.draft(cur, own); pr.overtaken(cur, err) {
 				continue
 			} else if err != nil {
 				return err
 			}
-			last, above = cur, c.acceptor.highestPromised(ctx, cur.doc.Version.Next())
+			last, above = cur, pr.acceptor.highestPromised(ctx, cur.doc.Version.Next())
 		}
-		round := c.runBallot(ctx, cur, above.Next(c.self), own.passed, d.raw)
+		round := pr.runBallot(ctx, cur, above.Next(pr.self), own.passed, d.raw)
 		if round.decided != nil {
-			done, err := c.conclude(ctx, d.doc.Proposal, round)
+			done, err := pr.conclude(ctx, d.doc.Proposal, round)
 			if done {
-				d.tell()
+				d.deliver()
 			}
-			if done || err != nil && !c.overtaken(cur, err) {
+			if done || (err != nil && !pr.overtaken(cur, err)) {
 				return err
 			}
 			continue // another's document: see what is left to change in it
@@ -169,11 +146,11 @@ func (c *Catalog) decide(ctx context.Context, own *proposal) error {
 			return round.early
 		}
 		above, offered = round.highest, offered || round.offered
-		c.metrics.retries.Inc()
+		pr.metrics.retries.Inc()
 		if round.alive > round.voters/2 {
 			heard = time.Now()
 		}
-		if time.Since(heard) >= loneMax || !c.jitter.pause(ctx, &wait) {
+		if time.Since(heard) >= noMajorityMax || !pr.jitter.pause(ctx, &wait) {
 			round.offered = offered
 			return round.failure(ctx.Err())
 		}
@@ -182,8 +159,8 @@ func (c *Catalog) decide(ctx context.Context, own *proposal) error {
 
 // overtaken reports whether a document could not be read because it has parts of the version
 // that it follows, and this node has gone on to a later one.
-func (c *Catalog) overtaken(followed *decided, err error) bool {
-	return errors.As(err, new(*document.LackingError)) && c.local.current() != followed
+func (pr *Proposer) overtaken(followed *decided, err error) bool {
+	return errors.As(err, new(*document.LackingError)) && pr.local.current() != followed
 }
 
 // draft is a document that is to follow another.
@@ -193,8 +170,8 @@ type draft struct {
 	results map[*proposal]error // of changes that it has, or that make no sense behind those
 }
 
-// tell gives those who wait their results, once the draft is decided.
-func (d *draft) tell() {
+// deliver gives those who wait their results, once the draft is decided.
+func (d *draft) deliver() {
 	for p, err := range d.results {
 		p.done <- err
 	}
@@ -202,10 +179,10 @@ func (d *draft) tell() {
 
 // draft makes the document in which a change follows a decided one, and with it the others
 // that wait, one behind the other. Those that cannot be decided together wait on.
-func (c *Catalog) draft(cur *decided, own *proposal) (*draft, error) {
-	others := c.waiting.behind(own)
+func (pr *Proposer) draft(cur *decided, own *proposal) (*draft, error) {
+	others := pr.queue.behind(own)
 	for {
-		d, err := c.together(cur, own, others)
+		d, err := pr.combine(cur, own, others)
 		if err == nil || len(others) == 0 {
 			return d, err
 		}
@@ -213,15 +190,15 @@ func (c *Catalog) draft(cur *decided, own *proposal) (*draft, error) {
 	}
 }
 
-func (c *Catalog) together(cur *decided, own *proposal, others []*proposal) (*draft, error) {
-	doc, err := c.follow(cur, cur.doc, own)
+func (pr *Proposer) combine(cur *decided, own *proposal, others []*proposal) (*draft, error) {
+	doc, err := pr.successor(cur, cur.doc, own)
 	if err != nil {
 		return nil, err
 	}
 	d := &draft{doc: doc, results: map[*proposal]error{}}
 	for _, p := range others {
-		next, err := c.follow(cur, d.doc, p)
-		var alone *aloneError
+		next, err := pr.successor(cur, d.doc, p)
+		var alone *successorError
 		switch {
 		case err == nil:
 			d.doc, d.results[p] = next, nil
@@ -229,7 +206,7 @@ func (c *Catalog) together(cur *decided, own *proposal, others []*proposal) (*dr
 			d.results[p] = err
 		}
 	}
-	if d.doc.Proposal, err = uuid.NewRandomFromReader(c.env.Entropy); err != nil {
+	if d.doc.Proposal, err = uuid.NewRandomFromReader(pr.entropy); err != nil {
 		return d, fmt.Errorf("catalog: generate a proposal id: %w", err)
 	}
 	own.drafted(d.doc)
@@ -243,23 +220,23 @@ func (c *Catalog) together(cur *decided, own *proposal, others []*proposal) (*dr
 		return d, err
 	}
 	d.raw = e.Bundle(cur.encoded, 0)
-	_, err = c.local.decode(d.raw)
+	_, err = pr.local.decode(d.raw)
 	return d, err
 }
 
-// aloneError: a change makes a document that cannot follow the present one.
-type aloneError struct{ error }
+// successorError: a change makes a document that cannot follow the present one.
+type successorError struct{ error }
 
 // Unwrap returns why.
-func (e *aloneError) Unwrap() error { return e.error }
+func (e *successorError) Unwrap() error { return e.error }
 
-// follow is the document that a change makes of one that is to follow a decided one too.
-func (c *Catalog) follow(cur *decided, from *document.Document, p *proposal) (*document.Document, error) {
+// successor is the document that a change makes of one that is to follow a decided one too.
+func (pr *Proposer) successor(cur *decided, from *document.Document, p *proposal) (*document.Document, error) {
 	if err := p.missed(cur.doc); err != nil {
 		return nil, err
 	}
 	var next document.Document
-	err := c.env.Panics.Do(panics.Catalog, func() (err error) { // the change has only a copy
+	err := pr.panics.Do(panics.Catalog, func() (err error) { // the change has only a copy
 		next, err = p.change(from.Clone())
 		return err
 	})
@@ -267,25 +244,25 @@ func (c *Catalog) follow(cur *decided, from *document.Document, p *proposal) (*d
 		return nil, err
 	}
 	cur.doc.Precede(&next, cur.hash)
-	cur.doc.TrackCompleteness(&next, c.env.Now())
-	if err := renewKey(c.env.Entropy, cur.doc, &next); err != nil {
+	cur.doc.TrackCompleteness(&next, pr.now())
+	if err := renewKey(pr.entropy, cur.doc, &next); err != nil {
 		return nil, err
 	}
 	if err := cur.doc.CheckSuccessor(&next); err != nil {
-		return nil, &aloneError{err}
+		return nil, &successorError{err}
 	}
 	return &next, nil
 }
 
 // conclude adopts the document that a round has brought, and reports whether it is the
 // proposal.
-func (c *Catalog) conclude(ctx context.Context, proposal uuid.UUID, r *round) (bool, error) {
+func (pr *Proposer) conclude(ctx context.Context, proposal uuid.UUID, r *round) (bool, error) {
 	// What is decided is adopted even if the caller has lost patience.
-	if err := c.Learner.adopt(context.WithoutCancel(ctx), r.decided, r.from); err != nil {
+	if err := pr.learner.adopt(context.WithoutCancel(ctx), r.decided, r.from); err != nil {
 		return false, err
 	}
-	conc.Signal(c.Learner.decidedHere)
-	return c.local.current().doc.Proposal == proposal, nil
+	conc.Signal(pr.learner.decidedHere)
+	return pr.local.current().doc.Proposal == proposal, nil
 }
 
 // round is how a ballot went.
@@ -309,8 +286,8 @@ func (r *round) failure(end error) error {
 }
 
 // runBallot drives one ballot for the document after cur.
-func (c *Catalog) runBallot(ctx context.Context, cur *decided, ballot paxos.Ballot, passed hlc.Timestamp, value []byte) *round {
-	c.metrics.ballots.Inc()
+func (pr *Proposer) runBallot(ctx context.Context, cur *decided, ballot paxos.Ballot, passed hlc.Timestamp, value []byte) *round {
+	pr.metrics.ballots.Inc()
 	voters := cur.doc.Layout.Voters()
 	ids := make([]uuid.UUID, len(voters))
 	for i, v := range voters {
@@ -319,12 +296,12 @@ func (c *Catalog) runBallot(ctx context.Context, cur *decided, ballot paxos.Ball
 	p := paxos.NewProposer(ids, ballot, value)
 	r := &round{voters: len(voters)}
 	req := ballotRequest{Version: cur.doc.Version.Next(), Previous: cur.hash, Ballot: ballot, Passed: passed}
-	c.gather(ctx, cur, voters, callPrepare, req, r, func(from uuid.UUID, a *ballotAnswer) bool {
+	pr.gather(ctx, cur, voters, callPrepare, req, r, func(from uuid.UUID, a *ballotAnswer) bool {
 		return a.Promise != nil && p.OnPromise(from, *a.Promise) != paxos.Preparing
 	})
 	if r.decided == nil && p.Phase() == paxos.Accepting {
 		req.Value, req.Passed, r.early, r.offered = p.Value(), 0, nil, true
-		c.gather(ctx, cur, voters, callAccept, req, r, func(from uuid.UUID, a *ballotAnswer) bool {
+		pr.gather(ctx, cur, voters, callAccept, req, r, func(from uuid.UUID, a *ballotAnswer) bool {
 			return a.Accepted != nil && p.OnAccepted(from, *a.Accepted) != paxos.Accepting
 		})
 		if p.Phase() == paxos.Decided {
@@ -337,9 +314,11 @@ func (c *Catalog) runBallot(ctx context.Context, cur *decided, ballot paxos.Ball
 
 // gather asks all voters at once, and hands their answers to take until that
 // returns true, a voter turns out to know a decided document, or all have answered.
-func (c *Catalog) gather(ctx context.Context, cur *decided, voters []ring.Member, kind string, req ballotRequest, r *round,
+func (pr *Proposer) gather(ctx context.Context, cur *decided, voters []ring.Member, kind string, req ballotRequest, r *round,
 	take func(uuid.UUID, *ballotAnswer) bool) {
-	ask := func(ctx context.Context, v ring.Member) (*ballotAnswer, error) { return c.ask(ctx, cur, v, kind, &req) }
+	ask := func(ctx context.Context, v ring.Member) (*ballotAnswer, error) {
+		return pr.ask(ctx, cur, v, kind, &req)
+	}
 	r.alive, r.cause = 0, nil
 	for got := range askAll(ctx, voters, ask) {
 		if got.err != nil {
@@ -349,7 +328,7 @@ func (c *Catalog) gather(ctx context.Context, cur *decided, voters []ring.Member
 		}
 		r.alive++
 		if got.answer.Decided != nil {
-			r.decided, r.from = got.answer.Decided, c.env.Caller.Where(got.from)
+			r.decided, r.from = got.answer.Decided, pr.caller.Where(got.from)
 			return
 		}
 		if take(got.from.ID, got.answer) {
@@ -359,22 +338,22 @@ func (c *Catalog) gather(ctx context.Context, cur *decided, voters []ring.Member
 }
 
 // ask sends a request to one voter, bringing it up to date first if it is behind.
-func (c *Catalog) ask(ctx context.Context, cur *decided, voter ring.Member, kind string, req *ballotRequest) (*ballotAnswer, error) {
-	if voter.ID == c.self {
-		return c.acceptor.vote(ctx, kind, req)
+func (pr *Proposer) ask(ctx context.Context, cur *decided, voter ring.Member, kind string, req *ballotRequest) (*ballotAnswer, error) {
+	if voter.ID == pr.self {
+		return pr.acceptor.vote(ctx, kind, req)
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, pr.cfg.CallTimeout)
 	defer cancel()
 	body, err := json.Marshal(req)
 	if err != nil {
 		return nil, fmt.Errorf("catalog: encode a ballot: %w", err)
 	}
-	answer, err := c.askOnce(ctx, voter, kind, body)
+	answer, err := pr.askOnce(ctx, voter, kind, body)
 	if err == nil && answer.Behind {
-		if _, err := control(ctx, c.env.Caller, voter, callLearn, cur.raw); err != nil {
+		if _, err := control(ctx, pr.caller, voter, callLearn, cur.raw); err != nil {
 			return nil, fmt.Errorf("catalog: bring node %s up to date: %w", voter.ID, err)
 		}
-		answer, err = c.askOnce(ctx, voter, kind, body)
+		answer, err = pr.askOnce(ctx, voter, kind, body)
 	}
 	if err != nil {
 		return nil, err
@@ -385,8 +364,8 @@ func (c *Catalog) ask(ctx context.Context, cur *decided, voter ring.Member, kind
 	return answer, nil
 }
 
-func (c *Catalog) askOnce(ctx context.Context, voter ring.Member, kind string, body []byte) (*ballotAnswer, error) {
-	text, err := control(ctx, c.env.Caller, voter, kind, body)
+func (pr *Proposer) askOnce(ctx context.Context, voter ring.Member, kind string, body []byte) (*ballotAnswer, error) {
+	text, err := control(ctx, pr.caller, voter, kind, body)
 	if typed := (*wire.ControlError)(nil); errors.As(err, &typed) && typed.Kind == kindClock {
 		return nil, &document.ClockError{Detail: typed.Text}
 	}
@@ -397,5 +376,5 @@ func (c *Catalog) askOnce(ctx context.Context, voter ring.Member, kind string, b
 	if err := parse(kind, text, answer); err != nil {
 		return nil, err
 	}
-	return answer, c.Identities.checkAnswer(voter.ID, answer.Self)
+	return answer, pr.identities.checkAnswer(voter.ID, answer.Self)
 }

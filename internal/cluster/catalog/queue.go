@@ -87,7 +87,7 @@ func (c *Catalog) hasJoined(req *joinRequest) bool {
 func (c *Catalog) proposeJoin(ctx, queued context.Context, req *joinRequest) error {
 	for {
 		var added atomic.Pointer[[]ring.Member] // another proposal of this node may call the change
-		err := c.Propose(ctx, func(d document.Document) (document.Document, error) {
+		err := c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
 			members := len(d.Layout.Members)
 			next, err := c.withJoiners(d, req)
 			if err == nil {

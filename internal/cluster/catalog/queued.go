@@ -54,7 +54,7 @@ func (c *Catalog) beginQueued(ctx context.Context) error {
 	if c.local.await(turn, func(d *document.Document) bool { return !d.QueueDue(alive) }) {
 		return nil
 	}
-	if err := c.Propose(ctx, func(d document.Document) (document.Document, error) { return d.BeginQueued(alive) }); err != nil {
+	if err := c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) { return d.BeginQueued(alive) }); err != nil {
 		return err
 	}
 	c.reportQueued(d, c.Document())

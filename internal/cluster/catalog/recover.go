@@ -67,7 +67,7 @@ func (c *Catalog) CheckRecovery(ctx context.Context, survivors []ring.NodeID, re
 
 // ClearRecoveryLoss removes the record of the ranges that recoveries have lost, and counts them.
 func (c *Catalog) ClearRecoveryLoss(ctx context.Context) (ranges int, err error) {
-	err = c.Propose(ctx, func(d document.Document) (document.Document, error) {
+	err = c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
 		if d.RecoveryLoss == nil {
 			return d, document.ErrUnchanged
 		}

@@ -16,16 +16,16 @@ func (l *localCopy) checkSpace() error {
 	return nil
 }
 
-// checkDiskToPropose is checkSpace, and also refuses while the disk hangs: the other voters would
+// checkDisk is checkSpace, and also refuses while the disk hangs: the other voters would
 // decide the change, but its caller would time out.
-func (c *Catalog) checkDiskToPropose() error {
-	if c.env.Stalled == nil {
-		return c.local.checkSpace()
+func (pr *Proposer) checkDisk() error {
+	if pr.stalled == nil {
+		return pr.local.checkSpace()
 	}
-	if err := c.env.Stalled(); err != nil {
+	if err := pr.stalled(); err != nil {
 		return fmt.Errorf("catalog: this node takes no change of the catalog now: %w", err)
 	}
-	return c.local.checkSpace()
+	return pr.local.checkSpace()
 }
 
 // HeldBack reports whether this node serves by an outdated version, because it has had no space for the next.

@@ -130,7 +130,7 @@ func (c *Catalog) upgrade(ctx context.Context, first ring.NodeID) (behind ring.N
 		return d.RaiseFeatureLevel(target, supporters)
 	})
 	rise.raisesLevel = true
-	return first, c.counted(c.propose(ctx, rise))
+	return first, c.Proposer.count(c.Proposer.propose(ctx, rise))
 }
 
 // silentMember explains that the rise from a level waits for a member which did not respond.

@@ -82,7 +82,7 @@ func TestFeatureLevelFollowsTheOldestMember(t *testing.T) {
 		if err := join(previous); err == nil || !strings.Contains(err.Error(), "an older release of Dunlin than the cluster") {
 			t.Errorf("a node of the previous release joins: %v", err)
 		}
-		err := first.catalog.Propose(within(t, time.Minute), func(d document.Document) (document.Document, error) {
+		err := first.catalog.Proposer.Propose(within(t, time.Minute), func(d document.Document) (document.Document, error) {
 			d.Format = previous
 			return d, nil
 		})

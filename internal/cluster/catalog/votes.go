@@ -11,7 +11,7 @@ import (
 // be decided by the next ballot, days later, and take all that was written meanwhile.
 func (c *Catalog) runVotes(ctx context.Context) {
 	var before schema.Version
-	for conc.Sleep(ctx, loneMax) == nil {
+	for conc.Sleep(ctx, noMajorityMax) == nil {
 		has, open := c.acceptor.openVote(ctx)
 		if !open {
 			continue

@@ -49,13 +49,13 @@ func TestAChangeThatAnotherHasOfferedMayBeDecided(t *testing.T) {
 		nodes := f.cluster(2)
 		defer stopAll(nodes)
 		c, errs := nodes[0].catalog, make(chan error)
-		c.proposing <- struct{}{}
+		c.Proposer.proposing <- struct{}{}
 		for i, name := range []string{"hasty", "patient"} {
-			go func() { errs <- c.Propose(within(t, time.Second<<i), withKeyspace(name)) }()
+			go func() { errs <- c.Proposer.Propose(within(t, time.Second<<i), withKeyspace(name)) }()
 			synctest.Wait()
 		}
 		f.set(func() { f.drop = func(_, _, kind string) bool { return kind == callAccept } })
-		c.proposing.release()
+		c.Proposer.proposing.release()
 		time.Sleep(time.Second / 2)
 		f.set(func() { f.drop = func(_, _, _ string) bool { return true } })
 		for range 2 {

@@ -43,7 +43,7 @@ func (p *protection) administrator(d *document.Document) *apitypes.User {
 func (s *Issuer) Protect(ctx context.Context) (apitypes.AccessChanged, error) {
 	p, err := s.newProtection()
 	if err == nil {
-		err = s.env.Catalog.Propose(ctx, p.apply)
+		err = s.env.Catalog.Proposer.Propose(ctx, p.apply)
 	}
 	if err != nil {
 		return apitypes.AccessChanged{}, err
@@ -83,7 +83,7 @@ func (s *Issuer) RotateAuthority(ctx context.Context, after time.Duration) (apit
 	if err != nil {
 		return apitypes.Authority{}, err
 	}
-	err = s.env.Catalog.Propose(ctx, func(d document.Document) (document.Document, error) {
+	err = s.env.Catalog.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
 		if !d.Protected() {
 			return d, errOpen
 		}

@@ -42,7 +42,7 @@ func (s *Issuer) ChangeUser(ctx context.Context, c apitypes.UserChange) (done ap
 		err = fmt.Errorf("the operation %q takes no password", c.Kind)
 	}
 	if err == nil {
-		err = s.env.Catalog.Propose(ctx, func(d document.Document) (document.Document, error) { return d.ChangeUser(&c.Change) })
+		err = s.env.Catalog.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) { return d.ChangeUser(&c.Change) })
 	}
 	if err != nil {
 		return apitypes.AccessChanged{}, err
