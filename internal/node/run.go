@@ -77,7 +77,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	g.start("membership of the cluster", n.awaitGone)
 	if n.View() != nil && len(n.cfg.Join) > 0 {
 		// A member of another cluster must not serve here: the node stops then.
-		g.start("seeds", func(ctx context.Context) error { return n.catalog.Join(ctx, n.cfg.seeds()) })
+		g.start("seeds", func(ctx context.Context) error { return n.catalog.Joiner.Join(ctx, n.cfg.seeds()) })
 	}
 	if err := n.enter(ctx); err != nil {
 		return err
@@ -196,7 +196,7 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 	case n.Healing.antientropy == nil:
 		return errNoJoin
 	default:
-		return n.catalog.Join(ctx, n.cfg.seeds())
+		return n.catalog.Joiner.Join(ctx, n.cfg.seeds())
 	}
 }
 

@@ -90,7 +90,7 @@ var errNotKnownYet = errors.New("not known here yet")
 // Transient reports whether Admit has refused a node only because this node's catalog may be
 // missing or behind. That is normal while either of them bootstraps or joins.
 func Transient(err error) bool {
-	return errors.Is(err, ErrNoCatalog) || errors.Is(err, errFounding) || errors.Is(err, errNotKnownYet)
+	return errors.Is(err, ErrNoCatalog) || errors.Is(err, errBootstrapping) || errors.Is(err, errNotKnownYet)
 }
 
 // CountRefusal counts and logs a refusal, also one that was decided elsewhere. The reason is part

@@ -55,7 +55,7 @@ func TestFailedFirstAdoptionIsNotUndone(t *testing.T) {
 		joiner := f.node(2)
 		joiner.adopt = failAdoption
 		defer stopAll([]*node{seed, joiner.start()})
-		if err := joiner.catalog.Join(within(t, time.Second), []string{seed.address}); err == nil {
+		if err := joiner.catalog.Joiner.Join(within(t, time.Second), []string{seed.address}); err == nil {
 			t.Fatal("the node joined without an adoption")
 		}
 		older := seed.catalog.local.current()
@@ -92,7 +92,7 @@ func TestJoinerIsAdmittedDuringItsFirstAdoption(t *testing.T) {
 			return nil
 		}
 		defer stopAll(append(nodes, joiner.start()))
-		if err := joiner.catalog.Join(within(t, time.Minute), []string{seed.address}); err != nil {
+		if err := joiner.catalog.Joiner.Join(within(t, time.Minute), []string{seed.address}); err != nil {
 			t.Fatal(err)
 		}
 		if err := seed.catalog.Admission.Admit(*first.Load()); err != nil {

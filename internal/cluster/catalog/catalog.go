@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -134,6 +133,7 @@ func (s slot) release() { <-s }
 
 // Catalog is this node's copy of the document, and its part in deciding the next.
 type Catalog struct {
+	Joiner     *Joiner
 	Proposer   *Proposer
 	Learner    *Learner
 	Admission  *Admission
@@ -149,8 +149,7 @@ type Catalog struct {
 	acceptor *acceptor
 	local    *localCopy
 
-	obstacle lastError   // what keeps the feature level from rising, or this node from joining an older cluster
-	founding atomic.Bool // this node looks whether there is a cluster already
+	obstacle lastError // what keeps the feature level from rising
 
 	joins      joinQueue
 	recovering slot // guards the decision on a recovery
@@ -209,6 +208,10 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 		cfg: c.cfg, self: c.self, local: c.local, acceptor: c.acceptor, learner: c.Learner, identities: c.Identities,
 		caller: env.Caller, entropy: env.Entropy, now: env.Now, stalled: env.Stalled, panics: env.Panics,
 		jitter: c.jitter, metrics: c.metrics, proposing: newSlot(),
+	}
+	c.Joiner = &Joiner{
+		cfg: c.cfg, member: c.member(), format: document.FormatOf(c.supportedLevel()), local: c.local, learner: c.Learner,
+		caller: env.Caller, token: env.Token, entropy: env.Entropy, jitter: c.jitter, log: c.log,
 	}
 	return c, nil
 }

@@ -49,7 +49,7 @@ func TestBootstrapJoinRestart(t *testing.T) {
 		if c := nodes[1].catalog; c.Self() != self || state(c) != before {
 			t.Fatalf("after a restart node %s has %+v, before %s had %+v", c.Self(), state(c), self, before)
 		}
-		if err := nodes[1].catalog.Join(within(t, time.Minute), []string{nodes[0].address}); err != nil {
+		if err := nodes[1].catalog.Joiner.Join(within(t, time.Minute), []string{nodes[0].address}); err != nil {
 			t.Errorf("a member that is told to join: %v", err)
 		}
 		if err := nodes[1].found(); err != nil || nodes[1].catalog.Document().Cluster != d.Cluster {
@@ -68,7 +68,7 @@ func TestZoneIsRemembered(t *testing.T) {
 		nodes = append(nodes, far.start())
 		defer func() { stopAll(nodes) }()
 		join := func() {
-			if err := far.catalog.Join(within(t, time.Minute), []string{nodes[0].address}); err != nil {
+			if err := far.catalog.Joiner.Join(within(t, time.Minute), []string{nodes[0].address}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -108,7 +108,7 @@ func TestManyJoinAtOnce(t *testing.T) {
 			seeds := [][]string{{first.address}, {"10.0.0.2:7481", first.address}, {"10.0.0.99:7481", first.address}}[i%3]
 			all = append(all, n)
 			wg.Go(func() {
-				if err := n.catalog.Join(within(t, 10*time.Minute), seeds); err != nil {
+				if err := n.catalog.Joiner.Join(within(t, 10*time.Minute), seeds); err != nil {
 					t.Errorf("node at %s: %v", n.address, err)
 				}
 			})
@@ -347,7 +347,7 @@ func TestJoinIsRefused(t *testing.T) {
 		f.set(func() { f.nodes[thief.address] = thief })
 		thief.config = func(c *Config) { c.Addresses.Internode = nodes[1].address }
 		thief.start()
-		err := thief.catalog.Join(within(t, time.Minute), []string{nodes[0].address})
+		err := thief.catalog.Joiner.Join(within(t, time.Minute), []string{nodes[0].address})
 		if err == nil || !permanent(err) || !strings.Contains(err.Error(), "advertised address") {
 			t.Errorf("a joiner that advertises another node's address: %v", err)
 		}
@@ -357,7 +357,7 @@ func TestJoinIsRefused(t *testing.T) {
 		named.config = func(c *Config) { c.Addresses.Internode = "stale.example:7481" }
 		named.start()
 		f.set(func() { f.nodes["stale.example:7481"] = nodes[1] })
-		err = named.catalog.Join(within(t, 20*time.Second), []string{nodes[0].address})
+		err = named.catalog.Joiner.Join(within(t, 20*time.Second), []string{nodes[0].address})
 		if !errors.Is(err, context.DeadlineExceeded) || permanent(err) || !strings.Contains(err.Error(), "wait for DNS") {
 			t.Errorf("a joiner whose name still has another node's address: %v", err)
 		}
@@ -366,7 +366,7 @@ func TestJoinIsRefused(t *testing.T) {
 		far := f.node(7)
 		far.config = func(c *Config) { c.Addresses.Internode = "10.9.9.9:7481" }
 		far.start()
-		err = far.catalog.Join(within(t, 20*time.Second), []string{nodes[0].address})
+		err = far.catalog.Joiner.Join(within(t, 20*time.Second), []string{nodes[0].address})
 		if err == nil || permanent(err) || !strings.Contains(err.Error(), "cannot be reached") {
 			t.Errorf("a joiner that cannot be reached: %v", err)
 		}
@@ -382,7 +382,7 @@ func TestJoinIsRefused(t *testing.T) {
 		double.crash()
 		double.config = func(c *Config) { c.Addresses.Internode = copied.address }
 		double.start()
-		err = double.catalog.Join(within(t, time.Minute), []string{nodes[0].address})
+		err = double.catalog.Joiner.Join(within(t, time.Minute), []string{nodes[0].address})
 		if err == nil || !permanent(err) || !strings.Contains(err.Error(), "belongs to cluster") {
 			t.Errorf("a joiner that is of another cluster where it can be reached: %v", err)
 		}
@@ -390,7 +390,7 @@ func TestJoinIsRefused(t *testing.T) {
 		copied.crash()
 
 		late := f.node(10).start()
-		if err := late.catalog.Join(within(t, time.Minute), []string{nodes[2].address}); err != nil {
+		if err := late.catalog.Joiner.Join(within(t, time.Minute), []string{nodes[2].address}); err != nil {
 			t.Errorf("a joiner of a cluster of three: %v", err)
 		}
 		if m, _ := late.catalog.Document().Member(late.catalog.Self()); m.State != ring.Joining || m.Voter {
@@ -623,7 +623,7 @@ func TestOpenRefuses(t *testing.T) {
 		n.start()
 		// A directory of one cluster, started towards another.
 		f.set(func() { f.nodes["10.5.5.5:7481"] = strangers[0] })
-		err := n.catalog.Join(within(t, time.Minute), []string{"10.5.5.5:7481"})
+		err := n.catalog.Joiner.Join(within(t, time.Minute), []string{"10.5.5.5:7481"})
 		var foreign *document.ForeignError
 		if !errors.As(err, &foreign) {
 			t.Errorf("seeds of another cluster: %v", err)

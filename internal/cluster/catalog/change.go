@@ -163,3 +163,16 @@ func (c *Catalog) proposeAddresses(ctx context.Context) error {
 		return d, err
 	})
 }
+
+// Invite lets nodes join that know a token.
+func (c *Catalog) Invite(ctx context.Context, i document.Invitation, now time.Time) error {
+	return c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) { return d.Invite(i, now) })
+}
+
+// RevokeInvitations ends all of them.
+func (c *Catalog) RevokeInvitations(ctx context.Context) error {
+	return c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
+		d.Invitations = nil
+		return d, nil
+	})
+}

@@ -12,8 +12,8 @@ import (
 // ErrNoCatalog: this node is not a member of a cluster yet.
 var ErrNoCatalog = errors.New("catalog: this node is not a member of a cluster yet")
 
-// errFounding: this node is about to found a cluster.
-var errFounding = errors.New("catalog: this node is bootstrapping a cluster")
+// errBootstrapping: this node is about to bootstrap a cluster.
+var errBootstrapping = errors.New("catalog: this node is bootstrapping a cluster")
 
 func foreign(what string, h wire.Hello, ours *document.Document) error {
 	return &document.ForeignError{What: what, Theirs: fmt.Sprintf("%q (%s)", h.ClusterName, h.Cluster), Ours: fmt.Sprintf("%q (%s)", ours.Name, ours.Cluster)}
@@ -70,7 +70,7 @@ func crossing(err error) error {
 		kind = kindOlderCluster
 	case errors.Is(err, ErrNoCatalog):
 		kind = kindMember
-	case errors.Is(err, errFounding):
+	case errors.Is(err, errBootstrapping):
 		kind = kindFounding
 	}
 	return &wire.ControlError{Kind: kind, Text: err.Error()}

@@ -453,7 +453,7 @@ func (f *fabric) cluster(n int) []*node {
 		if i == 0 {
 			err = nodes[i].found()
 		} else {
-			err = nodes[i].catalog.Join(ctx, []string{nodes[0].address})
+			err = nodes[i].catalog.Joiner.Join(ctx, []string{nodes[0].address})
 		}
 		cancel()
 		if err != nil {
@@ -467,7 +467,7 @@ func (f *fabric) cluster(n int) []*node {
 
 // found makes a cluster of a node.
 func (n *node) found() error {
-	_, err := n.catalog.Found(within(n.f.t, time.Minute), nil, nil)
+	_, err := n.catalog.Joiner.Bootstrap(within(n.f.t, time.Minute), nil, nil)
 	return err
 }
 

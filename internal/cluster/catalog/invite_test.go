@@ -41,7 +41,7 @@ func TestInvitations(t *testing.T) {
 			joiner.token = token
 			joiner.start()
 			defer joiner.crash()
-			return joiner.catalog.Join(within(t, 20*time.Second), seeds)
+			return joiner.catalog.Joiner.Join(within(t, 20*time.Second), seeds)
 		}
 		for _, tc := range []struct{ token, want string }{
 			{"dj-BBBBBBBBBBBBBBBBBBBBBBBBBB", `does not know the token: create one with "dunlin node invite"`},
@@ -86,7 +86,7 @@ func TestAnImpostorAtTheSeed(t *testing.T) {
 		if err := impostor.found(); err != nil {
 			t.Fatal(err)
 		}
-		if err := joiner.catalog.Join(within(t, 10*time.Second), []string{impostor.address}); err == nil || joiner.catalog.View() != nil {
+		if err := joiner.catalog.Joiner.Join(within(t, 10*time.Second), []string{impostor.address}); err == nil || joiner.catalog.View() != nil {
 			t.Errorf("it joins a cluster that does not know its token: %v", err)
 		}
 		// The impostor says yes to everything.
@@ -98,7 +98,7 @@ func TestAnImpostorAtTheSeed(t *testing.T) {
 			"the joiner's back": func(_ wire.Hello, sent []byte) []byte { return sent },
 		} {
 			f.set(func() { f.lie = func(h wire.Hello, sent []byte) ([]byte, []byte) { return proof(h, sent), lies } })
-			err := joiner.catalog.joinAt(within(t, time.Minute), impostor.address, &joinRequest{Member: joiner.catalog.member()})
+			err := joiner.catalog.Joiner.joinAt(within(t, time.Minute), impostor.address, &joinRequest{Member: joiner.catalog.member()})
 			if err == nil || !strings.Contains(err.Error(), "does not know the join token") || joiner.catalog.View() != nil {
 				t.Errorf("%s: %v", name, err)
 			}
@@ -119,11 +119,11 @@ func TestFoundingIsDoneOnce(t *testing.T) {
 		}
 		defer func() { stopAll(nodes) }()
 		joined := make(chan error, 3)
-		join := func(n *node) { joined <- n.catalog.Join(within(t, time.Hour), seeds) }
+		join := func(n *node) { joined <- n.catalog.Joiner.Join(within(t, time.Hour), seeds) }
 		for _, n := range nodes {
 			go join(n)
 		}
-		found := func(n *node) (bool, error) { return n.catalog.Found(within(t, time.Minute), seeds, nil) }
+		found := func(n *node) (bool, error) { return n.catalog.Joiner.Bootstrap(within(t, time.Minute), seeds, nil) }
 
 		f.set(func() { f.drop = func(_, to, _ string) bool { return to == seeds[2] } })
 		if ok, err := found(nodes[0]); ok || err == nil || !strings.Contains(err.Error(), "does not respond") {

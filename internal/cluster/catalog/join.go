@@ -5,10 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -21,24 +23,41 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
+// Joiner makes this node a member: of the cluster of its seeds, or of a new one.
+type Joiner struct {
+	cfg     Config
+	member  ring.Member // this node, as it wants to be a member
+	format  int         // the newest that it reads
+	local   *localCopy
+	learner *Learner
+	caller  Caller
+	token   func() (token string, lasts bool, err error)
+	entropy io.Reader
+	jitter  *jitter
+	log     *slog.Logger
+
+	bootstrapping atomic.Bool // this node looks whether there is a cluster already
+	obstacle      lastError   // the last refusal because the cluster must be upgraded first
+}
+
 // Join asks the nodes at seeds, one after another and again after a pause, to
 // propose this node as a member, until one has or ctx ends. A refusal that will
 // not change, such as that of another cluster, is returned at once. If the node is
 // a member already, seeds are only checked to be of the same cluster. A node that was
 // joining when it stopped asks the members too: it goes on if it is joining still, and
 // joins anew if it was dropped, unless there are no seeds.
-func (c *Catalog) Join(ctx context.Context, seeds []string) error {
-	if c.local.lastDocument() != nil {
-		if err := c.checkSeeds(ctx, seeds); err != nil || c.local.current() != nil {
+func (j *Joiner) Join(ctx context.Context, seeds []string) error {
+	if j.local.lastDocument() != nil {
+		if err := j.checkSeeds(ctx, seeds); err != nil || j.local.current() != nil {
 			return err
 		}
 	}
-	req := c.joinRequest()
+	req := j.request()
 	asked := slices.Clone(seeds)
-	if c.local.unconfirmed != nil {
-		req.Was, req.Only = new(c.local.unconfirmed.at()), len(seeds) == 0
-		for _, m := range c.local.unconfirmed.doc.Layout.Members {
-			if m.ID != c.self && !slices.Contains(asked, m.Internode) {
+	if j.local.unconfirmed != nil {
+		req.Was, req.Only = new(j.local.unconfirmed.at()), len(seeds) == 0
+		for _, m := range j.local.unconfirmed.doc.Layout.Members {
+			if m.ID != j.member.ID && !slices.Contains(asked, m.Internode) {
 				asked = append(asked, m.Internode)
 			}
 		}
@@ -46,16 +65,16 @@ func (c *Catalog) Join(ctx context.Context, seeds []string) error {
 	if len(asked) == 0 {
 		return errors.New("catalog: joining needs the address of at least one member")
 	}
-	if _, err := c.secret(); err != nil {
+	if _, err := j.secret(); err != nil {
 		return err
 	}
-	return c.joinAtAny(ctx, asked, req)
+	return j.joinAtAny(ctx, asked, req)
 }
 
-func (c *Catalog) joinRequest() *joinRequest {
+func (j *Joiner) request() *joinRequest {
 	req := &joinRequest{
-		Member: c.member(), Together: c.cfg.Together, Format: document.FormatOf(c.supportedLevel()),
-		AnyZone: c.cfg.Zone == "", AnyDatacenter: c.cfg.Datacenter == "",
+		Member: j.member, Together: j.cfg.Together, Format: j.format,
+		AnyZone: j.cfg.Zone == "", AnyDatacenter: j.cfg.Datacenter == "",
 	}
 	req.place(document.FormerZone, document.FormerDatacenter)
 	return req
@@ -74,17 +93,17 @@ func (r *joinRequest) place(zone, datacenter string) {
 // seedGrace is how long a node waits for its seeds without a warning: nodes often start together.
 const seedGrace = 30 * time.Second
 
-func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRequest) error {
+func (j *Joiner) joinAtAny(ctx context.Context, addresses []string, req *joinRequest) error {
 	began := time.Now()
 	wait := backoff{}
-	for c.local.current() == nil { // it may found a cluster meanwhile
+	for j.local.current() == nil { // it may bootstrap a cluster meanwhile
 		var errs []error
 		wrongPorts := 0
 		conflict := false
 		var older error
 		var refused *joinError // one member may be wrong: the others are asked too
 		for _, seed := range addresses {
-			err := c.joinInTurn(ctx, seed, req)
+			err := j.joinInTurn(ctx, seed, req)
 			if err == nil {
 				return nil
 			}
@@ -107,7 +126,7 @@ func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRe
 		if refused != nil {
 			return refused
 		}
-		c.obstacle.set(older)
+		j.obstacle.set(older)
 		if wrongPorts == len(addresses) {
 			return fmt.Errorf("join: %w", errors.Join(errs...))
 		}
@@ -115,8 +134,8 @@ func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRe
 		if time.Since(began) < seedGrace && wrongPorts == 0 && !conflict {
 			level = slog.LevelInfo
 		}
-		c.log.Log(ctx, level, "could not join yet; retrying", "error", errors.Join(errs...))
-		if !c.jitter.pause(ctx, &wait) {
+		j.log.Log(ctx, level, "could not join yet; retrying", "error", errors.Join(errs...))
+		if !j.jitter.pause(ctx, &wait) {
 			return fmt.Errorf("catalog: join: %w; last error: %w", ctx.Err(), errors.Join(errs...))
 		}
 	}
@@ -125,20 +144,20 @@ func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRe
 
 // joinInTurn is joinAt, repeated for as long as the member tells this node to wait. Staying
 // with one member keeps the waiting nodes in one queue, from which they join in batches.
-func (c *Catalog) joinInTurn(ctx context.Context, seed string, req *joinRequest) error {
+func (j *Joiner) joinInTurn(ctx context.Context, seed string, req *joinRequest) error {
 	for {
 		asked := time.Now()
-		err := c.joinAt(ctx, seed, req)
+		err := j.joinAt(ctx, seed, req)
 		if wire.RefusalKind(err) != kindWait {
 			return err
 		}
-		c.log.Info("waiting for its turn to join", "at", seed, "why", said(err))
+		j.log.Info("waiting for its turn to join", "at", seed, "why", refusalText(err))
 		// A member holds a queued request for a while; only a full queue answers at once.
 		wait := backoff{}
-		if time.Since(asked) < c.cfg.BackoffMax {
+		if time.Since(asked) < j.cfg.BackoffMax {
 			wait.retries = manyRetries
 		}
-		if !c.jitter.pause(ctx, &wait) {
+		if !j.jitter.pause(ctx, &wait) {
 			return err
 		}
 	}
@@ -151,13 +170,15 @@ type joinError struct {
 }
 
 // Error says what the other node has said.
-func (e *joinError) Error() string { return fmt.Sprintf("join: %s says: %s", e.at, said(e.error)) }
+func (e *joinError) Error() string {
+	return fmt.Sprintf("join: %s says: %s", e.at, refusalText(e.error))
+}
 
 // Unwrap returns the refusal.
 func (e *joinError) Unwrap() error { return e.error }
 
-// said is what another node has answered, for people.
-func said(err error) string {
+// refusalText is what another node has answered, for people.
+func refusalText(err error) string {
 	if typed := (*wire.ControlError)(nil); errors.As(err, &typed) {
 		return strings.TrimPrefix(strings.TrimPrefix(typed.Detail(), "catalog: "), "join: ")
 	}
@@ -175,9 +196,9 @@ var errSelf = errors.New("catalog: that address is this node's own")
 //
 // A member of an earlier release does not refuse such a join, and tells its level only to members.
 // So it gets a trial request first, whose outcome tells.
-func (c *Catalog) joinAt(ctx context.Context, seed string, req *joinRequest) error {
+func (j *Joiner) joinAt(ctx context.Context, seed string, req *joinRequest) error {
 	tried := false
-	err := c.requestJoin(ctx, seed, func(theirs wire.Hello) joinRequest {
+	err := j.requestJoin(ctx, seed, func(theirs wire.Hello) joinRequest {
 		if tried = theirs.Features&wire.RefusesOlderJoins == 0; tried {
 			return req.trial()
 		}
@@ -185,7 +206,7 @@ func (c *Catalog) joinAt(ctx context.Context, seed string, req *joinRequest) err
 	})
 	switch kind := wire.RefusalKind(err); {
 	case tried && kind == kindRefused:
-		return c.requestJoin(ctx, seed, func(wire.Hello) joinRequest { return *req })
+		return j.requestJoin(ctx, seed, func(wire.Hello) joinRequest { return *req })
 	case tried && kind == kindFailed:
 		return errOlderCluster
 	}
@@ -205,21 +226,21 @@ var errOlderCluster = wire.Refuse(kindOlderCluster, "the cluster is below featur
 	"upgrade the cluster first, or add the node with the cluster's release (see docs/upgrade.md)", schema.OldestFeatureLevel)
 
 // requestJoin sends the request that is made for the node at seed. Both prove that they know the token.
-func (c *Catalog) requestJoin(ctx context.Context, seed string, request func(theirs wire.Hello) joinRequest) error {
-	secret, err := c.secret()
+func (j *Joiner) requestJoin(ctx context.Context, seed string, request func(theirs wire.Hello) joinRequest) error {
+	secret, err := j.secret()
 	if err != nil {
 		return err
 	}
 	// The member proposes on our behalf, which takes as long as a proposal may.
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.ProposeTimeout+c.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, j.cfg.ProposeTimeout+j.cfg.CallTimeout)
 	defer cancel()
 	var theirs wire.Hello
-	text, err := c.env.Caller.Knock(ctx, seed, CallJoin, func(h wire.Hello) ([]byte, error) {
-		if theirs = h; theirs.Node == c.self {
+	text, err := j.caller.Knock(ctx, seed, CallJoin, func(h wire.Hello) ([]byte, error) {
+		if theirs = h; theirs.Node == j.member.ID {
 			return nil, errSelf
 		}
 		proven := request(theirs)
-		proven.Exposed = c.cfg.Exposed
+		proven.Exposed = j.cfg.Exposed
 		if secret != nil {
 			proven.Proof = secret.Prove(invite.Joiner, theirs.Binding)
 		}
@@ -227,11 +248,11 @@ func (c *Catalog) requestJoin(ctx context.Context, seed string, request func(the
 	})
 	if err != nil {
 		switch kind := wire.RefusalKind(err); {
-		case !c.wasWith(theirs.Key):
+		case !j.knewKey(theirs.Key):
 		case kind == kindGone:
-			return c.local.recordRemoval(c.local.unconfirmed.doc, "removed")
+			return j.local.recordRemoval(j.local.unconfirmed.doc, "removed")
 		case kind == kindGivenUp:
-			return c.local.recordRemoval(c.local.unconfirmed.doc, apitypes.KindRecover)
+			return j.local.recordRemoval(j.local.unconfirmed.doc, apitypes.KindRecover)
 		}
 		return err
 	}
@@ -239,32 +260,31 @@ func (c *Catalog) requestJoin(ctx context.Context, seed string, request func(the
 	if err := parse(CallJoin, text, &answer); err != nil {
 		return err
 	}
-	if !secret.Proven(answer.Proof, invite.Member, theirs.Binding) && !c.wasWith(theirs.Key) {
+	if !secret.Proven(answer.Proof, invite.Member, theirs.Binding) && !j.knewKey(theirs.Key) {
 		return wire.Refuse(kindRefused, "it does not know the join token, so it is not a member of the cluster that issued the token: check the join setting")
 	}
-	return c.Learner.adopt(ctx, answer.Document, seed)
+	return j.learner.adopt(ctx, answer.Document, seed)
 }
 
-// wasWith reports whether a key is that of a member by what this node was joining when it
-// stopped.
-func (c *Catalog) wasWith(key ring.Key) bool {
-	if c.local.unconfirmed == nil {
+// knewKey reports whether a key is that of a member of the unconfirmed document.
+func (j *Joiner) knewKey(key ring.Key) bool {
+	if j.local.unconfirmed == nil {
 		return false
 	}
-	_, member := c.local.unconfirmed.doc.MemberOf(key)
+	_, member := j.local.unconfirmed.doc.MemberOf(key)
 	return member
 }
 
 // secret is that of the token which this node was given. Only a node that was joining when
 // it stopped needs none.
-func (c *Catalog) secret() (invite.Secret, error) {
-	token, _, err := c.env.Token()
+func (j *Joiner) secret() (invite.Secret, error) {
+	token, _, err := j.token()
 	switch {
 	case err != nil:
 		return nil, err
 	case token != "":
 		return invite.ReadToken(token)
-	case c.local.unconfirmed != nil:
+	case j.local.unconfirmed != nil:
 		return nil, nil
 	}
 	return nil, &document.TokenError{Detail: askForToken}
@@ -272,15 +292,15 @@ func (c *Catalog) secret() (invite.Secret, error) {
 
 // checkSeeds refuses to start a node of one cluster with seeds of another. Seeds
 // that do not answer, or belong to no cluster yet, say nothing.
-func (c *Catalog) checkSeeds(ctx context.Context, seeds []string) error {
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
+func (j *Joiner) checkSeeds(ctx context.Context, seeds []string) error {
+	ctx, cancel := context.WithTimeout(ctx, j.cfg.CallTimeout)
 	defer cancel()
-	ours := c.local.lastDocument()
+	ours := j.local.lastDocument()
 	errs := make([]error, len(seeds))
 	var wg sync.WaitGroup
 	for i, seed := range seeds {
 		wg.Go(func() {
-			h, err := c.env.Caller.Probe(ctx, seed)
+			h, err := j.caller.Probe(ctx, seed)
 			if err == nil && h.Cluster != uuid.Nil && h.Cluster != ours.Cluster {
 				errs[i] = &document.ForeignError{What: "the node at " + seed, Theirs: fmt.Sprintf("%q (%s)", h.ClusterName, h.Cluster),
 					Ours: fmt.Sprintf("%q (%s), according to its data directory", ours.Name, ours.Cluster)}

@@ -69,7 +69,7 @@ func TestPartsReachEverybody(t *testing.T) {
 		change(schema.AlterTable("ks", "t8", schema.Alteration{Drop: []string{"c"}}))
 		nodes[2].start()
 		nodes = append(nodes, f.node(4).start())
-		if err := nodes[3].catalog.Join(within(t, time.Minute), []string{nodes[1].address}); err != nil {
+		if err := nodes[3].catalog.Joiner.Join(within(t, time.Minute), []string{nodes[1].address}); err != nil {
 			t.Fatal(err)
 		}
 		f.settle(nodes)

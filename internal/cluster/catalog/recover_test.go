@@ -131,7 +131,7 @@ func TestRecoveredBehind(t *testing.T) {
 		behind := nodes[1]
 		joiner := f.node(5).start()
 		nodes = append(nodes, joiner)
-		if err := joiner.catalog.Join(within(t, time.Hour), []string{nodes[0].address}); err != nil {
+		if err := joiner.catalog.Joiner.Join(within(t, time.Hour), []string{nodes[0].address}); err != nil {
 			t.Fatal(err)
 		}
 		change := nodes[0].catalog.Document().Layout.Change.ID
@@ -228,7 +228,7 @@ func TestAbortedWhileDown(t *testing.T) {
 		defer func() { stopAll(nodes) }()
 		joiner := f.node(4).start()
 		seeds := []string{nodes[0].address}
-		if err := joiner.catalog.Join(within(t, time.Hour), seeds); err != nil {
+		if err := joiner.catalog.Joiner.Join(within(t, time.Hour), seeds); err != nil {
 			t.Fatal(err)
 		}
 		joiner.crash()
@@ -241,7 +241,7 @@ func TestAbortedWhileDown(t *testing.T) {
 		joiner.crash()
 		joiner.start()
 		nodes = append(nodes, joiner)
-		if err := joiner.catalog.Join(within(t, time.Hour), seeds); err != nil {
+		if err := joiner.catalog.Joiner.Join(within(t, time.Hour), seeds); err != nil {
 			t.Fatal(err)
 		}
 		if _, ok := nodes[0].catalog.Document().Member(joiner.catalog.Self()); !ok {
@@ -292,7 +292,7 @@ func TestAbortedBetweenTwoWrites(t *testing.T) {
 		nodes := f.cluster(3)
 		defer func() { stopAll(nodes) }()
 		joiner := f.node(4).start()
-		if err := joiner.catalog.Join(within(t, time.Hour), []string{nodes[0].address}); err != nil {
+		if err := joiner.catalog.Joiner.Join(within(t, time.Hour), []string{nodes[0].address}); err != nil {
 			t.Fatal(err)
 		}
 		joiner.meta.breaks(abortedKey, errors.New("it dies here"))

@@ -19,7 +19,7 @@ func (f *fabric) joining() (nodes []*node, joiner *node) {
 	nodes = f.cluster(3)
 	f.settle(nodes)
 	joiner = f.node(7).start()
-	if err := joiner.catalog.Join(within(f.t, time.Minute), []string{nodes[0].address}); err != nil {
+	if err := joiner.catalog.Joiner.Join(within(f.t, time.Minute), []string{nodes[0].address}); err != nil {
 		f.t.Fatal(err)
 	}
 	f.settle(append(nodes, joiner))
@@ -33,7 +33,7 @@ func (n *node) restart(seeds ...string) error {
 	if n.catalog.Document() != nil || !n.catalog.Rejoining() {
 		n.f.t.Error("a node that was joining serves before anybody has confirmed it")
 	}
-	return n.catalog.Join(within(n.f.t, time.Minute), seeds)
+	return n.catalog.Joiner.Join(within(n.f.t, time.Minute), seeds)
 }
 
 // TestJoinerStartsAgain: it is confirmed, if need be by members that it remembers, and
@@ -73,11 +73,11 @@ func TestJoinerStartsAgain(t *testing.T) {
 			}
 		})
 		joiner.start()
-		if err := joiner.catalog.Join(within(t, 20*time.Second), []string{behind.address}); err == nil || joiner.catalog.Version() != 0 {
+		if err := joiner.catalog.Joiner.Join(within(t, 20*time.Second), []string{behind.address}); err == nil || joiner.catalog.Version() != 0 {
 			t.Errorf("it went back from version %d to %d: %v", version, joiner.catalog.Version(), err)
 		}
 		f.heal()
-		if err := joiner.catalog.Join(within(t, time.Minute), nil); err != nil || joiner.catalog.Version() < version {
+		if err := joiner.catalog.Joiner.Join(within(t, time.Minute), nil); err != nil || joiner.catalog.Version() < version {
 			t.Errorf("version %d became %d: %v", version, joiner.catalog.Version(), err)
 		}
 	})

@@ -45,7 +45,7 @@ func TestReplacedNodeIsBack(t *testing.T) {
 				time.Sleep(time.Minute)
 				joiner := f.node(5).start()
 				nodes = append(nodes, joiner)
-				err := joiner.catalog.Join(within(t, 20*time.Second), []string{nodes[0].address})
+				err := joiner.catalog.Joiner.Join(within(t, 20*time.Second), []string{nodes[0].address})
 				if err == nil || permanent(err) || stays.Document().Layout.Change != nil {
 					t.Errorf("joined in the place of a live node: %v", err)
 				}
@@ -58,7 +58,7 @@ func TestReplacedNodeIsBack(t *testing.T) {
 				if n := testutil.ToFloat64(back.catalog.metrics.takenBack); n != 1 {
 					t.Errorf("taken back %v times", n)
 				}
-				if err := joiner.catalog.Join(within(t, time.Hour), []string{nodes[0].address}); err != nil {
+				if err := joiner.catalog.Joiner.Join(within(t, time.Hour), []string{nodes[0].address}); err != nil {
 					t.Fatal(err)
 				}
 				if c := joiner.catalog.Document().Layout.Change; len(c.Replaces) > 0 {

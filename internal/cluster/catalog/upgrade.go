@@ -42,7 +42,7 @@ func (c *Catalog) supportedLevel() schema.FeatureLevel {
 func (c *Catalog) AwaitsUpgrade() error {
 	d, obstacle := c.Document(), c.obstacle.get()
 	if d == nil {
-		return obstacle
+		return c.Joiner.obstacle.get()
 	}
 	err := d.CheckLevel()
 	if err != nil && obstacle != nil {
@@ -70,7 +70,6 @@ func (c *Catalog) runUpgrade(ctx context.Context) {
 	case <-c.local.entered:
 	case <-ctx.Done():
 	}
-	c.obstacle.set(nil)
 	var (
 		behind ring.NodeID
 		logged time.Time

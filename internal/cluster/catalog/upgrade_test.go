@@ -29,7 +29,7 @@ func TestFeatureLevelFollowsTheOldestMember(t *testing.T) {
 		first := add(previous)
 		join := func(reads int) error {
 			defer first.carry()
-			return add(reads).catalog.Join(within(t, time.Minute), []string{first.address})
+			return add(reads).catalog.Joiner.Join(within(t, time.Minute), []string{first.address})
 		}
 		restart := func(n *node, reads int) {
 			n.crash()
@@ -52,7 +52,7 @@ func TestFeatureLevelFollowsTheOldestMember(t *testing.T) {
 			d.Format = previous
 			return d, nil
 		}
-		if _, err := first.catalog.Found(t.Context(), nil, atPrevious); err != nil {
+		if _, err := first.catalog.Joiner.Bootstrap(t.Context(), nil, atPrevious); err != nil {
 			t.Fatal(err)
 		}
 		for _, reads := range []int{previous, 0} {
@@ -144,7 +144,7 @@ func TestOlderClusterGetsOnlyTheRise(t *testing.T) {
 		}
 		joiner.start()
 		for _, seed := range []*node{nodes[0], nodes[2]} {
-			if err := joiner.catalog.Join(within(t, time.Minute), []string{seed.address}); err == nil {
+			if err := joiner.catalog.Joiner.Join(within(t, time.Minute), []string{seed.address}); err == nil {
 				t.Fatalf("a node has joined at %s", seed.address)
 			}
 			expectWait(joiner.catalog, "docs/upgrade.md")
@@ -160,7 +160,7 @@ func TestOlderClusterGetsOnlyTheRise(t *testing.T) {
 				t.Errorf("%s has level %d and the address %q, and says %v", n.address, n.catalog.FeatureLevel(), m.CQL, err)
 			}
 		}
-		if err := joiner.catalog.Join(within(t, time.Minute), []string{nodes[0].address}); err != nil {
+		if err := joiner.catalog.Joiner.Join(within(t, time.Minute), []string{nodes[0].address}); err != nil {
 			t.Error(err)
 		}
 	})
@@ -195,7 +195,7 @@ func TestMemberKeepsFormerNames(t *testing.T) {
 		n := newFabric(t, 8).node(1)
 		n.config = func(c *Config) { c.Zone, c.Datacenter = "8", "1.1" }
 		defer stopAll([]*node{n.start()})
-		if _, err := n.catalog.Found(t.Context(), nil, nil); err != nil {
+		if _, err := n.catalog.Joiner.Bootstrap(t.Context(), nil, nil); err != nil {
 			t.Fatal(err)
 		}
 		n.crash()

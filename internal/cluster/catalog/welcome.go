@@ -44,8 +44,8 @@ func (c *Catalog) handleJoin(ctx context.Context, from wire.Hello, body []byte) 
 	}
 	cur := c.local.current()
 	switch {
-	case cur == nil && c.founding.Load():
-		return nil, errFounding
+	case cur == nil && c.Joiner.bootstrapping.Load():
+		return nil, errBootstrapping
 	case cur == nil:
 		return nil, ErrNoCatalog
 	}

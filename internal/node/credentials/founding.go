@@ -47,7 +47,7 @@ func (s *Issuer) Found(ctx context.Context, seeds []string, read bool) (apitypes
 		invited = append(invited, *first)
 	}
 	var p protection
-	i.Founded, err = s.env.Catalog.Found(ctx, seeds, func(d document.Document) (_ document.Document, err error) {
+	i.Founded, err = s.env.Catalog.Joiner.Bootstrap(ctx, seeds, func(d document.Document) (_ document.Document, err error) {
 		d.Invitations = invited
 		if width := s.env.EventsWindow; width != 0 {
 			d.Schema.Table(schema.EventsTable).Window = schema.Seconds(width) // no view shares this schema yet

@@ -25,7 +25,7 @@ func (r *Roster) Search(ctx context.Context) (idle bool, err error) {
 		g.SetPeers(peers)
 	}
 	if slices.ContainsFunc(r.env.Transport.Status(), func(p transport.PeerStatus) bool { return !p.Connected }) {
-		if err := r.env.Catalog.Join(ctx, slices.Concat(r.env.Seeds, r.deserted(v))); err != nil {
+		if err := r.env.Catalog.Joiner.Join(ctx, slices.Concat(r.env.Seeds, r.deserted(v))); err != nil {
 			r.env.Logger.Debug("the search for members found nodes that are not members", "error", err)
 		}
 	}
