@@ -118,7 +118,7 @@ func (s *server) Stranger(ctx context.Context, from wire.Hello, kind string, bod
 	if kind == catalog.CallJoin && s.antientropy == nil {
 		return nil, wire.Refuse("refused", "%v", errNoJoin)
 	}
-	return s.catalog.Stranger(ctx, from, kind, body)
+	return s.catalog.HandleNonMember(ctx, from, kind, body)
 }
 
 // onlyMembers refuses a call of anybody else.

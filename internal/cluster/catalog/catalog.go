@@ -3,7 +3,6 @@ package catalog
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -18,7 +17,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
-	"github.com/dunlindb/dunlin/internal/process/conc"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/ring"
@@ -146,12 +144,12 @@ type Catalog struct {
 	log      *slog.Logger
 	metrics  *metrics
 	jitter   *jitter
+	joins    *joinServer
 	acceptor *acceptor
 	local    *localCopy
 
 	obstacle lastError // what keeps the feature level from rising
 
-	joins      joinQueue
 	recovering slot // guards the decision on a recovery
 
 	refreshing shared // looks for the newest version
@@ -183,7 +181,6 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 		cfg: cfg, env: env, self: id.Node, identity: id, log: env.Logger, metrics: newMetrics(env.Registerer),
 		jitter:     &jitter{min: cfg.BackoffMin, max: cfg.BackoffMax, rand: env.Rand},
 		recovering: newSlot(),
-		joins:      joinQueue{turn: newSlot()},
 		refreshing: shared{turn: newSlot()}, publishing: shared{turn: newSlot()},
 	}
 	c.local = newLocalCopy(c.self, env, c.metrics)
@@ -212,6 +209,10 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 	c.Joiner = &Joiner{
 		cfg: c.cfg, member: c.member(), format: document.FormatOf(c.supportedLevel()), local: c.local, learner: c.Learner,
 		caller: env.Caller, token: env.Token, entropy: env.Entropy, jitter: c.jitter, log: c.log,
+	}
+	c.joins = &joinServer{
+		local: c.local, learner: c.Learner, proposer: c.Proposer, caller: env.Caller, callTimeout: c.cfg.CallTimeout,
+		token: env.Token, passed: env.Passed, onJoin: env.OnJoin, log: c.log, queue: joinQueue{turn: newSlot()},
 	}
 	return c, nil
 }
@@ -401,52 +402,4 @@ func (c *Catalog) Run(ctx context.Context) error {
 	}
 	wg.Wait()
 	return nil
-}
-
-// Handle answers a control call of another member.
-func (c *Catalog) Handle(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
-	answer, err := c.handle(ctx, from, kind, body)
-	return answer, crossing(err)
-}
-
-func (c *Catalog) handle(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
-	switch kind {
-	case callPrepare, callAccept:
-		return c.handleBallot(ctx, from, kind, body)
-	case callParts:
-		return c.Learner.handleParts(from, body)
-	case callPull:
-		return c.Learner.handlePull(from, body)
-	case callStanding:
-		return c.handleStanding(ctx, from)
-	case callLearn:
-		return nil, c.Learner.handleLearn(ctx, from, body)
-	case CallJoin:
-		return c.handleJoin(ctx, from, body)
-	case callKnows:
-		return c.Learner.handleKnows(ctx, from, body)
-	case callReaches:
-		return c.handleReaches(ctx, from, body)
-	case callGone:
-		conc.Signal(c.Learner.removalClaimed)
-		return nil, nil
-	case callRecover:
-		return nil, c.handleRecover(ctx, from, body)
-	}
-	return nil, document.Invalidf("unknown request type %q", kind)
-}
-
-func (c *Catalog) handleBallot(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
-	var req ballotRequest
-	if err := parse(kind, body, &req); err != nil {
-		return nil, err
-	}
-	if err := c.Admission.Admit(from); err != nil {
-		return nil, err
-	}
-	answer, err := c.acceptor.vote(ctx, kind, &req)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(answer)
 }

@@ -146,7 +146,7 @@ func (c *Catalog) proposeAddresses(ctx context.Context) error {
 	if me, ok := c.local.current().doc.Member(c.self); ok && me.Addresses == c.cfg.Addresses {
 		return nil
 	}
-	silent := c.identify(ctx, c.member())
+	silent := c.joins.checkAddress(ctx, c.member())
 	if other := (*document.RefusedError)(nil); errors.As(silent, &other) {
 		return silent
 	}

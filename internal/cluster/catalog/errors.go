@@ -19,7 +19,7 @@ func foreign(what string, h wire.Hello, ours *document.Document) error {
 	return &document.ForeignError{What: what, Theirs: fmt.Sprintf("%q (%s)", h.ClusterName, h.Cluster), Ours: fmt.Sprintf("%q (%s)", ours.Name, ours.Cluster)}
 }
 
-// Kinds of the errors that cross to another node.
+// Kinds of the errors that are sent to another node.
 const (
 	kindGone     = "gone"
 	kindGivenUp  = "given_up" // by a recovery
@@ -29,15 +29,15 @@ const (
 	kindMember   = "not_a_member"
 	kindFounding = "founding"
 	kindClock    = "clock"
-	kindWait     = "wait"     // to a joiner: it is welcome, but has to wait for its turn
+	kindWait     = "wait"     // to a joiner: it is accepted, but has to wait for its turn
 	kindConflict = "conflict" // to a joiner: it may ask again, but an operator has to act
 	kindFailed   = "failed"
 	// kindOlderCluster tells a joiner that the cluster must be upgraded first.
 	kindOlderCluster = "older_cluster"
 )
 
-// crossing gives an error the kind under which it crosses to another node.
-func crossing(err error) error {
+// asControlError gives an error the kind under which it is sent to another node.
+func asControlError(err error) error {
 	if err == nil {
 		return nil
 	}

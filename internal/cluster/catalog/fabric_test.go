@@ -312,7 +312,7 @@ func (r *run) Control(ctx context.Context, address, kind string, body []byte) (a
 		}
 		handle := to.Handle
 		if member, ok := to.MemberOf(h.Key); !ok || member != h.Node {
-			handle = to.Stranger
+			handle = to.HandleNonMember
 		}
 		answer, err = handle(ctx, h, kind, append([]byte(nil), body...))
 		if kind == callStanding {

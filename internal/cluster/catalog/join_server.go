@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
+	"log/slog"
 	"net/netip"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -18,57 +19,45 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
-// Stranger answers a call of a node whose key belongs to no member here. It may ask to join,
-// and hears why it may not ask for anything else.
-func (c *Catalog) Stranger(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
-	if kind == CallJoin {
-		answer, err := c.handleJoin(ctx, from, body)
-		if err != nil && wire.RefusalKind(err) != kindWait {
-			c.Admission.CountRefusal(from, err)
-		}
-		if errors.As(err, new(*document.ConflictError)) {
-			return nil, &wire.ControlError{Kind: kindConflict, Text: err.Error()}
-		}
-		return answer, crossing(err)
-	}
-	return nil, crossing(c.Admission.Admit(from))
+// joinServer is a member's side of a join.
+type joinServer struct {
+	local       *localCopy
+	learner     *Learner
+	proposer    *Proposer
+	caller      Caller
+	callTimeout time.Duration
+	token       func() (token string, lasts bool, err error)
+	passed      func(hlc.Timestamp) bool
+	onJoin      func(ring.Member, error)
+	log         *slog.Logger
+
+	queue joinQueue
 }
 
-// handleJoin proposes a node as a member that proves to know a join token, after it was
+// serve proposes a node as a member that proves to know a join token, after it was
 // found at its address. A node that is a member already gets the document again: an answer
 // may have been lost, or it has been restarted. If its addresses are others, it says so later.
-func (c *Catalog) handleJoin(ctx context.Context, from wire.Hello, body []byte) ([]byte, error) {
-	var req joinRequest
-	if err := parse(CallJoin, body, &req); err != nil {
+func (js *joinServer) serve(ctx context.Context, cur *decided, from wire.Hello, req *joinRequest) ([]byte, error) {
+	if err := checkJoiner(cur, from, req.Member); err != nil {
 		return nil, err
 	}
-	cur := c.local.current()
-	switch {
-	case cur == nil && c.Joiner.bootstrapping.Load():
-		return nil, errBootstrapping
-	case cur == nil:
-		return nil, ErrNoCatalog
-	}
-	if err := c.checkJoiner(cur, from, req.Member); err != nil {
-		return nil, err
-	}
-	known, err := c.known(cur, &req)
+	known, err := checkReturning(cur, req)
 	if err != nil {
 		return nil, err
 	}
-	secret, err := c.invited(ctx, from, req.Proof)
+	secret, err := js.checkToken(ctx, from, req.Proof)
 	if !known && err != nil {
-		c.env.OnJoin(req.Member, err)
+		js.onJoin(req.Member, err)
 		return nil, err
 	}
 	if err := cmp.Or(cur.doc.CheckReader(from.Node, req.Format), cur.doc.CheckExposed(req.Exposed)); err != nil {
 		return nil, err
 	}
 	if !known {
-		if err := c.welcome(ctx, &req); err != nil {
+		if err := js.addMember(ctx, req); err != nil {
 			return nil, err
 		}
-		cur = c.local.current()
+		cur = js.local.current()
 	}
 	answer := joinAnswer{Document: cur.encoded.Bundle(nil, bundleMax)}
 	if secret != nil {
@@ -77,30 +66,30 @@ func (c *Catalog) handleJoin(ctx context.Context, from wire.Hello, body []byte) 
 	return json.Marshal(answer)
 }
 
-// welcome makes a node a member that has been invited.
-func (c *Catalog) welcome(ctx context.Context, req *joinRequest) error {
-	req.place(c.Document().DefaultLocation())
-	if err := c.identify(ctx, req.Member); err != nil {
+// addMember makes a node a member whose token is valid.
+func (js *joinServer) addMember(ctx context.Context, req *joinRequest) error {
+	req.place(js.local.current().doc.DefaultLocation())
+	if err := js.checkAddress(ctx, req.Member); err != nil {
 		return err
 	}
-	if err := c.checkReplaced(ctx, c.local.current().doc); err != nil {
+	if err := js.checkReplaced(ctx, js.local.current().doc); err != nil {
 		return err
 	}
-	return c.takeIn(ctx, req)
+	return js.enqueue(ctx, req)
 }
 
 // askForToken is what a node hears that has none.
 const askForToken = `a token is needed to join: run "dunlin node invite" on a member, and set DUNLIN_JOIN_TOKEN to the token that it prints`
 
-// invited finds the token that a node proves to know, or says why that does not let it in.
-func (c *Catalog) invited(ctx context.Context, from wire.Hello, proof []byte) (invite.Secret, error) {
+// checkToken finds the token that a node proves to know, or says why that does not let it in.
+func (js *joinServer) checkToken(ctx context.Context, from wire.Hello, proof []byte) (invite.Secret, error) {
 	if len(proof) == 0 {
 		return nil, &document.TokenError{Detail: askForToken}
 	}
-	secret, err := c.invitation(from, proof)
+	secret, err := js.findToken(from, proof)
 	if secret == nil && err == nil { // it may be newer than what this node knows
-		c.Learner.pullFromAnyone(ctx)
-		secret, err = c.invitation(from, proof)
+		js.learner.pullFromAnyone(ctx)
+		secret, err = js.findToken(from, proof)
 	}
 	if secret == nil && err == nil {
 		err = &document.TokenError{Detail: `this cluster does not know the token: create one with "dunlin node invite" on a member of this cluster`}
@@ -108,21 +97,21 @@ func (c *Catalog) invited(ctx context.Context, from wire.Hello, proof []byte) (i
 	return secret, err
 }
 
-// invitation finds the token that a proof is of; nil if it is none that this node knows.
-func (c *Catalog) invitation(from wire.Hello, proof []byte) (invite.Secret, error) {
+// findToken finds the token that a proof is of; nil if it is none that this node knows.
+func (js *joinServer) findToken(from wire.Hello, proof []byte) (invite.Secret, error) {
 	proven := func(s invite.Secret) bool { return s.Proven(proof, invite.Joiner, from.Binding) }
-	token, lasts, err := c.env.Token()
+	token, lasts, err := js.token()
 	if err != nil {
-		c.log.Warn("this node's join token cannot be used to admit other nodes", "error", err)
+		js.log.Warn("this node's join token cannot be used to admit other nodes", "error", err)
 	} else if lasts {
 		if secret, err := invite.ReadToken(token); err == nil && proven(secret) {
 			return secret, nil
 		}
 	}
-	for _, i := range c.local.current().doc.Invitations {
+	for _, i := range js.local.current().doc.Invitations {
 		switch {
 		case !proven(i.Secret):
-		case c.env.Passed(hlc.FromTime(i.Expires)):
+		case js.passed(hlc.FromTime(i.Expires)):
 			return nil, &document.TokenError{Detail: fmt.Sprintf(`this token expired at %s: create a new one with "dunlin node invite"`, i.Expires.UTC().Format("2006-01-02 15:04Z"))}
 		default:
 			return i.Secret, nil
@@ -131,9 +120,9 @@ func (c *Catalog) invitation(from wire.Hello, proof []byte) (invite.Secret, erro
 	return nil, nil
 }
 
-// known reports whether a node that wants to join is a member already, and refuses one
+// checkReturning reports whether a node that wants to join is a member already, and refuses one
 // that may not come back.
-func (c *Catalog) known(cur *decided, req *joinRequest) (bool, error) {
+func checkReturning(cur *decided, req *joinRequest) (bool, error) {
 	id, was := req.Member.ID, req.Was
 	if was != nil && was.After(cur.at()) {
 		return false, fmt.Errorf("catalog: this member does not have version %s yet", was)
@@ -157,7 +146,7 @@ func (c *Catalog) known(cur *decided, req *joinRequest) (bool, error) {
 	return false, nil
 }
 
-func (c *Catalog) checkJoiner(cur *decided, from wire.Hello, joiner ring.Member) error {
+func checkJoiner(cur *decided, from wire.Hello, joiner ring.Member) error {
 	switch {
 	case joiner.ID == uuid.Nil || joiner.ID != from.Node:
 		return document.Invalidf("node %s sent a join request for another node, %s", from.Node, joiner.ID)
@@ -175,25 +164,25 @@ func (c *Catalog) checkJoiner(cur *decided, from wire.Hello, joiner ring.Member)
 }
 
 // checkReplaced refuses a joiner that would take the ranges of a node that is back.
-func (c *Catalog) checkReplaced(ctx context.Context, d *document.Document) error {
+func (js *joinServer) checkReplaced(ctx context.Context, d *document.Document) error {
 	if d.Replacing == nil {
 		return nil
 	}
 	dead, _ := d.Member(*d.Replacing)
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, js.callTimeout)
 	defer cancel()
-	if h, err := c.env.Caller.Probe(ctx, c.env.Caller.Where(dead)); err != nil || h.Node != *d.Replacing {
+	if h, err := js.caller.Probe(ctx, js.caller.Where(dead)); err != nil || h.Node != *d.Replacing {
 		return nil
 	}
 	return document.Conflictf("node %s is marked for replacement by the next node that joins, but it is alive: stop it, or cancel the replacement (dunlin layout abort)", d.Replacing)
 }
 
-// identify dials a joiner's advertised address: a node that others cannot reach, or
+// checkAddress dials a joiner's advertised address: a node that others cannot reach, or
 // take for another, or that is of another cluster there, must not become a voter.
-func (c *Catalog) identify(ctx context.Context, joiner ring.Member) error {
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
+func (js *joinServer) checkAddress(ctx context.Context, joiner ring.Member) error {
+	ctx, cancel := context.WithTimeout(ctx, js.callTimeout)
 	defer cancel()
-	h, err := c.env.Caller.Probe(ctx, joiner.Internode)
+	h, err := js.caller.Probe(ctx, joiner.Internode)
 	if err != nil {
 		return fmt.Errorf("catalog: node %s cannot be reached at its advertised address %s: %w", joiner.ID, joiner.Internode, err)
 	}
@@ -205,7 +194,7 @@ func (c *Catalog) identify(ctx context.Context, joiner ring.Member) error {
 		}
 		return &document.RefusedError{Node: joiner.ID.String(), Reason: "address", Detail: detail}
 	}
-	if d := c.Document(); h.Cluster != uuid.Nil && h.Cluster != d.Cluster {
+	if d := js.local.current().doc; h.Cluster != uuid.Nil && h.Cluster != d.Cluster {
 		return foreign("the node at "+joiner.Internode, h, d)
 	}
 	return nil

@@ -52,68 +52,68 @@ func (q *joinQueue) list() []*joinRequest {
 	return slices.Clone(q.requests)
 }
 
-// takeIn returns once a node is a member. If its turn does not come within the time of a call,
+// enqueue returns once a node is a member. If its turn does not come within the time of a call,
 // the error is of kindWait, and the node asks again.
-func (c *Catalog) takeIn(ctx context.Context, req *joinRequest) error {
-	if !c.joins.add(req) {
-		return c.errWait()
+func (js *joinServer) enqueue(ctx context.Context, req *joinRequest) error {
+	if !js.queue.add(req) {
+		return js.errWait()
 	}
-	defer c.joins.remove(req)
-	queued, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
+	defer js.queue.remove(req)
+	queued, cancel := context.WithTimeout(ctx, js.callTimeout)
 	defer cancel()
 	for {
-		changed := c.local.nextVersion() // before the look, so that no version is missed
-		if c.hasJoined(req) {
+		changed := js.local.nextVersion() // before the look, so that no version is missed
+		if js.hasJoined(req) {
 			return nil
 		}
 		select {
 		case <-changed: // it may be in another request's batch
 		case <-queued.Done():
-			return c.errWait()
-		case c.joins.turn <- struct{}{}:
-			defer c.joins.turn.release()
-			return c.proposeJoin(ctx, queued, req)
+			return js.errWait()
+		case js.queue.turn <- struct{}{}:
+			defer js.queue.turn.release()
+			return js.proposeJoin(ctx, queued, req)
 		}
 	}
 }
 
-func (c *Catalog) hasJoined(req *joinRequest) bool {
-	m, ok := c.Document().Member(req.Member.ID)
+func (js *joinServer) hasJoined(req *joinRequest) bool {
+	m, ok := js.local.current().doc.Member(req.Member.ID)
 	return ok && m.Key == req.Member.Key
 }
 
 // proposeJoin proposes the request that has the turn. Until queued ends it waits for the end of
 // a change that the node cannot join.
-func (c *Catalog) proposeJoin(ctx, queued context.Context, req *joinRequest) error {
+func (js *joinServer) proposeJoin(ctx, queued context.Context, req *joinRequest) error {
 	for {
 		var added atomic.Pointer[[]ring.Member] // another proposal of this node may call the change
-		err := c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
+		err := js.proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
 			members := len(d.Layout.Members)
-			next, err := c.withJoiners(d, req)
+			next, err := js.withJoiners(d, req)
 			if err == nil {
 				added.Store(new(next.Layout.Members[members:]))
 			}
 			return next, err
 		})
 		if batch := added.Load(); batch != nil {
-			c.reportJoined(*batch)
+			js.reportJoined(*batch)
 		}
 		if !errors.Is(err, ring.ErrChanging) {
 			return err
 		}
-		if !c.local.awaitStableLayout(queued) {
-			return c.errWait()
+		if !js.local.awaitStableLayout(queued) {
+			return js.errWait()
 		}
 	}
 }
 
 // withJoiners is the change that adds the node of a request, and queued ones with it.
-func (c *Catalog) withJoiners(d document.Document, req *joinRequest) (document.Document, error) {
+func (js *joinServer) withJoiners(d document.Document, req *joinRequest) (document.Document, error) {
 	if err := d.CheckReader(req.Member.ID, req.Format); err != nil { // the cluster may be upgraded by now
 		return d, err
 	}
 	var waiting []ring.Member
-	for _, r := range c.joins.list() {
+	for _, r := range js.queue.list() {
 		if (r.Together > 1) == (req.Together > 1) && d.CheckReader(r.Member.ID, r.Format) == nil {
 			waiting = append(waiting, r.Member)
 		}
@@ -123,19 +123,19 @@ func (c *Catalog) withJoiners(d document.Document, req *joinRequest) (document.D
 
 // reportJoined audits and logs those nodes of a proposed batch that are members now. Their own
 // requests cannot: they may have ended while the batch was decided.
-func (c *Catalog) reportJoined(batch []ring.Member) {
-	d := c.Document()
+func (js *joinServer) reportJoined(batch []ring.Member) {
+	d := js.local.current().doc
 	for _, m := range batch {
 		if _, ok := d.Member(m.ID); ok {
-			c.env.OnJoin(m, nil)
-			c.log.Info("member joined", "member", m.ID, "address", m.Internode, "zone", m.Zone, "version", d.Number)
+			js.onJoin(m, nil)
+			js.log.Info("member joined", "member", m.ID, "address", m.Internode, "zone", m.Zone, "version", d.Number)
 		}
 	}
 }
 
 // errWait tells a joiner what it is waiting for.
-func (c *Catalog) errWait() error {
-	d, waiting := c.Document(), len(c.joins.list())
+func (js *joinServer) errWait() error {
+	d, waiting := js.local.current().doc, len(js.queue.list())
 	const advice = "this node keeps retrying; dunlin layout status shows the progress"
 	if change := d.Layout.Change; change != nil {
 		return wire.Refuse(kindWait, "topology change %d (%s, %s) has to finish first; the cluster has %d members, and %d nodes are queued here; %s",
