@@ -115,9 +115,9 @@ func TestStoredRecoveryIsDecided(t *testing.T) {
 			arbiter, other = other, arbiter
 		}
 		recoverFor := func(reason string) error {
-			return other.catalog.Recover(within(t, time.Minute), survivors, reason, time.Now(), nobody)
+			return other.catalog.Recovery.Recover(within(t, time.Minute), survivors, reason, time.Now(), nobody)
 		}
-		_, rival, err := other.catalog.prepared(t.Context(), sorted(survivors), "flood", time.Now(), nobody)
+		_, rival, err := other.catalog.Recovery.prepare(t.Context(), sorted(survivors), "flood", time.Now(), nobody)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -127,7 +127,7 @@ func TestStoredRecoveryIsDecided(t *testing.T) {
 		}
 		arbiter.adopt = nil
 
-		if err := arbiter.catalog.handleRecover(t.Context(), other.catalog.Hello(), rival); err == nil {
+		if err := arbiter.catalog.Recovery.arbitrate(t.Context(), other.catalog.Self(), other.address, rival); err == nil {
 			t.Error("the arbiter approved a second recovery")
 		}
 		if err := recoverFor("repeated"); err != nil {
@@ -147,12 +147,12 @@ func TestRepeatCompletesAStoredRecovery(t *testing.T) {
 		nodes[1].crash()
 		sole := nodes[0]
 		sole.adopt = failAdoption
-		if err := sole.catalog.Recover(within(t, time.Minute), survivors[:1], "fire", time.Now(), nobody); err == nil {
+		if err := sole.catalog.Recovery.Recover(within(t, time.Minute), survivors[:1], "fire", time.Now(), nobody); err == nil {
 			t.Fatal("the recovery succeeded without an adoption")
 		}
 		sole.adopt = nil
 
-		if err := sole.catalog.Recover(within(t, time.Minute), survivors[:1], "repeated", time.Now(), nobody); err != nil {
+		if err := sole.catalog.Recovery.Recover(within(t, time.Minute), survivors[:1], "repeated", time.Now(), nobody); err != nil {
 			t.Error(err)
 		}
 		if got := sole.catalog.Document().Recoveries; len(got) != 1 || got[0].Reason != "fire" {
@@ -168,12 +168,12 @@ func TestDryRunSeesAStoredRecovery(t *testing.T) {
 		defer func() { stopAll(nodes) }()
 		sole := nodes[0]
 		sole.adopt = failAdoption
-		if err := sole.catalog.Recover(within(t, time.Minute), survivors[:1], "fire", time.Now(), nobody); err == nil {
+		if err := sole.catalog.Recovery.Recover(within(t, time.Minute), survivors[:1], "fire", time.Now(), nobody); err == nil {
 			t.Fatal("the recovery succeeded without an adoption")
 		}
 		sole.adopt = nil
 
-		if err := sole.catalog.CheckRecovery(within(t, time.Minute), survivors, "flood", time.Now(), nobody); err == nil {
+		if err := sole.catalog.Recovery.Check(within(t, time.Minute), survivors, "flood", time.Now(), nobody); err == nil {
 			t.Error("the dry run approved a recovery that contradicts the stored recovery")
 		}
 	})

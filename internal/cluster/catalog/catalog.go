@@ -131,6 +131,7 @@ func (s slot) release() { <-s }
 
 // Catalog is this node's copy of the document, and its part in deciding the next.
 type Catalog struct {
+	Recovery   *Recovery
 	Joiner     *Joiner
 	Proposer   *Proposer
 	Learner    *Learner
@@ -149,8 +150,6 @@ type Catalog struct {
 	local    *localCopy
 
 	obstacle lastError // what keeps the feature level from rising
-
-	recovering slot // guards the decision on a recovery
 
 	refreshing shared // looks for the newest version
 	publishing shared // tells the others of a definition
@@ -180,7 +179,6 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 	c := &Catalog{
 		cfg: cfg, env: env, self: id.Node, identity: id, log: env.Logger, metrics: newMetrics(env.Registerer),
 		jitter:     &jitter{min: cfg.BackoffMin, max: cfg.BackoffMax, rand: env.Rand},
-		recovering: newSlot(),
 		refreshing: shared{turn: newSlot()}, publishing: shared{turn: newSlot()},
 	}
 	c.local = newLocalCopy(c.self, env, c.metrics)
@@ -213,6 +211,9 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 	c.joins = &joinServer{
 		local: c.local, learner: c.Learner, proposer: c.Proposer, caller: env.Caller, callTimeout: c.cfg.CallTimeout,
 		token: env.Token, passed: env.Passed, onJoin: env.OnJoin, log: c.log, queue: joinQueue{turn: newSlot()},
+	}
+	c.Recovery = &Recovery{
+		cfg: c.cfg, self: c.self, local: c.local, learner: c.Learner, caller: env.Caller, entropy: env.Entropy, log: c.log, arbitrating: newSlot(),
 	}
 	return c, nil
 }

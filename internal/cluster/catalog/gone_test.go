@@ -71,7 +71,7 @@ func TestGivenUpWhileLeaving(t *testing.T) {
 		nodes[2].crash()
 		f.set(func() { f.drop = func(_, to, _ string) bool { return to == leaves.address } })
 		survivors := []ring.NodeID{stays.catalog.Self(), nodes[1].catalog.Self()}
-		if err := stays.catalog.Recover(within(t, time.Minute), survivors, "fire", time.Now(), nobody); err != nil {
+		if err := stays.catalog.Recovery.Recover(within(t, time.Minute), survivors, "fire", time.Now(), nobody); err != nil {
 			t.Fatal(err)
 		}
 		f.heal()

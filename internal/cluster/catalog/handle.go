@@ -38,7 +38,7 @@ func (c *Catalog) handle(ctx context.Context, from wire.Hello, kind string, body
 		conc.Signal(c.Learner.removalClaimed)
 		return nil, nil
 	case callRecover:
-		return nil, c.handleRecover(ctx, from, body)
+		return nil, c.Recovery.arbitrate(ctx, from.Node, from.Addresses.Internode, body)
 	}
 	return nil, document.Invalidf("unknown request type %q", kind)
 }

@@ -71,3 +71,16 @@ func (c *Catalog) AbortPending(ctx context.Context) (apitypes.Aborted, error) {
 	aborted.Aborted = err == nil && aborted.Kind != ""
 	return aborted, err
 }
+
+// ClearRecoveryLoss removes the record of the ranges that recoveries have lost, and counts them.
+func (c *Catalog) ClearRecoveryLoss(ctx context.Context) (ranges int, err error) {
+	err = c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
+		if d.RecoveryLoss == nil {
+			return d, document.ErrUnchanged
+		}
+		ranges = d.RecoveryLoss.Ranges.Len()
+		d.RecoveryLoss = nil
+		return d, nil
+	})
+	return ranges, err
+}

@@ -43,21 +43,21 @@ func TestRecoveredAtTheOtherOne(t *testing.T) {
 					first, second = second, first
 				}
 				f.set(func() { f.drop = func(_, _, kind string) bool { return kind != "hello" } })
-				if err := first.Recover(within(t, time.Minute), survivors, "fire", time.Now(), nobody); err == nil {
+				if err := first.Recovery.Recover(within(t, time.Minute), survivors, "fire", time.Now(), nobody); err == nil {
 					t.Error("nothing is said of the survivor that has not heard of it")
 				}
-				if err := second.Recover(within(t, time.Minute), survivors, "fire", time.Now(), nobody); err == nil {
+				if err := second.Recovery.Recover(within(t, time.Minute), survivors, "fire", time.Now(), nobody); err == nil {
 					t.Error("a second recovery is begun though a survivor knows of the first")
 				}
-				if err := second.CheckRecovery(within(t, time.Minute), survivors, "fire", time.Now(), nobody); (err == nil) != (at == "the other one") {
+				if err := second.Recovery.Check(within(t, time.Minute), survivors, "fire", time.Now(), nobody); (err == nil) != (at == "the other one") {
 					t.Errorf("what another survivor alone knows of: %v", err)
 				}
 				f.heal()
-				if err := second.CheckRecovery(within(t, time.Minute), survivors, "fire", time.Now(), nobody); err != nil {
+				if err := second.Recovery.Check(within(t, time.Minute), survivors, "fire", time.Now(), nobody); err != nil {
 					t.Errorf("checked: %v", err)
 				}
 				for _, c := range []*Catalog{second, first} {
-					if err := c.Recover(within(t, time.Minute), survivors, "fire", time.Now(), nobody); err != nil {
+					if err := c.Recovery.Recover(within(t, time.Minute), survivors, "fire", time.Now(), nobody); err != nil {
 						t.Errorf("repeated: %v", err)
 					}
 				}
@@ -83,7 +83,7 @@ func TestRecoveredTwiceAtOnce(t *testing.T) {
 			defer func() { stopAll(nodes) }()
 			f.set(func() { f.loss = 0.2 * float64(seed%2) })
 			recovered := func(n *node) error {
-				return n.catalog.Recover(within(t, time.Minute), survivors, "fire", time.Now(), nobody)
+				return n.catalog.Recovery.Recover(within(t, time.Minute), survivors, "fire", time.Now(), nobody)
 			}
 			errs := make([]error, 2)
 			var both sync.WaitGroup
@@ -157,14 +157,14 @@ func TestRecoveredBehind(t *testing.T) {
 			nodes[i].crash()
 		}
 		survivors := []ring.NodeID{nodes[0].catalog.Self(), behind.catalog.Self()}
-		if err := behind.catalog.Recover(within(t, time.Minute), survivors, "fire", time.Now(), nobody); err == nil {
+		if err := behind.catalog.Recovery.Recover(within(t, time.Minute), survivors, "fire", time.Now(), nobody); err == nil {
 			t.Error("a change that has ended is aborted")
 		}
 		if v := behind.catalog.View(); v.Version.Generation != 0 {
 			t.Errorf("generation %d follows version %d, but another survivor has version %d", v.Version.Generation, v.Version.Number-1, nodes[0].catalog.Version())
 		}
 		f.heal()
-		if err := behind.catalog.Recover(within(t, time.Minute), survivors, "fire", time.Now(), nobody); err != nil {
+		if err := behind.catalog.Recovery.Recover(within(t, time.Minute), survivors, "fire", time.Now(), nobody); err != nil {
 			t.Fatal(err)
 		}
 		if m, ok := nodes[0].catalog.Document().Member(id); !ok || m.State != ring.Dead {
@@ -190,7 +190,7 @@ func TestRecoveredAgain(t *testing.T) {
 			}
 		}
 		recovered := func(survivors ...ring.NodeID) error {
-			return nodes[0].catalog.Recover(within(t, time.Minute), survivors, "fire", time.Now(), nobody)
+			return nodes[0].catalog.Recovery.Recover(within(t, time.Minute), survivors, "fire", time.Now(), nobody)
 		}
 		if err := recovered(survivors...); err != nil {
 			t.Fatal(err)
@@ -262,7 +262,7 @@ func TestGivenUpInTheMiddle(t *testing.T) {
 		f.settle(nodes)
 		f.cut(nodes[:2], nodes[2:])
 		survivors := []ring.NodeID{nodes[0].catalog.Self(), nodes[1].catalog.Self()}
-		if err := nodes[0].catalog.Recover(within(t, time.Minute), survivors, "believed to be burnt", time.Now(), nobody); err != nil {
+		if err := nodes[0].catalog.Recovery.Recover(within(t, time.Minute), survivors, "believed to be burnt", time.Now(), nobody); err != nil {
 			t.Fatal(err)
 		}
 		f.heal()

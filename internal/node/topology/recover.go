@@ -19,9 +19,9 @@ func (t *Manager) Recover(ctx context.Context, r apitypes.RecoverRequest) error 
 	if err != nil {
 		return err
 	}
-	do := t.env.Catalog.Recover
+	do := t.env.Catalog.Recovery.Recover
 	if r.DryRun {
-		do = t.env.Catalog.CheckRecovery
+		do = t.env.Catalog.Recovery.Check
 	}
 	return do(ctx, survivors, r.Reason, t.env.Now(), t.env.Alive)
 }
@@ -33,7 +33,7 @@ func (t *Manager) PlanRecovery(ctx context.Context, r apitypes.RecoverRequest) (
 		return apitypes.RecoveryPlan{}, err
 	}
 	// The check also fetches the newest catalog of any survivor, from which the recovery would start.
-	if err := t.env.Catalog.CheckRecovery(ctx, survivors, r.Reason, t.env.Now(), t.env.Alive); err != nil {
+	if err := t.env.Catalog.Recovery.Check(ctx, survivors, r.Reason, t.env.Now(), t.env.Alive); err != nil {
 		return apitypes.RecoveryPlan{}, err
 	}
 	doc := t.env.Catalog.Document()
