@@ -129,14 +129,20 @@ func (s slot) acquire(ctx context.Context) error {
 
 func (s slot) release() { <-s }
 
-// Catalog is this node's copy of the document, and its part in deciding the next.
+// Catalog is what a node uses of the document: it reads and edits it, answers control calls, and
+// runs the background work. Its parts have the state, and none of them refers to the Catalog.
 type Catalog struct {
-	Recovery   *Recovery
-	Joiner     *Joiner
-	Proposer   *Proposer
-	Learner    *Learner
-	Admission  *Admission
 	Identities *Identities
+	Admission  *Admission
+	Learner    *Learner
+	Proposer   *Proposer
+	Joiner     *Joiner
+	Recovery   *Recovery
+
+	local    *localCopy
+	acceptor *acceptor
+	joins    *joinServer
+	jitter   *jitter
 
 	cfg      Config
 	env      Env
@@ -144,16 +150,10 @@ type Catalog struct {
 	identity Identity
 	log      *slog.Logger
 	metrics  *metrics
-	jitter   *jitter
-	joins    *joinServer
-	acceptor *acceptor
-	local    *localCopy
 
-	obstacle lastError // what keeps the feature level from rising
-
-	refreshing shared // looks for the newest version
-	publishing shared // tells the others of a definition
-
+	refreshing coalescer // looks for the newest version
+	publishing coalescer // tells the others of a schema change
+	obstacle   lastError // what keeps the feature level from rising
 }
 
 // Open loads what an earlier run left in Meta. The first start gives the node its
@@ -179,7 +179,7 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 	c := &Catalog{
 		cfg: cfg, env: env, self: id.Node, identity: id, log: env.Logger, metrics: newMetrics(env.Registerer),
 		jitter:     &jitter{min: cfg.BackoffMin, max: cfg.BackoffMax, rand: env.Rand},
-		refreshing: shared{turn: newSlot()}, publishing: shared{turn: newSlot()},
+		refreshing: coalescer{turn: newSlot()}, publishing: coalescer{turn: newSlot()},
 	}
 	c.local = newLocalCopy(c.self, env, c.metrics)
 	c.acceptor = &acceptor{identity: id, local: c.local, meta: env.Meta, passed: env.Passed, metrics: c.metrics, voting: newSlot()}
@@ -192,9 +192,16 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 	if err := c.Identities.load(c.local.lastDocument()); err != nil {
 		return nil, err
 	}
+	c.connectParts()
+	return c, nil
+}
+
+// connectParts makes the parts that load nothing. They copy c.cfg, so checkMembership comes first.
+func (c *Catalog) connectParts() {
+	env := c.env
 	c.Admission = &Admission{local: c.local, identities: c.Identities, log: c.log, metrics: c.metrics, newerClaimed: make(chan struct{}, 1)}
 	c.Learner = &Learner{
-		cfg: c.cfg, identity: id, local: c.local, acceptor: c.acceptor, admission: c.Admission, identities: c.Identities,
+		cfg: c.cfg, identity: c.identity, local: c.local, acceptor: c.acceptor, admission: c.Admission, identities: c.Identities,
 		caller: env.Caller, stalled: env.StalledAdoption, jitter: c.jitter, log: c.log, metrics: c.metrics,
 		pulling: newSlot(), queue: make(chan announcement, announcementsMax),
 		decidedHere: make(chan struct{}, 1), removalClaimed: make(chan struct{}, 1),
@@ -215,7 +222,6 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 	c.Recovery = &Recovery{
 		cfg: c.cfg, self: c.self, local: c.local, learner: c.Learner, caller: env.Caller, entropy: env.Entropy, log: c.log, arbitrating: newSlot(),
 	}
-	return c, nil
 }
 
 // loadIdentity gives this start a random id, and the node one if it is its first start.
@@ -284,7 +290,7 @@ func (c *Catalog) place(zone, datacenter string) error {
 }
 
 // Rejoining reports whether this node was joining a cluster when it stopped, and has not
-// been confirmed yet: Join does that, without seeds too.
+// been confirmed yet: Joiner.Join does that, without seeds too.
 func (c *Catalog) Rejoining() bool { return c.local.unconfirmed != nil && c.local.current() == nil }
 
 // zoneOf is the zone that a member is in or on its way to.

@@ -63,7 +63,7 @@ func (c *Catalog) runReplaced(ctx context.Context) {
 	wait := backoff{}
 	for {
 		for d := c.Document(); d != nil && d.Replaces(c.self); d = c.Document() {
-			err := c.takeBack(ctx)
+			err := c.cancelReplacement(ctx)
 			if err == nil {
 				c.metrics.takenBack.Inc()
 				c.log.Warn("this node was marked for replacement, but is alive: the replacement is cancelled")
@@ -81,8 +81,8 @@ func (c *Catalog) runReplaced(ctx context.Context) {
 	}
 }
 
-// takeBack ends an order to replace this node.
-func (c *Catalog) takeBack(ctx context.Context) error {
+// cancelReplacement ends an order to replace this node.
+func (c *Catalog) cancelReplacement(ctx context.Context) error {
 	return c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
 		if !d.Replaces(c.self) {
 			return d, document.ErrUnchanged

@@ -11,7 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
-// publishMax is how long a definition waits for the other nodes once it is decided.
+// publishMax is how long a schema change waits for the other nodes once it is decided.
 const publishMax = time.Second
 
 // Define has a change of the schema decided, together with others that wait. It returns when all

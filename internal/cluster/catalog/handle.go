@@ -25,7 +25,7 @@ func (c *Catalog) handle(ctx context.Context, from wire.Hello, kind string, body
 	case callPull:
 		return c.Learner.handlePull(from, body)
 	case callStanding:
-		return c.handleStanding(ctx, from)
+		return c.handleStatus(ctx, from)
 	case callLearn:
 		return nil, c.Learner.handleLearn(ctx, from, body)
 	case CallJoin:

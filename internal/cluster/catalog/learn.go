@@ -45,7 +45,7 @@ type announcement struct {
 	version schema.Version
 }
 
-// Learn takes note that a node has a version of the catalog; Run pulls it if it is
+// Learn takes note that a node has a version of the catalog; run pulls it if it is
 // newer. It never blocks, and may be called for every frame.
 func (l *Learner) Learn(from ring.NodeID, version uint64) {
 	if cur := l.local.current(); cur != nil {

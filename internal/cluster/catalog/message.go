@@ -18,7 +18,7 @@ const (
 	callPrepare  = "catalog.prepare"  // ballotRequest → ballotAnswer
 	callAccept   = "catalog.accept"   // ballotRequest → ballotAnswer
 	callPull     = "catalog.pull"     // the schema.Version that the asking node has → pullAnswer
-	callStanding = "catalog.standing" // nothing → standing
+	callStanding = "catalog.standing" // nothing → memberStatus
 	callParts    = "catalog.parts"    // partsRequest → partsAnswer
 	callLearn    = "catalog.learn"    // a document's bundle → nothing
 	callGone     = "catalog.gone"     // nothing → nothing; to a node that may be no member any more, which asks the others
@@ -65,8 +65,8 @@ type pullAnswer struct {
 	Document []byte   `json:"document,omitempty"` // a bundle; empty: none is newer
 }
 
-// standing is how far a node is.
-type standing struct {
+// memberStatus says which version a member has, and which formats it reads.
+type memberStatus struct {
 	Self   Identity       `json:"self"`
 	Has    schema.Version `json:"has"`
 	Voted  bool           `json:"voted,omitempty"` // for a document that is to follow

@@ -69,7 +69,7 @@ func (c *Catalog) newest(ctx context.Context) error {
 
 // closeVote adopts the version that a node has voted on. If its proposer does not tell of it, only
 // another ballot finds out whether it was decided.
-func (c *Catalog) closeVote(ctx context.Context, s *standing) error {
+func (c *Catalog) closeVote(ctx context.Context, s *memberStatus) error {
 	over := func(d *document.Document) bool { return d.Version.After(s.Has) }
 	soon, cancel := context.WithTimeout(ctx, voteMax)
 	defer cancel()
@@ -84,11 +84,11 @@ func (c *Catalog) closeVote(ctx context.Context, s *standing) error {
 	})
 }
 
-// furthest asks voters until most have answered, and returns the standing of who is furthest: also
+// furthest asks voters until most have answered, and returns the status of who is furthest: also
 // with the error, which says that they were too few.
-func (c *Catalog) furthest(ctx context.Context, voters []ring.Member) (*standing, error) {
-	best, r := &standing{}, round{voters: len(voters)}
-	for got := range askAll(ctx, voters, c.standingOf) {
+func (c *Catalog) furthest(ctx context.Context, voters []ring.Member) (*memberStatus, error) {
+	best, r := &memberStatus{}, round{voters: len(voters)}
+	for got := range askAll(ctx, voters, c.statusOf) {
 		if got.err != nil {
 			r.cause = got.err
 			continue
@@ -103,11 +103,11 @@ func (c *Catalog) furthest(ctx context.Context, voters []ring.Member) (*standing
 	return best, r.failure(nil)
 }
 
-// standingOf asks a member, which may be this node. Also one that does not count as alive: to a
+// statusOf asks a member, which may be this node. Also one that does not count as alive: to a
 // node that has just started none does.
-func (c *Catalog) standingOf(ctx context.Context, m ring.Member) (*standing, error) {
+func (c *Catalog) statusOf(ctx context.Context, m ring.Member) (*memberStatus, error) {
 	if m.ID == c.self {
-		return c.standing(ctx)
+		return c.status(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
 	defer cancel()
@@ -115,34 +115,34 @@ func (c *Catalog) standingOf(ctx context.Context, m ring.Member) (*standing, err
 	if err != nil {
 		return nil, fmt.Errorf("catalog: %s at node %s: %w", callStanding, m.ID, err)
 	}
-	s := &standing{}
+	s := &memberStatus{}
 	if err := parse(callStanding, text, s); err != nil {
 		return nil, err
 	}
 	return s, c.Identities.checkAnswer(m.ID, s.Self)
 }
 
-func (c *Catalog) handleStanding(ctx context.Context, from wire.Hello) ([]byte, error) {
+func (c *Catalog) handleStatus(ctx context.Context, from wire.Hello) ([]byte, error) {
 	if err := c.Admission.Admit(from); err != nil {
 		return nil, err
 	}
-	s, err := c.standing(ctx)
+	s, err := c.status(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return json.Marshal(s)
 }
 
-func (c *Catalog) standing(ctx context.Context) (*standing, error) {
+func (c *Catalog) status(ctx context.Context) (*memberStatus, error) {
 	has, voted, err := c.acceptor.progress(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &standing{Self: c.identity, Has: has, Voted: voted, Format: document.FormatOf(c.supportedLevel()), CQL: c.cfg.Addresses.CQL}, nil
+	return &memberStatus{Self: c.identity, Has: has, Voted: voted, Format: document.FormatOf(c.supportedLevel()), CQL: c.cfg.Addresses.CQL}, nil
 }
 
-// shared is work that many callers want done, each at some time after its call.
-type shared struct {
+// coalescer runs work that many callers want done, each at some time after its call.
+type coalescer struct {
 	turn  slot
 	begun atomic.Uint64 // how many runs have begun
 	ended uint64        // the last run that was not cancelled; guarded by turn
@@ -150,7 +150,7 @@ type shared struct {
 }
 
 // do runs work, or has the result of a run that another caller begins meanwhile.
-func (s *shared) do(ctx context.Context, work func() error) error {
+func (s *coalescer) do(ctx context.Context, work func() error) error {
 	early := s.begun.Load()
 	if err := s.turn.acquire(ctx); err != nil {
 		return err

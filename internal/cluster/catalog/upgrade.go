@@ -114,7 +114,7 @@ func (c *Catalog) upgrade(ctx context.Context, first ring.NodeID) (behind ring.N
 		if !document.MustSupport(m) {
 			continue
 		}
-		s, err := c.standingOf(ctx, m)
+		s, err := c.statusOf(ctx, m)
 		if err != nil {
 			return m.ID, silentMember(m, current, err)
 		}

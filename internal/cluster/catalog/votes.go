@@ -22,7 +22,7 @@ func (c *Catalog) runVotes(ctx context.Context) {
 		}
 		err := c.newest(ctx) // without a majority nothing is written
 		if err == nil {
-			err = c.closeVote(ctx, &standing{Has: has})
+			err = c.closeVote(ctx, &memberStatus{Has: has})
 		}
 		if err != nil {
 			c.log.Debug("a catalog vote is still undecided", "after", has, "error", err)
