@@ -110,7 +110,7 @@ func (c *cluster) open(tb testing.TB, n *node) {
 		Call: func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error) {
 			return c.call(ctx, n.number, int(to[0])-1, kind, body)
 		},
-		Abstains: n.Abstains, Logger: logger, Registerer: n.registry,
+		Abstains: n.Abstentions.Until, Logger: logger, Registerer: n.registry,
 	})
 	if err != nil {
 		tb.Fatal(err)

@@ -262,7 +262,7 @@ func TestPaxosCompletesAProposalOfAFormerScope(t *testing.T) {
 				}
 			}
 			holder := p.by[p.nodes[0].id]
-			unfinished, err := holder.Unfinished(t.Context(), 0)
+			unfinished, err := holder.Proposals.Unfinished(t.Context(), 0)
 			if err != nil || len(unfinished) != 1 {
 				t.Fatalf("unfinished are %v, %v", unfinished, err)
 			}
@@ -270,7 +270,7 @@ func TestPaxosCompletesAProposalOfAFormerScope(t *testing.T) {
 				t.Fatal(err)
 			}
 			synctest.Wait()
-			if unfinished, err = holder.Unfinished(t.Context(), 0); err != nil || len(unfinished) > 0 {
+			if unfinished, err = holder.Proposals.Unfinished(t.Context(), 0); err != nil || len(unfinished) > 0 {
 				t.Errorf("scope %q: still unfinished are %v, %v", scope, unfinished, err)
 			}
 			p.shows(2, "a")

@@ -394,7 +394,7 @@ func (m *modelled) buildIndexes() {
 		if err := r.Adopt(m.t.Context(), m.current()); err != nil {
 			m.t.Fatal(err)
 		}
-		unbuilt := func(x schema.Index) bool { return r.IndexProgress(m.table, x) < 1 }
+		unbuilt := func(x schema.Index) bool { return r.Indexes.Progress(m.table, x) < 1 }
 		for build := m.random.IntN(4) > 0; build && slices.ContainsFunc(m.table.Indexes, unbuilt); {
 			if _, err := r.TendIndexes(m.t.Context()); err != nil {
 				m.t.Fatal(err)

@@ -374,9 +374,9 @@ func TestPendingProposalHoldsTheFenceUntilItIsCompleted(t *testing.T) {
 		p.strand(p.appending("a"), []int{0, 1}, []int{2})
 		time.Sleep(time.Hour)
 		holder, now := p.by[p.nodes[2].id], hlc.FromTime(time.Now())
-		unfinished, err := holder.Unfinished(t.Context(), time.Second)
-		if err != nil || len(unfinished) != 1 || holder.BeforePending(now) != before-1 {
-			t.Fatalf("unfinished are %v, %v; the fence may rise to %d, want %d", unfinished, err, holder.BeforePending(now), before-1)
+		unfinished, err := holder.Proposals.Unfinished(t.Context(), time.Second)
+		if err != nil || len(unfinished) != 1 || holder.Proposals.Before(now) != before-1 {
+			t.Fatalf("unfinished are %v, %v; the fence may rise to %d, want %d", unfinished, err, holder.Proposals.Before(now), before-1)
 		}
 		p.follow(only(1, 2))
 		if err := p.nodes[2].coordinator.FinishProposal(t.Context(), unfinished[0]); err != nil {
@@ -384,8 +384,8 @@ func TestPendingProposalHoldsTheFenceUntilItIsCompleted(t *testing.T) {
 		}
 		synctest.Wait()
 		got, err := p.nodes[1].read(t, quorum.One, "p")
-		if err != nil || got[0] != "a" || holder.BeforePending(now) != now {
-			t.Errorf("a plain read shows %v, %v; the fence may rise to %d, want %d", got, err, holder.BeforePending(now), now)
+		if err != nil || got[0] != "a" || holder.Proposals.Before(now) != now {
+			t.Errorf("a plain read shows %v, %v; the fence may rise to %d, want %d", got, err, holder.Proposals.Before(now), now)
 		}
 	})
 }

@@ -28,7 +28,7 @@ func (n *Node) openHealing() error {
 	}
 	n.custody = custody.New(custody.Env{
 		Self: n.Self(), View: n.catalog.View, Hints: n.Healing.hints, Batches: n.batches, Store: n.engine.Hints,
-		BeforePending: n.replica.BeforePending, Alive: n.peers.Alive,
+		BeforePending: n.replica.Proposals.Before, Alive: n.peers.Alive,
 	})
 	return errors.Join(n.openAntiEntropy(), n.openScrub(), n.openSurvey())
 }
@@ -44,7 +44,7 @@ func (n *Node) openAntiEntropy() error {
 		ReceivePacks:    func(v *schema.View) (antientropy.Reception, error) { return n.replica.ReceivePacks(v) },
 		Engine:          n.engine, Clock: n.clock,
 		Call: n.transport.ControlTo, Alive: n.peers.Alive, OnCorrupt: n.replica.Quarantine.Note,
-		Pace: n.pace, Hints: n.custody, Abstains: n.replica.Abstains, LostLog: n.replica.LostLog, RecordLoss: n.recordLostRows,
+		Pace: n.pace, Hints: n.custody, Abstains: n.replica.Abstentions.Until, LostLog: n.replica.Abstentions.LostLog, RecordLoss: n.recordLostRows,
 		Logger: n.log, Registerer: n.env.Registry,
 	}
 	var err error

@@ -9,7 +9,7 @@ import (
 func (n *Node) indexJob() job {
 	var pause time.Duration
 	return job{
-		name: "indexes", every: time.Minute, wake: n.replica.IndexesWake(),
+		name: "indexes", every: time.Minute, wake: n.replica.Indexes.Woken(),
 		throttle: func() time.Duration { return pause },
 		step: func(ctx context.Context) (idle bool, err error) {
 			pause, err = n.replica.TendIndexes(ctx)

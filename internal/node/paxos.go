@@ -31,7 +31,7 @@ func (n *Node) tendProposals(ctx context.Context) (idle bool, err error) {
 	if err := n.replica.ResumeVoting(n.Healing.verifiedSince); err != nil {
 		return false, err
 	}
-	unfinished, err := n.replica.Unfinished(ctx, proposalGrace)
+	unfinished, err := n.replica.Proposals.Unfinished(ctx, proposalGrace)
 	for some := range slices.Chunk(unfinished, recoveriesAtOnce) {
 		var all sync.WaitGroup
 		for _, p := range some {

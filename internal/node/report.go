@@ -18,7 +18,7 @@ func (n *Node) newReporter() *report.Reporter {
 		Reachable: n.peers.Reachable, Alive: n.peers.AliveOrSelf, Progress: n.Topology.Progress,
 		Unready: n.Readiness.Unready, Stalled: n.ceiling.Stalled, Insecurity: n.insecurity, Clock: n.fitness.Report, Certificate: n.certificateReport, LastCrash: n.crashes.Last,
 		Disk: reportedDisk{n.engine.Repairer, n.engine.Disk, n.figures.volume}, DiskSpeed: n.diskWatch.State,
-		Stored: n.rowBytes, Quarantined: n.Healing.quarantined, Abstains: n.replica.Abstains, Retention: n.retentionReport,
+		Stored: n.rowBytes, Quarantined: n.Healing.quarantined, Abstains: n.replica.Abstentions.Until, Retention: n.retentionReport,
 		Samples: n.staleness, Traffic: n.metrics.traffic, Groups: n.consumers.Groups, Moved: n.catalog.Moved, Cursor: n.engine.Cursor,
 		Rejects:    n.rejects,
 		LostWrites: n.admission.LostWrites,

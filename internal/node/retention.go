@@ -97,7 +97,8 @@ func (n *Node) advanceFloors(ctx context.Context) (idle bool, err error) {
 // newExpirer builds what enforces the retention rules of stream prefixes.
 func (n *Node) newExpirer() *expiry.Expirer {
 	return expiry.New(expiry.Env{
-		Self: n.Self(), Catalog: n.catalog, Replica: n.replica, Coordinator: n.coordinator, Groups: n.consumers.Store, Examine: n.Reporter.Examine,
+		Self: n.Self(), Catalog: n.catalog, Replica: n.replica, Names: n.replica.Directory,
+		Coordinator: n.coordinator, Groups: n.consumers.Store, Examine: n.Reporter.Examine,
 		Now: n.wall.Now, Passed: n.fitness.Passed, Lag: n.fitness.Lag, Stamps: n.fitness.Stamps, MaxSkew: n.cfg.Clock.MaxSkew, Registerer: n.env.Registry,
 		SizeLimit: n.sizeLimiter.Status,
 	})

@@ -134,7 +134,7 @@ func (n *Node) startUpkeep(g *group) {
 	g.start("scrub", n.job(job{name: "scrub", every: time.Minute, throttle: n.Healing.scrub.Pause, step: n.Healing.scrub.Step}))
 	g.start("unreadable files", n.job(n.unreadableJob()))
 	g.start("erasure", n.job(job{name: "erasure", every: time.Minute, wake: n.survey.Wake(), step: n.survey.Step}))
-	g.start("names", n.job(job{name: "names", every: time.Minute, throttle: n.replica.TidyPause, step: n.replica.TidyNames}))
+	g.start("names", n.job(job{name: "names", every: time.Minute, throttle: n.replica.Directory.Pause, step: n.replica.Directory.Tidy}))
 	g.start("indexes", n.job(n.indexJob()))
 }
 

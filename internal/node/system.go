@@ -24,7 +24,7 @@ func (n *Node) systemTables(clients func() []system.Client) *system.Tables {
 			return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		},
 		Size: estimator{n.engine, n.Self()}.rangeSize, Clients: clients, Hints: n.Healing.hintQueues, Repair: n.Healing.tableRepairs,
-		IndexProgress: n.replica.IndexProgress,
+		IndexProgress: n.replica.Indexes.Progress,
 	})
 }
 

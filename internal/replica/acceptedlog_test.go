@@ -53,14 +53,14 @@ func TestAcceptedLogPutsAllRowsInDoubt(t *testing.T) {
 		}
 	}
 	for id := range token.RangeID(token.Ranges) {
-		if _, abstains := f.Abstains(id); !abstains || !f.LostLog(id) {
+		if _, abstains := f.Abstentions.Until(id); !abstains || !f.Abstentions.LostLog(id) {
 			t.Fatalf("the replica votes, or is a witness, in range %d", id)
 		}
 	}
 
 	f.endDoubt(t)
-	if rows := f.count(t, kit.Rows.ID, "p"); rows != 1 || f.LostLog(0) {
-		t.Errorf("after the doubt, the partition has %d rows, and a lost log is reported: %t", rows, f.LostLog(0))
+	if rows := f.count(t, kit.Rows.ID, "p"); rows != 1 || f.Abstentions.LostLog(0) {
+		t.Errorf("after the doubt, the partition has %d rows, and a lost log is reported: %t", rows, f.Abstentions.LostLog(0))
 	}
 }
 

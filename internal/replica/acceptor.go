@@ -171,36 +171,20 @@ func (v *vote) allowed(b *storage.Batch) bool {
 // mayVote refuses a range in which this replica may have forgotten a vote, or rows that a
 // finished proposal counts on.
 func (r *Replica) mayVote(id token.RangeID) wire.Verdict {
-	if !r.Quarantine.Has(id) && !r.abstentions.Has(id) {
+	if !r.Quarantine.Has(id) && !r.Abstentions.Has(id) {
 		return wire.Verdict{}
 	}
 	return wire.Verdict{Code: wire.Quarantined, Detail: fmt.Sprintf(
 		"range %d was damaged on this replica, which takes no part in conditional writes until all other replicas have verified it", id)}
 }
 
-// Abstains reports whether this replica may have forgotten a vote in a range, and so casts none.
-// Only comparisons that begin after the returned time are sure to bring the vote back.
-func (r *Replica) Abstains(id token.RangeID) (after time.Time, abstains bool) {
-	return r.abstentions.Until(id)
-}
-
 // ResumeVoting lets the replica take part in conditional writes again in ranges that were damaged.
 // verified reports whether anti-entropy has verified a range with all its other replicas, in
 // sessions that began after a time.
 func (r *Replica) ResumeVoting(verified func(id token.RangeID, after time.Time) bool) error {
-	return r.abstentions.Resume(func(id token.RangeID, after time.Time) bool {
+	return r.Abstentions.Resume(func(id token.RangeID, after time.Time) bool {
 		return !r.Quarantine.Has(id) && verified(id, after)
 	})
-}
-
-// BeforePending returns the largest timestamp up to limit that is older than all pending proposals
-// of conditional writes here. Write fences must stay at or below it.
-func (r *Replica) BeforePending(limit hlc.Timestamp) hlc.Timestamp { return r.pending.Before(limit) }
-
-// Unfinished returns the proposals that have been pending here for some time, the oldest first.
-// It must not be called concurrently.
-func (r *Replica) Unfinished(ctx context.Context, age time.Duration) ([]cas.Unfinished, error) {
-	return r.pending.Unfinished(ctx, age)
 }
 
 func (c *committer) hasPaxosState() bool { return len(c.leaves.sets[record.SpacePaxos]) > 0 }

@@ -94,11 +94,11 @@ func TestVotesAreSyncedWithPeriodicDurability(t *testing.T) {
 	f = newFixture(t, crashed, 2, periodic)
 	defer f.stop(t)
 	f.expectVote(t, cas.Prepare, 5, 10)
-	if limit := f.BeforePending(100); limit != 0 {
+	if limit := f.Proposals.Before(100); limit != 0 {
 		t.Errorf("before the pending proposals are known, fences may rise to %d", limit)
 	}
-	if unfinished, err := f.Unfinished(t.Context(), 0); err != nil || len(unfinished) != 1 || f.BeforePending(100) != 9 {
-		t.Errorf("after a start %v are unfinished (%v), and fences may rise to %d", unfinished, err, f.BeforePending(100))
+	if unfinished, err := f.Proposals.Unfinished(t.Context(), 0); err != nil || len(unfinished) != 1 || f.Proposals.Before(100) != 9 {
+		t.Errorf("after a start %v are unfinished (%v), and fences may rise to %d", unfinished, err, f.Proposals.Before(100))
 	}
 }
 
@@ -145,8 +145,8 @@ func TestOnlyWhatIsStillPendingIsUnfinished(t *testing.T) {
 	f := start(t, 2, nil)
 	f.store(t, pendingAt(10).Finished())
 	f.store(t, pendingAt(10))
-	if unfinished, err := f.Unfinished(t.Context(), 0); err != nil || len(unfinished) > 0 || f.BeforePending(100) != 100 {
-		t.Errorf("%v are unfinished (%v), and fences may rise to %d", unfinished, err, f.BeforePending(100))
+	if unfinished, err := f.Proposals.Unfinished(t.Context(), 0); err != nil || len(unfinished) > 0 || f.Proposals.Before(100) != 100 {
+		t.Errorf("%v are unfinished (%v), and fences may rise to %d", unfinished, err, f.Proposals.Before(100))
 	}
 }
 

@@ -92,7 +92,7 @@ func (r *Replica) switchTo(ctx context.Context, v *schema.View) error {
 		}
 	}
 	r.views.adopted.Store(v)
-	r.indexes.Wake()
+	r.Indexes.Wake()
 	r.metrics.version.Set(float64(v.Version.Number))
 	return nil
 }

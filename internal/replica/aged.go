@@ -24,7 +24,7 @@ func (r *Replica) WithRowsBefore(ctx context.Context, t *schema.TableView, parti
 		tok := token.Of(partition)
 		leaves := &r.Leaves.ranges[tok.Range()]
 		q := storage.SliceRequest{
-			Shape: &t.Shape, Token: tok, Partition: partition, End: end, Floor: t.Floor, Counts: true, Index: r.directory,
+			Shape: &t.Shape, Token: tok, Partition: partition, End: end, Floor: t.Floor, Counts: true, Index: r.Directory,
 			MaxRows: 1, MaxBytes: r.cfg.MaxBytes, MaxLooked: r.cfg.MaxLooked, Windows: &leaves.windows, Heads: &leaves.heads,
 		}
 		err := r.reads.withGaps(&q.Gaps, func() error { return reader.Read(ctx, &q, &slice) })

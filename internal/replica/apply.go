@@ -228,7 +228,7 @@ func (p *part) Stage(b *storage.Batch) {
 			a.r.metrics.entries.Inc()
 		}
 		if space, _ := record.KeySpace(key); space == record.SpacePaxos {
-			a.r.pending.Note(key, value)
+			a.r.Proposals.Note(key, value)
 			b.Sync()
 		}
 		if a.group.Place == 0 || p.tooLate {
@@ -275,7 +275,7 @@ func (p *part) Done(err error) {
 	case err == nil:
 		m.appliedRows.Add(float64(p.rows))
 		m.appliedBytes.Add(float64(p.bytes))
-		a.r.indexes.Wrote(p.entries)
+		a.r.Indexes.Wrote(p.entries)
 		if p.retired > 0 {
 			m.retiredRows.Add(float64(p.retired))
 		}
@@ -293,7 +293,7 @@ func (p *part) Done(err error) {
 		if p.rows > 0 {
 			a.r.committers[p.committer].leaves.failed.Store(true)
 			a.r.committers[p.committer].sums.restart()
-			a.r.directory.Lose()
+			a.r.Directory.Lose()
 		}
 		a.refuse(wire.VerdictFor(wire.Failed, err))
 	}

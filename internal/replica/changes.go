@@ -64,7 +64,7 @@ func (r *Replica) changes(ctx context.Context, from ring.NodeID, q *wire.Changes
 	request := storage.ChangesRequest{
 		Shape: &t.Shape, Ranges: q.Ranges, Partition: q.Partition, Prefix: q.Prefix, After: int64(q.After), To: int64(a.Mark), From: q.From,
 		Appended: t.AppendOnly, MaxRows: wire.AtMost(q.MaxRows, r.cfg.MaxRows), MaxBytes: wire.AtMost(q.MaxBytes, r.cfg.MaxBytes),
-		MaxLooked: r.cfg.MaxLooked, Now: q.Now, Floor: t.Floor, Index: r.directory,
+		MaxLooked: r.cfg.MaxLooked, Now: q.Now, Floor: t.Floor, Index: r.Directory,
 		HasHeads: func(id token.RangeID) bool { return r.Leaves.ranges[id].heads.Any(t.ID) },
 		Restricted: func(timestamp int64) {
 			entry = binary.BigEndian.AppendUint64(entry[:0], uint64(timestamp))

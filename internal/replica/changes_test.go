@@ -251,7 +251,7 @@ func TestStartAndTailWithoutRoom(t *testing.T) {
 		k := &keeper{fs: disk, view: kit.Cluster(t, kit.Members(3), 3, kit.Rows).View()}
 		k.start(t, 0)
 		fence := hlc.FromTime(time.Now())
-		if err := errors.Join(k.Fence.Raise(t.Context(), fence), k.directory.Forget(t.Context())); err != nil {
+		if err := errors.Join(k.Fence.Raise(t.Context(), fence), k.Directory.Forget(t.Context())); err != nil {
 			t.Fatal(err)
 		}
 		k.stop(t)
@@ -262,8 +262,8 @@ func TestStartAndTailWithoutRoom(t *testing.T) {
 		defer k.stop(t)
 		to := fence + 1e6
 		k.clock.Raise(to)
-		if mark := k.ask(t, to); mark != to || k.directory.Complete() {
-			t.Errorf("the watermark is %d, want %d; the index of names is complete: %v", mark, to, k.directory.Complete())
+		if mark := k.ask(t, to); mark != to || k.Directory.Complete() {
+			t.Errorf("the watermark is %d, want %d; the index of names is complete: %v", mark, to, k.Directory.Complete())
 		}
 
 		disk.full.Store(false)

@@ -16,7 +16,7 @@ import (
 )
 
 func (r *Replica) openIndexes() (err error) {
-	r.indexes, err = index.New(index.Env{
+	r.Indexes, err = index.New(index.Env{
 		Engine: r.engine, Gaps: func() storage.Gaps { return *r.Quarantine.Reads() }, Quarantine: func(id token.RangeID, err error) { r.Quarantine.Note(id, err) },
 		Logger: r.env.Logger, Registerer: r.env.Registerer,
 	})
@@ -24,10 +24,10 @@ func (r *Replica) openIndexes() (err error) {
 }
 
 // TendIndexes does one piece of building secondary indexes, or of removing their stale entries. It
-// returns the pause before the next piece; 0 if there is none until IndexesWake receives.
+// returns the pause before the next piece; 0 if there is none until Indexes.Woken receives.
 func (r *Replica) TendIndexes(ctx context.Context) (pause time.Duration, err error) {
 	err = r.views.hold(ctx, func(v *schema.View) (err error) {
-		pause, err = r.indexes.Step(ctx, v)
+		pause, err = r.Indexes.Step(ctx, v)
 		return err
 	})
 	if err != nil {
@@ -36,23 +36,15 @@ func (r *Replica) TendIndexes(ctx context.Context) (pause time.Duration, err err
 	return pause, nil
 }
 
-// IndexesWake receives when TendIndexes may have new work.
-func (r *Replica) IndexesWake() <-chan struct{} { return r.indexes.Woken() }
-
-// IndexProgress returns how far this replica has built an index, from 0 to 1.
-func (r *Replica) IndexProgress(t *schema.TableView, x schema.Index) float64 {
-	return r.indexes.Progress(t, x)
-}
-
 // IndexEntries estimates how selective the conditions of one index are, by this replica's entries.
 func (r *Replica) IndexEntries(ctx context.Context, t *schema.TableView, conditions []wire.Condition) (count int) {
-	panics.Recoverable(func() { count = r.indexes.Count(ctx, t, conditions) })
+	panics.Recoverable(func() { count = r.Indexes.Count(ctx, t, conditions) })
 	return count
 }
 
 // invalidateIndexes has the indexes built again whose entries are about to be cut out with a gap.
 func (r *Replica) invalidateIndexes(ctx context.Context, gap storage.Span) error {
-	return r.views.hold(ctx, func(v *schema.View) error { return r.indexes.Invalidate(ctx, v, gap) })
+	return r.views.hold(ctx, func(v *schema.View) error { return r.Indexes.Invalidate(ctx, v, gap) })
 }
 
 // scanSource is a sieve.Source whose Close says why it ended early.
@@ -64,28 +56,13 @@ type scanSource interface {
 // openSource opens one stretch of a scan: by an index if one is ready for it, else by the table.
 func (r *Replica) openSource(ctx context.Context, t *schema.TableView, q *wire.ScanRequest, walk storage.ScanRequest) (scanSource, error) {
 	if q.Indexed > 0 {
-		source, err := r.indexes.Open(ctx, t, q, walk)
+		source, err := r.Indexes.Open(ctx, t, q, walk)
 		if errors.Is(err, index.ErrUnbuilt) {
-			return r.indexes.Fallback(ctx, t, q, walk)
+			return r.Indexes.Fallback(ctx, t, q, walk)
 		}
 		if source != nil || err != nil {
 			return source, err
 		}
 	}
 	return r.engine.Scan(ctx, walk)
-}
-
-// TidyNames does one piece of what keeps the directory right and small. idle: there is nothing
-// left to do for now, or for as long as TidyPause says. Listings are refused until it has been through all rows once, in a
-// store that was written without a directory.
-func (r *Replica) TidyNames(ctx context.Context) (idle bool, err error) { return r.directory.Tidy(ctx) }
-
-// TidyPause is how long TidyNames wants to be left alone; 0: until it is due.
-func (r *Replica) TidyPause() time.Duration { return r.directory.Pause() }
-
-// VisitNames shows the index entries of a windowed table's partitions whose names have a prefix and
-// follow after, until visit returns false. A name comes once for each window that may have rows of
-// it, the newest first, and is valid during the call. VisitNames reads no rows.
-func (r *Replica) VisitNames(table uint32, prefix, after []byte, visit func(name []byte, window uint32) bool) error {
-	return r.directory.Visit(table, prefix, after, visit)
 }

@@ -53,7 +53,7 @@ func (x *indexed) define(change schema.Change) {
 }
 func (x *indexed) create()           { x.define(schema.CreateIndex(x.table.Keyspace, x.table.Name, byValue)) }
 func (x *indexed) drop()             { x.define(schema.DropIndex(x.table.Keyspace, byValue.Name)) }
-func (x *indexed) progress() float64 { return x.IndexProgress(x.View().Table(x.table.ID), byValue) }
+func (x *indexed) progress() float64 { return x.Indexes.Progress(x.View().Table(x.table.ID), byValue) }
 
 func (x *indexed) row(partition string, number int, value string) []byte {
 	x.clock++

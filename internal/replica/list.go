@@ -36,7 +36,7 @@ func (r *Replica) list(ctx context.Context, from ring.NodeID, q *wire.ListReques
 	if verdict.Code != wire.OK {
 		return verdict
 	}
-	if !r.directory.Complete() {
+	if !r.Directory.Complete() {
 		a.Missing = q.Ranges
 		return verdict
 	}
@@ -160,7 +160,7 @@ func (l *lister) run() (err error) {
 	defer func() { err = errors.Join(err, l.slices.Close()) }()
 	damage, err := l.walk(lower)
 	if damage != nil {
-		if !l.r.directory.Unreadable(damage) {
+		if !l.r.Directory.Unreadable(damage) {
 			return damage
 		}
 		*l.a = wire.ListAnswer{Missing: l.q.Ranges}
@@ -227,7 +227,7 @@ func (l *lister) pass() (more bool, err error) {
 		}
 	}
 	if more { // the rest has left by retention
-		l.r.directory.NoteStale()
+		l.r.Directory.NoteStale()
 	}
 	return more && l.beyond(), nil
 }
@@ -259,7 +259,7 @@ func (l *lister) look(tok token.Token) (live bool, err error) {
 		return false, l.ctx.Err()
 	}
 	if !l.r.Leaves.ranges[tok.Range()].windows.Has(l.t.ID, l.entry.Window) {
-		l.r.directory.NoteStale() // no partition of the range has rows there
+		l.r.Directory.NoteStale() // no partition of the range has rows there
 		return false, nil
 	}
 	if l.filter != nil && !l.filter.NeedsEvents() {
@@ -278,7 +278,7 @@ func (l *lister) look(tok token.Token) (live bool, err error) {
 		}
 		if l.last, err = lastKey(l.slice.Rows); err != nil || l.slice.Live > 0 || !l.slice.More {
 			if l.slice.Looked == 1 && l.filter == nil {
-				l.r.directory.NoteStale() // there is nothing but the window
+				l.r.Directory.NoteStale() // there is nothing but the window
 			}
 			return l.slice.Live > 0, err
 		}

@@ -105,9 +105,9 @@ func (f *fixture) walk(tb failer, lower, upper []byte, see func(key []byte)) {
 
 // tidy lets the directory be looked through once.
 func (f *fixture) tidy(tb failer) {
-	f.directory.Hurry()
-	for began := false; !began || f.TidyPause() > 0; began = true {
-		if _, err := f.TidyNames(f.ctx); err != nil {
+	f.Directory.Hurry()
+	for began := false; !began || f.Directory.Pause() > 0; began = true {
+		if _, err := f.Directory.Tidy(f.ctx); err != nil {
 			tb.Fatalf("%v", err)
 		}
 	}
@@ -280,7 +280,7 @@ func TestListWithoutADirectory(t *testing.T) {
 			t.Errorf("%s: %+v", when, a)
 		}
 		for range 4 {
-			if _, err := f.TidyNames(t.Context()); err != nil {
+			if _, err := f.Directory.Tidy(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -293,7 +293,7 @@ func TestListWithoutADirectory(t *testing.T) {
 	f = newFixture(t, fs, 2, nil)
 	check("written without one")
 	lose(true)
-	f.directory.Lose()
+	f.Directory.Lose()
 	check("a batch has failed")
 }
 
@@ -421,7 +421,7 @@ func TestDamagedNames(t *testing.T) {
 		t.Fatalf("with damage: %v, %d ranges are missing", a.Verdict, a.Missing.Len())
 	}
 	for step := range 10 {
-		if _, err := f.TidyNames(t.Context()); err != nil {
+		if _, err := f.Directory.Tidy(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if step == 0 { // entries are cut away, and not written again yet
@@ -455,8 +455,8 @@ func TestNamesOfDamagedRows(t *testing.T) {
 	flip(t, fs, value[1000:1010], nil)
 	f = newFixture(t, fs, 1, nil)
 	defer func() { f.stop(t) }()
-	f.directory.Lose()
-	if _, err := f.TidyNames(t.Context()); !errors.Is(err, storage.ErrCorrupt) || len(f.Quarantine.All()) != 1 {
+	f.Directory.Lose()
+	if _, err := f.Directory.Tidy(t.Context()); !errors.Is(err, storage.ErrCorrupt) || len(f.Quarantine.All()) != 1 {
 		t.Errorf("%v; gaps %+v", err, f.Quarantine.All())
 	}
 }

@@ -35,7 +35,7 @@ func (r *Replica) loadLostLog() error {
 	if err != nil {
 		return fmt.Errorf("replica: put all rows in doubt after a damaged log: %w", err)
 	}
-	return r.abstentions.LoadLostLog()
+	return r.Abstentions.LoadLostLog()
 }
 
 // doubtEverything may run again after a crash. All that it changes is on disk when it returns.
@@ -65,7 +65,7 @@ func (r *Replica) doubtEverything(ctx context.Context, logs []string) error {
 	if err != nil {
 		return err
 	}
-	return r.abstentions.NoteLostLog()
+	return r.Abstentions.NoteLostLog()
 }
 
 // allKeys has the keys of all tables, whose ids never begin with ff.
@@ -89,7 +89,7 @@ func (r *Replica) forgetDerived(ctx context.Context) error {
 			return err
 		}
 	}
-	r.directory.Lose()
+	r.Directory.Lose()
 	if err := r.invalidateIndexes(ctx, allKeys); err != nil {
 		return err
 	}
@@ -105,7 +105,3 @@ func (m *leafTracker) markAllWritten(b *storage.Batch, id token.RangeID) {
 		}
 	}
 }
-
-// LostLog reports whether this replica may lack rows of a range outside its gaps. A leaf whose only rows
-// were in a damaged log has no gap. The doubt lasts until all other replicas have verified the range.
-func (r *Replica) LostLog(id token.RangeID) bool { return r.abstentions.LostLog(id) }

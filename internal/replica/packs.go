@@ -50,7 +50,7 @@ func (r *Replica) ReceivePacks(v *schema.View) (*Reception, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.directory.AddReceptions(1)
+	r.Directory.AddReceptions(1)
 	return &Reception{r: r, change: changeOf(v), run: run, unnamed: make([][]byte, len(r.committers))}, nil
 }
 
@@ -165,7 +165,7 @@ func (x *Reception) name(ctx context.Context, committer int) error {
 		return nil
 	})
 	if err != nil && staged {
-		x.r.directory.Lose()
+		x.r.Directory.Lose()
 	}
 	x.unnamed[committer] = x.unnamed[committer][:0]
 	return err
@@ -251,6 +251,6 @@ func (m *leafTracker) markReceived(b *storage.Batch, l arrivingLeaf, pending boo
 
 // Close ends the run with the pieces that were installed.
 func (x *Reception) Close() error {
-	defer x.r.directory.AddReceptions(-1)
+	defer x.r.Directory.AddReceptions(-1)
 	return x.run.Close()
 }

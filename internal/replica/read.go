@@ -55,7 +55,7 @@ func (r *Replica) read(ctx context.Context, from ring.NodeID, q *wire.ReadReques
 		Shape: &t.Shape, Token: tok, Partition: q.Partition, Start: q.Start, End: q.End, Spans: q.Spans, Reverse: q.Reverse,
 		MaxRows: wire.AtMost(q.MaxRows, r.cfg.MaxRows), MaxBytes: wire.AtMost(q.MaxBytes, r.cfg.MaxBytes),
 		MaxLooked: r.cfg.MaxLooked, Now: q.Now, Floor: t.Floor, Windows: &leaves.windows, Heads: &leaves.heads, Dropped: t.Dropped,
-		Tombstones: q.Tombstones, Index: r.directory,
+		Tombstones: q.Tombstones, Index: r.Directory,
 	}
 	if q.Digest {
 		b.digester.Now, request.Digest = q.Now, &b.digester

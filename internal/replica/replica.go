@@ -63,6 +63,13 @@ type Env struct {
 	Registerer prometheus.Registerer
 }
 
+func (e *Env) firstView() *schema.View {
+	if e.View == nil {
+		return nil
+	}
+	return e.View()
+}
+
 // stalled is the verdict of a replica whose disk hangs, or OK. Overloaded tells coordinators of every
 // release that nothing was done, so that even an increment can go to another replica.
 func (e *Env) stalled() wire.Verdict { return stallVerdict(e.Stalled) }
@@ -101,14 +108,18 @@ func (e *Env) validate() error {
 // Replica applies groups to this node's store and reads from it. Apply, Read
 // and List have the signatures of transport.Handler.
 type Replica struct {
-	Leaves     *Leaves
-	Fence      *Fence
-	Watermark  *Watermark
-	Purger     *Purger
-	Ownership  *Ownership
-	Eraser     *Eraser
-	Sums       *Sums
-	Quarantine *quarantine.Set
+	Leaves      *Leaves
+	Fence       *Fence
+	Watermark   *Watermark
+	Purger      *Purger
+	Ownership   *Ownership
+	Eraser      *Eraser
+	Sums        *Sums
+	Quarantine  *quarantine.Set
+	Directory   *directory.Directory
+	Indexes     *index.Store
+	Abstentions abstain.Set
+	Proposals   pending.Set
 
 	cfg     Config
 	env     Env
@@ -128,8 +139,6 @@ type Replica struct {
 	views views
 	// An element of committers belongs to the committer's goroutine.
 	committers []committer
-	directory  *directory.Directory
-	indexes    *index.Store
 	removed    map[uint32]uint32 // by table: windows below are gone; belongs to Adopt
 
 	ctx     context.Context // ends with Close
@@ -140,9 +149,7 @@ type Replica struct {
 	mu     panics.Mutex // guards closed, and waiting's Add against its Wait
 	closed bool
 
-	abstentions abstain.Set
-	pending     pending.Set
-	shardIDs    shardIDs
+	shardIDs shardIDs
 }
 
 // committer is the state of one of storage's committers.
@@ -171,7 +178,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 	r.Leaves = newLeaves(r.engine, &r.views)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	var err error
-	if r.metrics, err = newMetrics(env.Registerer, r.pending.Oldest, r.queries.collector()); err != nil {
+	if r.metrics, err = newMetrics(env.Registerer, r.Proposals.Oldest, r.queries.collector()); err != nil {
 		return nil, fmt.Errorf("replica: register metrics: %w", err)
 	}
 	if err := r.openIndexes(); err != nil {
@@ -193,13 +200,13 @@ func New(cfg Config, env Env) (*Replica, error) {
 		return nil, fmt.Errorf("replica: load what is known of leaves: %w", err)
 	}
 	hasPaxosState := slices.ContainsFunc(r.committers, func(c committer) bool { return c.hasPaxosState() })
-	r.pending.Open(pending.Env{Engine: r.engine, Gaps: r.Quarantine, Leaves: r.Leaves.withPaxosState}, hasPaxosState)
+	r.Proposals.Open(pending.Env{Engine: r.engine, Gaps: r.Quarantine, Leaves: r.Leaves.withPaxosState}, hasPaxosState)
 	newStore := !slices.ContainsFunc(r.committers, func(c committer) bool { return len(c.leaves.list) > 0 })
-	err = errors.Join(r.Fence.load(r.ctx), r.Quarantine.Load(), r.abstentions.Load(r.engine, r.metrics.abstaining), r.directory.Load(r.ctx, newStore))
+	err = errors.Join(r.Fence.load(r.ctx), r.Quarantine.Load(), r.Abstentions.Load(r.engine, r.metrics.abstaining), r.Directory.Load(r.ctx, newStore))
 	if err != nil {
 		return nil, fmt.Errorf("replica: load the fence, the quarantine and the directory: %w", err)
 	}
-	if err := r.loadShardIDs(); err != nil {
+	if err := r.shardIDs.load(r.engine, env.firstView()); err != nil {
 		return nil, fmt.Errorf("replica: load the ids of counter shards: %w", err)
 	}
 	if env.Clock != nil {
@@ -224,8 +231,8 @@ func (r *Replica) connectParts() {
 	r.Quarantine = quarantine.New(quarantine.Env{
 		Engine: r.engine, Logger: r.env.Logger, Ranges: r.metrics.quarantined,
 		Parts: r.Leaves.Parts, Leaves: r.Leaves.InRange, HasLeafOf: r.Leaves.hasLeafOf,
-		Narrow:  func(d *storage.Damage) { r.directory.Narrow(d) },
-		Abstain: r.abstentions.Add, InvalidateIndexes: r.invalidateIndexes,
+		Narrow:  func(d *storage.Damage) { r.Directory.Narrow(d) },
+		Abstain: r.Abstentions.Add, InvalidateIndexes: r.invalidateIndexes,
 		InvalidateLeaves: func(ctx context.Context, id token.RangeID, leaves []record.Leaf) error {
 			_, err := r.Ownership.invalidateLeaves(ctx, deferrable, id, leaves, nil)
 			return err
@@ -242,7 +249,7 @@ func (r *Replica) connectParts() {
 		r.committers[i].sums = r.Sums.committers[i]
 		writers[i] = r.committers[i].names
 	}
-	r.directory = directory.New(directory.Env{
+	r.Directory = directory.New(directory.Env{
 		Engine: r.engine, Gaps: r.Quarantine, Writers: writers, Logger: r.env.Logger, Dropped: r.metrics.staleEntries,
 		TakesPacks: func(l record.Leaf) bool { return r.takes(r.views.adopted.Load(), l) },
 		Stage: func(ctx context.Context, committer int, run func(*storage.Batch)) error {
@@ -250,21 +257,22 @@ func (r *Replica) connectParts() {
 		},
 	})
 	r.Eraser = &Eraser{
-		engine: r.engine, views: &r.views, quarantine: r.Quarantine, directory: r.directory,
+		engine: r.engine, views: &r.views, quarantine: r.Quarantine, directory: r.Directory,
 		purger: r.Purger, reads: &r.reads, queries: r.queries, metrics: r.metrics,
 	}
 }
 
 // adoptFirst adopts Env.View's view, if there is one.
 func (r *Replica) adoptFirst() error {
-	if r.env.View == nil || r.env.View() == nil {
+	v := r.env.firstView()
+	if v == nil {
 		return nil
 	}
-	if err := r.Leaves.checkTableIDs(r.env.View()); err != nil {
+	if err := r.Leaves.checkTableIDs(v); err != nil {
 		return err
 	}
 	// This has no deadline: emptying a thousand ranges takes long on a slow disk, and a failure ends the start.
-	return r.Adopt(r.ctx, r.env.View())
+	return r.Adopt(r.ctx, v)
 }
 
 // View returns the view that the whole replica serves by; nil before the first.
@@ -281,7 +289,7 @@ func (r *Replica) Close() {
 	r.mu.Unlock()
 	r.cancel()
 	r.waiting.Wait()
-	if err := r.saveShardIDs(); err != nil {
+	if err := r.shardIDs.save(r.engine, r.Leaves, r.View()); err != nil {
 		r.env.Logger.Info("counters will get new shards after the next start", "error", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
 )
@@ -55,9 +56,9 @@ func (s *shardIDs) path(table uint32, id token.RangeID) []byte {
 // increment may reach them.
 func (s *shardIDs) forget(id token.RangeID) { s[id].Store(0) }
 
-// loadShardIDs takes over the ids of a clean stop, and removes them from the disk.
-func (r *Replica) loadShardIDs() error {
-	meta := r.engine.Meta()
+// load takes over the ids of a clean stop, and removes them from the disk. v may be nil.
+func (s *shardIDs) load(engine *storage.Engine, v *schema.View) error {
+	meta := engine.Meta()
 	stored, found, err := meta.Get(shardIDsKey)
 	if err != nil || !found {
 		return err
@@ -65,16 +66,16 @@ func (r *Replica) loadShardIDs() error {
 	if err := meta.Set(shardIDsKey, nil); err != nil {
 		return err
 	}
-	if r.env.View == nil || r.env.View() == nil {
+	if v == nil {
 		return nil
 	}
-	mark, _ := r.engine.Get([]byte(stopMarkKey)) // one that cannot be read is as good as none
-	ids, intact := bytes.CutPrefix(stored, slices.Concat(r.env.View().Cluster[:], mark))
-	if !intact || len(ids) != 8*len(r.shardIDs) {
+	mark, _ := engine.Get([]byte(stopMarkKey)) // one that cannot be read is as good as none
+	ids, intact := bytes.CutPrefix(stored, slices.Concat(v.Cluster[:], mark))
+	if !intact || len(ids) != 8*len(s) {
 		return nil
 	}
-	for i := range r.shardIDs {
-		r.shardIDs[i].Store(binary.BigEndian.Uint64(ids[8*i:]))
+	for i := range s {
+		s[i].Store(binary.BigEndian.Uint64(ids[8*i:]))
 	}
 	return nil
 }
@@ -82,33 +83,32 @@ func (r *Replica) loadShardIDs() error {
 // saveTimeout is how long a stopping node waits for its disk in order to keep its ids.
 const saveTimeout = 2 * time.Second
 
-// saveShardIDs leaves the ids to the next start. An increment that comes later gets a new one.
-func (r *Replica) saveShardIDs() error {
+// save leaves the ids to the next start. An increment that comes later gets a new one.
+func (s *shardIDs) save(engine *storage.Engine, leaves *Leaves, view *schema.View) error {
 	var ids []byte
 	used := false
-	for i := range r.shardIDs {
-		id := r.shardIDs[i].Swap(0)
+	for i := range s {
+		id := s[i].Swap(0)
 		ids = binary.BigEndian.AppendUint64(ids, id)
 		used = used || id != 0
 	}
-	view := r.views.adopted.Load()
 	if !used || view == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), saveTimeout)
 	defer cancel()
-	for c := range r.committers {
-		if err := r.engine.Between(ctx, c, func() error { return nil }); err != nil {
+	for c := range engine.Committers() {
+		if err := engine.Between(ctx, c, func() error { return nil }); err != nil {
 			return fmt.Errorf("wait for the last increments: %w", err)
 		}
 	}
 	mark := []byte(rand.Text())
-	err := r.Leaves.stage(ctx, 0, func(b *storage.Batch, _ *leafTracker) {
+	err := leaves.stage(ctx, 0, func(b *storage.Batch, _ *leafTracker) {
 		b.Set([]byte(stopMarkKey), mark)
 		b.Sync()
 	})
 	if err != nil {
 		return fmt.Errorf("sync the totals: %w", err)
 	}
-	return r.engine.Meta().Set(shardIDsKey, slices.Concat(view.Cluster[:], mark, ids))
+	return engine.Meta().Set(shardIDsKey, slices.Concat(view.Cluster[:], mark, ids))
 }

@@ -54,7 +54,7 @@ func TestReadsSkipEmptyWindows(t *testing.T) {
 	} {
 		var out storage.Slice
 		err := f.engine.Slice(t.Context(), &storage.SliceRequest{
-			Shape: &shape, Token: token.Of([]byte("sparse")), Partition: []byte("sparse"), Index: f.directory,
+			Shape: &shape, Token: token.Of([]byte("sparse")), Partition: []byte("sparse"), Index: f.Directory,
 			Start: kit.Days.Suffix(c.from), End: kit.Days.Suffix(c.before), Reverse: c.reverse, MaxRows: 100, MaxBytes: 1 << 20,
 		}, &out)
 		var days []int
@@ -75,7 +75,7 @@ func TestTailsSkipEmptyWindows(t *testing.T) {
 	shape := kit.Days.Shape()
 	for _, page := range []int{1, 100} {
 		q := storage.ChangesRequest{
-			Shape: &shape, Partition: []byte("sparse"), Index: f.directory, To: 20, MaxRows: page, MaxBytes: 1 << 20, MaxLooked: 1000,
+			Shape: &shape, Partition: []byte("sparse"), Index: f.Directory, To: 20, MaxRows: page, MaxBytes: 1 << 20, MaxLooked: 1000,
 			HasHeads: func(token.RangeID) bool { return false },
 			Take:     func([]byte, []byte, int64) {},
 		}
@@ -106,11 +106,11 @@ func TestReadsDistrustAnIncompleteIndex(t *testing.T) {
 			t.Errorf("%s: %d rows, want %d: %v", when, a.Live, len(sparseDays), a.Verdict.Err())
 		}
 	}
-	if err := f.directory.Forget(t.Context()); err != nil {
+	if err := f.Directory.Forget(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	check("during a rebuild")
-	f.directory.Lose()
+	f.Directory.Lose()
 	if err := f.Leaves.stage(t.Context(), 0, func(b *storage.Batch, _ *leafTracker) { b.Set([]byte(names.Complete), []byte(names.Verified)) }); err != nil {
 		t.Fatal(err)
 	}
@@ -123,7 +123,7 @@ func TestReadsDistrustAnIncompleteIndex(t *testing.T) {
 // expectSparse requires all rows of the partition "sparse", and says whether reads must use the index.
 func (f *fixture) expectSparse(t *testing.T, indexed bool) {
 	t.Helper()
-	rows, trusted := f.count(t, kit.Days.ID, "sparse"), f.directory.Trusted()
+	rows, trusted := f.count(t, kit.Days.ID, "sparse"), f.Directory.Trusted()
 	if rows != len(sparseDays) || trusted != indexed {
 		t.Errorf("%d rows, want %d; the index is trusted: %v", rows, len(sparseDays), trusted)
 	}
@@ -132,7 +132,7 @@ func (f *fixture) expectSparse(t *testing.T, indexed bool) {
 // reloadNames reads the state of the index, as a start does.
 func (f *fixture) reloadNames(t *testing.T) {
 	t.Helper()
-	if err := f.directory.Load(t.Context(), false); err != nil {
+	if err := f.Directory.Load(t.Context(), false); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -185,7 +185,7 @@ func TestIndexIsVerifiedAfterDamageHasPassed(t *testing.T) {
 			t.Fatalf("the damage leaves %d rows visible", rows)
 		}
 		f.loseEntries(t)
-		f.directory.Lose()
+		f.Directory.Lose()
 		f.tidy(t)
 		setGaps(nil)
 		f.expectSparse(t, false)

@@ -39,9 +39,13 @@ type Catalog interface {
 	Define(context.Context, schema.Change) (changed bool, err error)
 }
 
+// Names is the replica's index of stream names.
+type Names interface {
+	Visit(table uint32, prefix, after []byte, visit func(name []byte, window uint32) bool) error
+}
+
 // Replica is *replica.Replica.
 type Replica interface {
-	VisitNames(table uint32, prefix, after []byte, visit func(name []byte, window uint32) bool) error
 	WithRowsBefore(ctx context.Context, t *schema.TableView, partitions [][]byte, end []byte) ([][]byte, error)
 }
 
@@ -57,6 +61,7 @@ type Env struct {
 	Self        ring.NodeID
 	Catalog     Catalog
 	Replica     Replica
+	Names       Names
 	Coordinator rows.Coordinator
 	Groups      Groups
 	Examine     func(context.Context) (*doctor.Snapshot, error)
@@ -182,7 +187,7 @@ func dutyOf(v *schema.View, self ring.NodeID) duty {
 // advance handles the next batch of the current round, or ends the round.
 func (e *Expirer) advance(ctx context.Context) {
 	if e.round == nil {
-		e.round = &round{replica: e.env.Replica, table: e.view.Table(e.duty.table), ranges: e.rounds[0]}
+		e.round = &round{replica: e.env.Replica, names: e.env.Names, table: e.view.Table(e.duty.table), ranges: e.rounds[0]}
 	}
 	r := e.round
 	streams, more, err := r.next(ctx)

@@ -31,7 +31,7 @@ func TestTombstonesPrecedeEveryFitClock(t *testing.T) {
 // index has sorted names. Each is in a future window, and unless it ends in "new" also in two old ones.
 type index []string
 
-func (x index) VisitNames(_ uint32, prefix, after []byte, visit func([]byte, uint32) bool) error {
+func (x index) Visit(_ uint32, prefix, after []byte, visit func([]byte, uint32) bool) error {
 	for _, name := range x {
 		for _, window := range []uint32{math.MaxUint32, 2, 1} {
 			listed := window == math.MaxUint32 || !strings.HasSuffix(name, "new")
@@ -57,7 +57,7 @@ func TestRoundFindsEachStreamOnceOverManyPages(t *testing.T) {
 	slices.Sort(names)
 	table := schema.Builtin(1, "dc").Tables[0]
 	table.StreamRules = schema.StreamRules{{Prefix: "a/", Days: 1, Cutoff: 1e9}, {Prefix: "a/x/"}, {Prefix: "a/x/y", Days: 1, Cutoff: 1e9}}
-	r := round{replica: names, table: &schema.TableView{Table: table, Shape: table.Shape()}, ranges: token.AllRanges()}
+	r := round{replica: names, names: names, table: &schema.TableView{Table: table, Shape: table.Shape()}, ranges: token.AllRanges()}
 	var got []string
 	for {
 		streams, more, err := r.next(t.Context())

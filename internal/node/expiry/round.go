@@ -26,6 +26,7 @@ const (
 // round finds the streams of some ranges that have events before their cutoffs on this replica.
 type round struct {
 	replica Replica
+	names   Names
 	table   *schema.TableView
 	ranges  token.Set
 	failure error // the last
@@ -80,7 +81,7 @@ func (r *round) readPage(rule schema.StreamRule) error {
 	}
 	var size, entries int
 	var judged bool // the name in r.after
-	err = r.replica.VisitNames(r.table.ID, []byte(rule.Prefix), bytes.Clone(r.after), func(name []byte, window uint32) bool {
+	err = r.names.Visit(r.table.ID, []byte(rule.Prefix), bytes.Clone(r.after), func(name []byte, window uint32) bool {
 		entries++
 		if !bytes.Equal(name, r.after) {
 			if size >= pageBytes || entries > pageEntries {

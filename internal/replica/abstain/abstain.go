@@ -130,7 +130,8 @@ func (a *Set) LoadLostLog() error {
 	return err
 }
 
-// LostLog reports whether the abstention in a range follows a damaged log.
+// LostLog reports whether the abstention in a range follows a damaged log. The replica may then lack rows
+// outside its gaps: a leaf whose only rows were in that log has no gap.
 func (a *Set) LostLog(id token.RangeID) bool { return a.lostLog.Load() && a.Has(id) }
 
 // endLostLog keeps later abstentions, for damaged blocks, from counting as a lost log.

@@ -12,6 +12,7 @@ import (
 var errIncomplete = errors.New("the index of stream names is being built")
 
 // Visit shows the entries of the names that have a prefix and follow after, until visit returns false.
+// A name comes once for each window that may have rows of it, the newest first, and is valid during the call.
 func (d *Directory) Visit(table uint32, prefix, after []byte, visit func(name []byte, window uint32) bool) error {
 	if !d.complete.Load() {
 		return errIncomplete

@@ -133,6 +133,7 @@ func (s *Set) Oldest() (seconds float64) {
 }
 
 // Before returns the largest timestamp up to limit that is older than all pending proposals.
+// Write fences must stay at or below it.
 func (s *Set) Before(limit hlc.Timestamp) hlc.Timestamp {
 	s.mu.Lock()
 	defer s.mu.Unlock()
