@@ -33,9 +33,9 @@ func tableOf(v *schema.View, table uint32, id token.RangeID, version uint64) (*s
 	return t, wire.Verdict{}
 }
 
-// waitingRoom is where groups wait whose senders know a change of their tables or ranges
+// catalogQueue is where groups wait whose senders know a change of their tables or ranges
 // that this node has not adopted.
-type waitingRoom struct {
+type catalogQueue struct {
 	mu     panics.Mutex // guards the rest
 	groups []*apply
 	bytes  int
@@ -44,7 +44,7 @@ type waitingRoom struct {
 
 // enter lets a group in unless there are too many bytes; first says that nobody fetches
 // the catalog yet: the caller must see to it.
-func (w *waitingRoom) enter(a *apply, most int) (first, ok bool) {
+func (w *catalogQueue) enter(a *apply, most int) (first, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	size := bulk.Cost(len(a.group.Entries))
@@ -58,7 +58,7 @@ func (w *waitingRoom) enter(a *apply, most int) (first, ok bool) {
 
 // next returns the group that has waited longest; nil: there is none, and nobody need
 // fetch the catalog.
-func (w *waitingRoom) next() *apply {
+func (w *catalogQueue) next() *apply {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.groups) == 0 {
@@ -69,7 +69,7 @@ func (w *waitingRoom) next() *apply {
 }
 
 // leave takes out the groups that need not wait any more.
-func (w *waitingRoom) leave(which func(*apply) bool) (gone []*apply) {
+func (w *catalogQueue) leave(which func(*apply) bool) (gone []*apply) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.groups = slices.DeleteFunc(w.groups, func(a *apply) bool {

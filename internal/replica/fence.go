@@ -74,7 +74,7 @@ func (f *Fence) raise(ctx context.Context, to hlc.Timestamp, joining bool) error
 // At is the timestamp at or below which mutation batches are refused; 0 if none are.
 func (f *Fence) At() hlc.Timestamp { return hlc.Timestamp(f.stored.Load()) }
 
-// Frozen is this node's fence once no Raise can raise it any more, because
+// Frozen is this node's fence once Raise cannot change it any more, because
 // it serves by a view with a change on its way.
 func (f *Fence) Frozen(ctx context.Context) (hlc.Timestamp, error) {
 	if err := f.raising.lock(ctx); err != nil {

@@ -104,7 +104,7 @@ func (x *indexed) find(op schema.Op, value string) (rows, looks int) {
 	}
 	t := x.View().Table(x.table.ID)
 	s := sieve.New(t, &q, q.Limit)
-	if err := x.sift(context.Background(), t, &q, token.Set{}, s); err != nil {
+	if err := x.filterRanges(context.Background(), t, &q, token.Set{}, s); err != nil {
 		x.tb.Fatal(err)
 	}
 	return s.Cost.Rows, s.Cost.Looks

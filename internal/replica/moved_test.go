@@ -9,17 +9,17 @@ import (
 	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 
-// TestTenuresFollowATable: whether the rows of a table are removed depends on how this node has
+// TestOwnershipEpochsFollowATable: whether the rows of a table are removed depends on how this node has
 // held that table, and not on what is stored under the name of the keyspace that it moves to.
-func TestTenuresFollowATable(t *testing.T) {
+func TestOwnershipEpochsFollowATable(t *testing.T) {
 	undo := schema.Undo{Now: time.Now(), Window: time.Hour}
 	neverHeld := new(ownershipEpochs).encode()
 	for _, tc := range []struct {
-		name, ended string // the keyspace whose stored tenures have ended
+		name, ended string // the keyspace whose stored epochs have ended
 		rows        int
 	}{
 		{"another keyspace has had the name", "a", 1},
-		{"the table's own tenure has ended", schema.BuiltinKeyspace, 0},
+		{"the table's own epoch has ended", schema.BuiltinKeyspace, 0},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			f := start(t, 1, nil)
@@ -54,7 +54,7 @@ func TestTenuresFollowATable(t *testing.T) {
 }
 
 // TestAdoptSkipsUnchangedKeyspaces: an application's tests leave hundreds of dropped keyspaces. A
-// schema change must not read the tenures of them all, which here would fail.
+// schema change must not read the epochs of them all, which here would fail.
 func TestAdoptSkipsUnchangedKeyspaces(t *testing.T) {
 	f := start(t, 1, nil)
 	c := f.first

@@ -24,8 +24,8 @@ import (
 //
 // A node that skips catalog versions may miss the end of an epoch, if it was given up:
 // otherwise a change that takes a range away finishes only after this node has adopted
-// that it flipped. It does not miss the beginning of the next one, in which it is no
-// current replica yet: a change that gives a range flips only when it has it complete.
+// the cutover. It does not miss the beginning of the next one, in which it is no
+// current replica yet: a change that gives a range cuts over only when it has it complete.
 type ownershipEpoch int64
 
 const settled ownershipEpoch = 1 // no change has this id: a cluster's first version announces none
@@ -40,27 +40,27 @@ func movedKey(table uint32) string { return fmt.Sprint("replica/moved/", table) 
 
 // union adds the ranges that other epochs of the same view hold; those may be nil. They differ
 // only in what is kept for a recovery.
-func (t *ownershipEpochs) union(other *ownershipEpochs) *ownershipEpochs {
+func (e *ownershipEpochs) union(other *ownershipEpochs) *ownershipEpochs {
 	if other != nil {
-		for id := range t {
-			t[id] = cmp.Or(t[id], other[id])
+		for id := range e {
+			e[id] = cmp.Or(e[id], other[id])
 		}
 	}
-	return t
+	return e
 }
 
 // continues reports whether an epoch continues in a ring with a member that is one of
 // the current replicas, of the next, or of both.
-func (t ownershipEpoch) continues(change ownershipEpoch, current bool) bool {
+func (e ownershipEpoch) continues(change ownershipEpoch, current bool) bool {
 	switch {
-	case t == 0:
+	case e == 0:
 		return false
-	case t == settled:
+	case e == settled:
 		return current
-	case t < 0:
-		return change == -t
+	case e < 0:
+		return change == -e
 	}
-	return current || change == t
+	return current || change == e
 }
 
 // epochIn is the epoch of a range while a change is in a phase, for a node that is one of the
@@ -79,7 +79,7 @@ func epochIn(change ownershipEpoch, phase ring.Phase, current, next bool) owners
 
 // renew finds the epochs of a view, and which ranges have to be emptied before it is
 // served by. known: those before are known.
-func (t *ownershipEpochs) renew(v *schema.View, placement int, self ring.NodeID, known bool) (after ownershipEpochs, empty []token.RangeID) {
+func (e *ownershipEpochs) renew(v *schema.View, placement int, self ring.NodeID, known bool) (after ownershipEpochs, empty []token.RangeID) {
 	me, member := v.Ring.Index(self)
 	change, dropped, phase := ownershipEpoch(v.ChangeNumber()), ownershipEpoch(v.DroppedNumber()), ring.Phase("")
 	if c := v.Ring.Change(); c != nil {
@@ -89,7 +89,7 @@ func (t *ownershipEpochs) renew(v *schema.View, placement int, self ring.NodeID,
 		current := member && slices.Contains(v.Ring.Current(placement, id), me)
 		next := member && slices.Contains(v.Ring.Next(placement, id), me)
 		after[id] = epochIn(change, phase, current, next)
-		before := t[id]
+		before := e[id]
 		if dropped != 0 && before == dropped {
 			before = change // nothing was purged in between
 		}
@@ -103,22 +103,22 @@ func (t *ownershipEpochs) renew(v *schema.View, placement int, self ring.NodeID,
 	return after, empty
 }
 
-func (t *ownershipEpochs) encode() []byte {
-	b := make([]byte, 0, 8*len(t))
-	for _, one := range t {
+func (e *ownershipEpochs) encode() []byte {
+	b := make([]byte, 0, 8*len(e))
+	for _, one := range e {
 		b = binary.BigEndian.AppendUint64(b, uint64(one))
 	}
 	return b
 }
 
-func decodeEpochs(b []byte) (t ownershipEpochs, err error) {
-	if len(b) != 8*len(t) {
-		return t, fmt.Errorf("replica: ownership epochs of %d bytes: %w", len(b), storage.ErrCorrupt)
+func decodeEpochs(b []byte) (e ownershipEpochs, err error) {
+	if len(b) != 8*len(e) {
+		return e, fmt.Errorf("replica: ownership epochs of %d bytes: %w", len(b), storage.ErrCorrupt)
 	}
-	for i := range t {
-		t[i] = ownershipEpoch(binary.BigEndian.Uint64(b[8*i:]))
+	for i := range e {
+		e[i] = ownershipEpoch(binary.BigEndian.Uint64(b[8*i:]))
 	}
-	return t, nil
+	return e, nil
 }
 
 // Ownership stores how this node holds each range, and removes the rows of the ranges that it has lost.

@@ -16,8 +16,8 @@ import (
 	"github.com/dunlindb/dunlin/storage"
 )
 
-// TestTenureGoesOn: which tenures continue in a later view, and what they are then.
-func TestTenureGoesOn(t *testing.T) {
+// TestOwnershipEpochContinues: which epochs continue in a later view, and what they are then.
+func TestOwnershipEpochContinues(t *testing.T) {
 	flipped := &ring.Change{ID: 7, Phase: ring.Flipped}
 	streaming := &ring.Change{ID: 7, Phase: ring.Streaming}
 	later := &ring.Change{ID: 9, Phase: ring.Streaming}
@@ -67,22 +67,22 @@ func TestTenureGoesOn(t *testing.T) {
 	}
 }
 
-// TestTenuresOfGenerations: after a recovery versions are counted on from before what was
+// TestOwnershipEpochsOfGenerations: after a recovery versions are counted on from before what was
 // forgotten, so a change may have the id of an earlier one.
-func TestTenuresOfGenerations(t *testing.T) {
+func TestOwnershipEpochsOfGenerations(t *testing.T) {
 	joining := kit.Cluster(t, kit.Members(1), 1).At(6).Announce(ring.Plan{Kind: "join", Join: []ring.Member{kit.Member(2)}})
 	change := func(generation uint64) ownershipEpoch {
 		joining.Version.Generation = generation
 		return ownershipEpoch(joining.View().ChangeNumber())
 	}
 	if before := change(0); before != 7 || before.continues(change(1), false) || !before.continues(change(0), false) {
-		t.Errorf("a tenure of change %d goes on", before)
+		t.Errorf("an epoch of change %d goes on", before)
 	}
 }
 
-// TestTenureGoesOnInARecovery: what was pulled for a change stays when a recovery drops that
+// TestOwnershipEpochContinuesInARecovery: what was pulled for a change stays when a recovery drops that
 // change, from its announcement on; what was pulled for an earlier one does not.
-func TestTenureGoesOnInARecovery(t *testing.T) {
+func TestOwnershipEpochContinuesInARecovery(t *testing.T) {
 	leaving := kit.Cluster(t, kit.Members(3), 1).At(6).Announce(ring.Plan{Kind: "decommission", Leave: []ring.NodeID{kit.Node(1)}}).Advance()
 	self := kit.Node(2)
 	held, _ := (&ownershipEpochs{}).renew(leaving.View(), 0, self, false)
@@ -110,9 +110,9 @@ func TestTenureGoesOnInARecovery(t *testing.T) {
 	}
 }
 
-// TestTablesChangeNoTenure: a version that is about tables only has this node read the ownershipEpochs
+// TestTablesChangeNoOwnershipEpoch: a version that is about tables only has this node read the epochs
 // of new keyspaces alone, however many there are.
-func TestTablesChangeNoTenure(t *testing.T) {
+func TestTablesChangeNoOwnershipEpoch(t *testing.T) {
 	f := start(t, 1, nil)
 	first := f.first.At(2).View()
 	if err := f.Adopt(t.Context(), first); err != nil {
@@ -145,7 +145,7 @@ func TestCleanUpByAnOlderView(t *testing.T) {
 }
 
 // leaveOutdatedRow stores a durable row in the partition "p", and records that no range is held. The
-// next start, or the next layout, begins a new tenure.
+// next start, or the next layout, begins a new epoch.
 func (f *fixture) leaveOutdatedRow(t *testing.T) {
 	t.Helper()
 	f.mustApply(t, group(entry("p", 1)))
@@ -168,7 +168,7 @@ func TestTakeOverWithoutRoom(t *testing.T) {
 		f = newFixture(t, disk, 1, nil)
 		defer f.stop(t)
 		if rows := f.count(t, kit.Rows.ID, "p"); rows != 0 {
-			t.Errorf("%d rows of the earlier tenure are left", rows)
+			t.Errorf("%d rows of the earlier epoch are left", rows)
 		}
 		if leaves, err := f.Leaves.All(t.Context()); len(leaves) > 0 || err != nil {
 			t.Errorf("a repeated takeover would empty these leaves again: %v, %v", leaves, err)
@@ -199,7 +199,7 @@ func TestTakeOverSurvivesAPowerLoss(t *testing.T) {
 		f = newFixture(t, synced, 1, nil)
 		defer f.stop(t)
 		if rows := f.count(t, kit.Rows.ID, "p"); rows != 0 {
-			t.Errorf("%d rows of the earlier tenure are back", rows)
+			t.Errorf("%d rows of the earlier epoch are back", rows)
 		}
 	})
 }

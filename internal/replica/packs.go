@@ -58,11 +58,11 @@ func changeOf(v *schema.View) schema.Version {
 	return schema.Version{Generation: v.Version.Generation, Number: v.ChangeNumber()}
 }
 
-// takes reports whether a view lets packs of a leaf be stored.
+// acceptsPacks reports whether a view lets packs of a leaf be stored.
 //
 // This replaces the check of the write fence, which stays frozen for as long as the change lasts.
 // Rows of a table with indexes need entries, which only Apply writes.
-func (r *Replica) takes(v *schema.View, l record.Leaf) bool {
+func (r *Replica) acceptsPacks(v *schema.View, l record.Leaf) bool {
 	if c := v.Ring.Change(); c == nil || c.Phase != ring.Streaming {
 		return false
 	}
@@ -74,9 +74,9 @@ func (r *Replica) takes(v *schema.View, l record.Leaf) bool {
 	return member && v.Ring.Holds(t.Placement, l.Range, me) && !slices.Contains(v.Ring.Current(t.Placement, l.Range), me)
 }
 
-// takes is Replica.takes, for the Reception's change alone.
-func (x *Reception) takes(v *schema.View, l record.Leaf) bool {
-	return x.r.takes(v, l) && changeOf(v) == x.change
+// acceptsPacks is Replica.acceptsPacks, for the Reception's change alone.
+func (x *Reception) acceptsPacks(v *schema.View, l record.Leaf) bool {
+	return x.r.acceptsPacks(v, l) && changeOf(v) == x.change
 }
 
 // Add checks a pack that lies after the last one, and adds it to the open piece. It drops a pack that
@@ -87,7 +87,7 @@ func (x *Reception) Add(ctx context.Context, pack []byte) (rows int, err error) 
 		return 0, err
 	}
 	leaf, ok := record.LeafOf(first)
-	if !ok || !x.takes(x.r.views.adopted.Load(), leaf) {
+	if !ok || !x.acceptsPacks(x.r.views.adopted.Load(), leaf) {
 		return 0, nil
 	}
 	from := record.Never
@@ -97,7 +97,7 @@ func (x *Reception) Add(ctx context.Context, pack []byte) (rows int, err error) 
 		}
 		from = min(from, garbageInRow(&x.row))
 		x.newest = max(x.newest, x.row.Newest())
-		x.meet(leaf, key, suffix)
+		x.notePartition(leaf, key, suffix)
 		return nil
 	})
 	if err != nil {
@@ -109,13 +109,13 @@ func (x *Reception) Add(ctx context.Context, pack []byte) (rows int, err error) 
 	last := &x.leaves[len(x.leaves)-1]
 	last.garbageFrom = min(last.garbageFrom, from)
 	if c := x.r.engine.CommitterOf(leaf.Range); len(x.unnamed[c]) >= unnamedMax {
-		return rows, x.admitted(ctx, func() error { return x.name(ctx, c) })
+		return rows, x.whileAccepted(ctx, func() error { return x.writeNames(ctx, c) })
 	}
 	return rows, nil
 }
 
-// meet notes the partition of a row, unless the last row had the same.
-func (x *Reception) meet(leaf record.Leaf, key, suffix []byte) {
+// notePartition notes the partition of a row, unless the last row had the same.
+func (x *Reception) notePartition(leaf record.Leaf, key, suffix []byte) {
 	if partition := key[:len(key)-len(suffix)]; !bytes.Equal(partition, x.partition) {
 		x.partition = append(x.partition[:0], partition...)
 		c := x.r.engine.CommitterOf(leaf.Range)
@@ -135,28 +135,28 @@ func (x *Reception) Pending() []byte {
 	return x.run.Last()
 }
 
-// admitted runs f if the catalog still allows all of the open piece. No view is adopted meanwhile, so
+// whileAccepted runs f if the catalog still allows all of the open piece. No view is adopted meanwhile, so
 // nothing removes a range, a window or a table, and no index is created.
-func (x *Reception) admitted(ctx context.Context, f func() error) error {
+func (x *Reception) whileAccepted(ctx context.Context, f func() error) error {
 	if err := x.r.views.adopting.lock(ctx); err != nil {
 		return err
 	}
 	defer x.r.views.adopting.unlock()
 	v := x.r.views.adopted.Load()
-	if slices.ContainsFunc(x.leaves, func(l arrivingLeaf) bool { return !x.takes(v, l.Leaf) }) {
+	if slices.ContainsFunc(x.leaves, func(l arrivingLeaf) bool { return !x.acceptsPacks(v, l.Leaf) }) {
 		return errOutdated
 	}
 	return f()
 }
 
-// name writes the entries of a committer's partitions, ahead of their rows.
-func (x *Reception) name(ctx context.Context, committer int) error {
+// writeNames writes the entries of a committer's partitions, ahead of their rows.
+func (x *Reception) writeNames(ctx context.Context, committer int) error {
 	staged := false
 	err := x.r.engine.Rewrite(ctx, committer, func(b *storage.Batch) error {
 		staged = true
 		for rest := x.unnamed[committer]; len(rest) > 0; {
 			var key []byte
-			key, _, rest, _ = record.NextEntry(rest) // meet has written it
+			key, _, rest, _ = record.NextEntry(rest) // notePartition has written it
 			if name := x.r.committers[committer].names.Need(key); name != nil {
 				b.Set(name, nil)
 				x.r.metrics.entries.Inc()
@@ -183,14 +183,14 @@ func (x *Reception) Install(ctx context.Context) error {
 	if err := x.run.Prepare(); err != nil {
 		return fmt.Errorf("replica: write received packs: %w", err)
 	}
-	err := x.admitted(ctx, func() (err error) {
+	err := x.whileAccepted(ctx, func() (err error) {
 		for c := range x.unnamed {
-			if err := x.name(ctx, c); err != nil {
+			if err := x.writeNames(ctx, c); err != nil {
 				return err
 			}
 		}
-		defer func() { err = cmp.Or(err, x.mark(context.WithoutCancel(ctx), false)) }()
-		if err := x.mark(ctx, true); err != nil {
+		defer func() { err = cmp.Or(err, x.markLeaves(context.WithoutCancel(ctx), false)) }()
+		if err := x.markLeaves(ctx, true); err != nil {
 			return err
 		}
 		return x.run.Install()
@@ -199,9 +199,9 @@ func (x *Reception) Install(ctx context.Context) error {
 	return err
 }
 
-// mark makes the leaves of the open piece dirty, and ends the epochs of their ranges: received rows
+// markLeaves makes the leaves of the open piece dirty, and ends the epochs of their ranges: received rows
 // are in no sum of applied fragments. pending says that the rows are yet to arrive.
-func (x *Reception) mark(ctx context.Context, pending bool) (err error) {
+func (x *Reception) markLeaves(ctx context.Context, pending bool) (err error) {
 	for i := range x.r.committers {
 		c := &x.r.committers[i]
 		var changed []token.RangeID

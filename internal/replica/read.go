@@ -67,7 +67,7 @@ func (r *Replica) read(ctx context.Context, from ring.NodeID, q *wire.ReadReques
 	if err != nil {
 		return r.reads.failure("read", t.ID, tok.Range(), err)
 	}
-	r.give(from, b, q.Digest, a)
+	r.fillAnswer(from, b, q.Digest, a)
 	// The range may have moved away, or the table was dropped, and the data with it, during
 	// the read.
 	_, verdict = tableOf(r.views.adopted.Load(), t.ID, tok.Range(), q.Version)
@@ -94,8 +94,8 @@ type sliceBuffer struct {
 	digester record.Digester
 }
 
-// give puts what was read into an answer.
-func (r *Replica) give(from ring.NodeID, b *sliceBuffer, digest bool, a *wire.ReadAnswer) {
+// fillAnswer puts what was read into an answer.
+func (r *Replica) fillAnswer(from ring.NodeID, b *sliceBuffer, digest bool, a *wire.ReadAnswer) {
 	switch {
 	case digest:
 		a.Digest = b.digester.Sum()

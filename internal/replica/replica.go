@@ -105,16 +105,17 @@ func (e *Env) validate() error {
 	return nil
 }
 
-// Replica applies groups to this node's store and reads from it. Apply, Read
-// and List have the signatures of transport.Handler.
+// Replica writes to this node's store and reads from it. Apply, Read and List have the signatures of
+// transport.Handler.
 type Replica struct {
+	// Callers use these parts directly. They never change after New.
 	Leaves      *Leaves
+	Sums        *Sums
 	Fence       *Fence
 	Watermark   *Watermark
 	Purger      *Purger
 	Ownership   *Ownership
 	Eraser      *Eraser
-	Sums        *Sums
 	Quarantine  *quarantine.Set
 	Directory   *directory.Directory
 	Indexes     *index.Store
@@ -125,31 +126,28 @@ type Replica struct {
 	env     Env
 	engine  *storage.Engine
 	metrics *metrics
-	applies sync.Pool // of *apply
-	slices  sync.Pool // of *sliceBuffer
+	started time.Time
 
-	notes *late.Notes // nil: none are kept
+	views   views
+	removed map[uint32]uint32 // by table: windows below are gone; belongs to Adopt
 
-	queries *queryShare
-	reads   readGuard
+	committers []committer // an element belongs to the committer's goroutine
+	applies    sync.Pool   // of *apply
+	notes      *late.Notes // nil: none are kept
+	shardIDs   shardIDs
 
-	started   time.Time
+	reads     readGuard
+	slices    sync.Pool // of *sliceBuffer
+	queries   *queryShare
 	following atomic.Int32 // who asks for changes now
-
-	views views
-	// An element of committers belongs to the committer's goroutine.
-	committers []committer
-	removed    map[uint32]uint32 // by table: windows below are gone; belongs to Adopt
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
-	behind  waitingRoom
+	behind  catalogQueue
 	waiting sync.WaitGroup // the goroutine that fetches the catalog for it, and those of apply.acknowledge
 
 	mu     panics.Mutex // guards closed, and waiting's Add against its Wait
 	closed bool
-
-	shardIDs shardIDs
 }
 
 // committer is the state of one of storage's committers.
@@ -185,7 +183,6 @@ func New(cfg Config, env Env) (*Replica, error) {
 		return nil, fmt.Errorf("replica: register metrics: %w", err)
 	}
 	for i := range r.committers {
-		r.committers[i].leaves = r.Leaves.committers[i]
 		r.committers[i].hot = hot.NewOneOf(len(r.committers), hotMost)
 		r.committers[i].names = names.NewWriter(cfg.NameSlots / len(r.committers))
 		if cfg.NameSlotsGrow {
@@ -223,7 +220,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 	return r, nil
 }
 
-// connectParts makes the notes, and the quarantine and the directory, which use each other. It reads nothing.
+// connectParts makes the parts that use each other. It reads nothing.
 func (r *Replica) connectParts() {
 	if r.env.Horizon != nil {
 		r.notes = &late.Notes{Engine: r.engine, Self: r.env.Self, Clock: r.env.Clock, Horizon: r.env.Horizon}
@@ -246,12 +243,12 @@ func (r *Replica) connectParts() {
 	r.Ownership = &Ownership{engine: r.engine, self: r.env.Self, views: &r.views, leaves: r.Leaves, sums: r.Sums, shardIDs: &r.shardIDs}
 	writers := make([]*names.Writer, len(r.committers))
 	for i := range writers {
-		r.committers[i].sums = r.Sums.committers[i]
+		r.committers[i].leaves, r.committers[i].sums = r.Leaves.committers[i], r.Sums.committers[i]
 		writers[i] = r.committers[i].names
 	}
 	r.Directory = directory.New(directory.Env{
 		Engine: r.engine, Gaps: r.Quarantine, Writers: writers, Logger: r.env.Logger, Dropped: r.metrics.staleEntries,
-		TakesPacks: func(l record.Leaf) bool { return r.takes(r.views.adopted.Load(), l) },
+		TakesPacks: func(l record.Leaf) bool { return r.acceptsPacks(r.views.adopted.Load(), l) },
 		Stage: func(ctx context.Context, committer int, run func(*storage.Batch)) error {
 			return r.Leaves.stage(ctx, committer, func(b *storage.Batch, _ *leafTracker) { run(b) })
 		},

@@ -48,7 +48,7 @@ func (r *Replica) scan(ctx context.Context, from ring.NodeID, q *wire.ScanReques
 	var gaps storage.Gaps
 	err := r.reads.withGaps(&gaps, func() error {
 		s = sieve.New(t, q, limit)
-		return r.sift(ctx, t, q, gaps.Ranges(&t.Shape), s)
+		return r.filterRanges(ctx, t, q, gaps.Ranges(&t.Shape), s)
 	})
 	r.metrics.lookedRows.Add(float64(s.Cost.Looks))
 	if errors.Is(err, index.ErrBusy) {
@@ -63,9 +63,9 @@ func (r *Replica) scan(ctx context.Context, from ring.NodeID, q *wire.ScanReques
 	return &s.Answer, verdict
 }
 
-// sift walks the stretches between the ranges that cannot be read, each by itself: a cursor
+// filterRanges walks the stretches between the ranges that cannot be read, each by itself: a cursor
 // must not come by a gap, also of a range that is not asked about.
-func (r *Replica) sift(ctx context.Context, t *schema.TableView, q *wire.ScanRequest, unread token.Set, s *sieve.Sieve) error {
+func (r *Replica) filterRanges(ctx context.Context, t *schema.TableView, q *wire.ScanRequest, unread token.Set, s *sieve.Sieve) error {
 	s.Answer.Missing = q.Ranges.And(unread)
 	walk := storage.ScanRequest{Shape: &t.Shape, Ranges: q.Ranges.Without(unread), Floor: t.Floor, SkipWindows: q.SkipWindows, Dropped: t.Dropped}
 	if n := len(q.Spans); n > 0 {
@@ -82,14 +82,14 @@ func (r *Replica) sift(ctx context.Context, t *schema.TableView, q *wire.ScanReq
 		if walk.First == token.Of(q.After.Partition) {
 			walk.From = q.After.Partition
 		}
-		if err := r.siftStretch(ctx, t, q, walk, s); err != nil {
+		if err := r.filterStretch(ctx, t, q, walk, s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *Replica) siftStretch(ctx context.Context, t *schema.TableView, q *wire.ScanRequest, walk storage.ScanRequest, s *sieve.Sieve) (err error) {
+func (r *Replica) filterStretch(ctx context.Context, t *schema.TableView, q *wire.ScanRequest, walk storage.ScanRequest, s *sieve.Sieve) (err error) {
 	scanner, err := r.openSource(ctx, t, q, walk)
 	if err != nil {
 		return err
