@@ -16,8 +16,9 @@ import (
 
 // stores both read and change a node's rows. They count as changing them, except within Recoverable.
 var stores = []string{
-	"internal/replica", "internal/replica/abstain", "internal/replica/directory", "internal/replica/pending",
-	"internal/replica/quarantine", "storage", "storage/internal/runs", "storage/internal/runs/rowlog",
+	"internal/replica", "internal/replica/abstain", "internal/replica/directory", "internal/replica/late",
+	"internal/replica/order", "internal/replica/pending", "internal/replica/quarantine",
+	"storage", "storage/internal/runs", "storage/internal/runs/rowlog",
 }
 
 // shared changes state that outlives a request, whoever calls it. It must run no user's query or filter.

@@ -13,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/panics"
 )
 
 // Call is the kind of the control call that asks a replica about events. Its body is the keys of
@@ -32,7 +33,12 @@ const (
 )
 
 // Respond answers a Call.
-func (r *Resolver) Respond(ctx context.Context, body []byte) ([]byte, error) {
+func (r *Resolver) Respond(ctx context.Context, body []byte) (response []byte, err error) {
+	panics.Recoverable(func() { response, err = r.respond(ctx, body) }) // it only reads
+	return response, err
+}
+
+func (r *Resolver) respond(ctx context.Context, body []byte) ([]byte, error) {
 	var notes []note
 	var written []int64
 	for d := (wire.Decoder{B: body}); len(d.B) > 0; {
