@@ -376,7 +376,10 @@ func (c *Catalog) Hello() wire.Hello {
 		Node: c.self, Key: c.env.Key, Store: c.env.Store, Boot: c.env.Boot, Start: c.identity.Start, Ceiling: c.env.Ceiling, Addresses: c.cfg.Addresses,
 	}
 	// A joiner dials its peers from its first OnAdopt, when the document is stored but not served yet.
-	confirmed := cmp.Or(c.local.current(), c.local.stored())
+	confirmed := c.local.current()
+	if confirmed == nil {
+		confirmed = c.local.stored()
+	}
 	h.Version = confirmed.at().Number
 	if known := cmp.Or(confirmed, c.local.unconfirmed); known != nil {
 		h.Cluster, h.ClusterName, h.Generation = known.doc.Cluster, known.doc.Name, known.doc.Generation

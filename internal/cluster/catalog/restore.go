@@ -57,7 +57,7 @@ func Restored(meta Meta, name string) (map[string][]byte, error) {
 	if _, err := decode(encoded.Bundle(nil, 0), nil, stored); err != nil {
 		return nil, err
 	}
-	// An open vote, and the announcement that this node was removed, are of the original cluster.
+	// An open vote, and the record that this node was removed, are of the original cluster.
 	values := map[string][]byte{documentKey: encoded.Root, acceptorKey: nil, goneKey: nil}
 	for _, p := range encoded.Without(stored.encoded) {
 		values[partKey(p.Hash)] = p.Raw

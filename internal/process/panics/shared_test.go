@@ -26,11 +26,11 @@ func TestWhichPanicsEndTheProcess(t *testing.T) {
 		{"a query below new code", evaluator + " internal/process/panics.Recoverable internal/replica.readGuard.withGaps internal/replica.Replica.NewRead internal/peer/transport.newWay", ""},
 		{"a store outside a read", "internal/model/record.DecodeRow internal/replica.Purger.PurgeRows internal/query/survey.Surveyor.Answer", "internal/replica.Purger.PurgeRows"},
 		{"a write within a read", "internal/model/record.ParseKey internal/replica.apply.plan " + served, "internal/replica.apply.plan"},
-		{"the catalog within a read", "internal/cluster/catalog.Catalog.CatchUp internal/replica.Replica.admit " + served, "internal/cluster/catalog.Catalog.CatchUp"},
+		{"the catalog within a read", "internal/cluster/catalog.Learner.CatchUp internal/replica.Replica.admit " + served, "internal/cluster/catalog.Learner.CatchUp"},
 		{"a read within a repair", "internal/process/panics.Recoverable antientropy.session.pull internal/peer/transport.Register.func1", "antientropy.session.pull"},
 		{"Pebble within a read", pebblePrefix + "v2.Iterator.Next storage.Cursor.Next " + served, pebblePrefix + "v2.Iterator.Next"},
-		{"a guarded callback", "internal/model/schema.Change.Apply internal/cluster/catalog.Catalog.Enact.func1.2 internal/cluster/catalog.Catalog.follow.func1", ""},
-		{"what such a callback calls", "internal/cluster/catalog.Catalog.store internal/cluster/catalog.Catalog.follow.func1", "internal/cluster/catalog.Catalog.store"},
+		{"a guarded callback", "internal/model/schema.Change.Apply internal/cluster/catalog.Catalog.Enact.func1.2 internal/cluster/catalog.Proposer.successor.func1", ""},
+		{"what such a callback calls", "internal/cluster/catalog.localCopy.store internal/cluster/catalog.Proposer.successor.func1", "internal/cluster/catalog.localCopy.store"},
 		{"a longer name", "coordinator.windowsOf internal/cluster/document.Document.Define internal/frontend/httpapi.API.dispatch", ""},
 	} {
 		var frames []frame
