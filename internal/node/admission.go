@@ -11,11 +11,9 @@ import (
 	"github.com/dunlindb/dunlin/internal/cluster/catalog"
 	"github.com/dunlindb/dunlin/internal/cluster/copyguard"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/node/roster"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/metric"
-	"github.com/dunlindb/dunlin/storage"
 )
 
 // openAdmission builds what keeps copies of data directories out, that of this node included.
@@ -36,16 +34,6 @@ func (n *Node) openAdmission() (err error) {
 			return 0
 		})
 	return nil
-}
-
-// syncedPosition makes transport.Env.Synced.
-func syncedPosition(c *catalog.Catalog, position *storage.LogPosition) func() uint64 {
-	return func() uint64 {
-		if v := c.View(); v == nil || v.Features < schema.FeatureSyncedPositions {
-			return 0
-		}
-		return position.Synced()
-	}
 }
 
 // awaitAdmission lets the node connect to its peers once it is known not to be a copy.
@@ -85,6 +73,15 @@ func (s *server) admit(h wire.Hello) error {
 		return fmt.Errorf("node %s is %w %s", h.Node, errNotInView, v.Version)
 	}
 	return s.admission.Accept(h)
+}
+
+// unavailable has peers take this node for down while it waits for an upgrade. So they keep hints
+// for it, and finish nothing that needs every member.
+func (s *server) unavailable() error {
+	if s.catalog.AwaitsUpgrade() == nil {
+		return nil
+	}
+	return wire.Refuse(copyguard.KindStarting, "it serves nothing until all members run its release")
 }
 
 // kindRecovered refuses the connections of a node that a recovery has given up.

@@ -47,7 +47,7 @@ func (b *backupSource) Catalog(ctx context.Context, q protocol.CatalogRequest) (
 	view := b.catalog.View()
 	c := &protocol.Catalog{
 		Cluster: view.Cluster, Version: view.Version.Number, Time: now, Unconfirmed: err != nil,
-		Users: b.catalog.Document().Users, Skips: view.Features >= schema.FeatureSkippingBackups,
+		Users: b.catalog.Document().Users, Skips: true,
 	}
 	c.Events = b.catalog.Document().Completeness() // read after the view, so it knows every loss that the view shows
 	if last := b.catalog.Document().LastBackup; last != nil {

@@ -2,14 +2,12 @@ package node
 
 import (
 	"github.com/dunlindb/dunlin/antientropy"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 )
 
 // compresses is transport.Env.Compresses.
 func (n *Node) compresses(call string) bool {
-	v := n.catalog.View()
-	if !n.cfg.InternodeCompression || v == nil || v.Features < schema.FeatureCompression {
+	if !n.cfg.InternodeCompression {
 		return false
 	}
 	// The catalog has secrets beside names that users choose, so its compressed size could reveal them.

@@ -9,8 +9,7 @@ import (
 )
 
 // incrementMethod asks a replica to lead an increment. The request is a group with amounts, and
-// the response its entries with shards. Only tables with counters need it, which wait for
-// schema.FeatureCounters.
+// the response its entries with shards.
 var incrementMethod = transport.Method[wire.Group, []byte]{
 	Kind: 10, Name: "increment", Writes: true,
 	RequestSize:   wire.GroupSize,

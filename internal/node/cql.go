@@ -42,7 +42,7 @@ const (
 )
 
 func (n *Node) openCQL(keeper *certs.Keeper) (*cqlDoor, error) {
-	listener, err := n.listen(n.cfg.Listen.CQLPort, "listen.cql_port")
+	listener, err := n.upgrade.listenForClients(n.cfg.Listen.CQLPort, "listen.cql_port")
 	if err != nil {
 		return nil, err
 	}

@@ -13,7 +13,8 @@
 //	                 clock's old ceiling has passed; peers are
 //	                 dialled once this node is known
 //	                 not to be a copy (admission)
-//	 4  catalog      bootstrap, join or catch up       -
+//	 4  catalog      bootstrap, join or catch up; in   -
+//	                 an older cluster, wait here
 //	 5  membership   gossip, with the catalog's key    6
 //	 6  clock        compared with peers', then its    5
 //	                 ceiling is reserved on disk

@@ -39,7 +39,7 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 	if err != nil {
 		return nil, err
 	}
-	httpListener, err := n.listen(n.cfg.Listen.HTTPPort, "listen.http_port")
+	httpListener, err := n.upgrade.listenForClients(n.cfg.Listen.HTTPPort, "listen.http_port")
 	if err != nil {
 		return nil, err
 	}

@@ -98,6 +98,7 @@ type Node struct {
 	ids          *event.IDs // of all doors
 	doors        *frontDoors
 	cql          *cqlDoor
+	upgrade      upgradeWait
 	listeners    []net.Listener
 
 	gone      chan error    // one slot: why this node is no member any more
@@ -156,6 +157,7 @@ func (n *Node) build() error {
 	if err := n.openCatalog(caller, found); err != nil {
 		return err
 	}
+	n.upgrade = upgradeWait{catalog: n.catalog, listen: n.listen}
 	server := &server{}
 	if err := n.openTransport(server); err != nil {
 		return err
@@ -271,9 +273,10 @@ func (n *Node) openTransport(server *server) error {
 	}
 	n.transport, err = transport.New(cfg, transport.Env{
 		Self: n.catalog.Self(), Listener: listener, Dial: n.env.Network.Dial, Handshake: handshake, Handler: server,
-		Member: n.catalog.MemberOf, Admit: server.admit, Transient: transientRefusal, Screen: server.screen, Hello: server.hello, Clock: n.clock, Machine: n.env.Physical,
+		Member: n.catalog.MemberOf, Admit: server.admit, Transient: transientRefusal, Unavailable: server.unavailable, Screen: server.screen,
+		Hello: server.hello, Clock: n.clock, Machine: n.env.Physical,
 		Wall: n.wall.Now, CatalogVersion: n.catalog.Version, OnPeerVersion: n.catalog.Learner.Learn, Compresses: n.compresses,
-		Synced: syncedPosition(n.catalog, n.engine.LogPosition()),
+		Synced: n.engine.LogPosition().Synced,
 		Rand:   n.env.random(3), Logger: n.log, Registerer: n.env.Registry, Panics: n.panics,
 	})
 	return err

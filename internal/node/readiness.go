@@ -42,6 +42,9 @@ func (r *Readiness) Serving() bool { return r.serving.Load() }
 // true of this node counts: for what a part of the cluster lacks, all nodes would say so at
 // once, and a balancer would take all of them away.
 func (r *Readiness) Unready() []string {
+	if err := r.catalog.AwaitsUpgrade(); err != nil {
+		return []string{err.Error()}
+	}
 	var reasons []string
 	if r.catalog.View() == nil {
 		reasons = append(reasons, "this node has not joined a cluster yet")

@@ -82,6 +82,10 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	if err := n.enter(ctx); err != nil {
 		return err
 	}
+	g.start("search", n.job(job{name: "search", every: roster.SearchEvery, step: n.peers.Search}))
+	if err := n.upgrade.await(ctx); err != nil {
+		return err
+	}
 	logEventsWindow(n.log, n.View(), n.cfg.EventsWindow)
 	if lost := n.insecurity(); lost != "" {
 		n.log.Warn(lost)
@@ -102,7 +106,6 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	if n.Healing.hints != nil {
 		g.start("hints", n.Healing.hints.Run)
 	}
-	g.start("search", n.job(job{name: "search", every: roster.SearchEvery, step: n.peers.Search}))
 	g.start("late", n.job(job{name: "late", every: replica.LateEvery, wake: n.wakeLate, step: n.late.Step}))
 	g.start("returns", n.job(job{name: "returns", every: returnsEvery, step: n.Healing.noticeReturns}))
 	if n.Healing.antientropy != nil {

@@ -77,6 +77,9 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 	if err := s.screenCaller(from); err != nil {
 		return nil, err
 	}
+	if err := s.unavailable(); err != nil && !strings.HasPrefix(kind, "catalog.") {
+		return nil, err
+	}
 	switch {
 	case kind == copyguard.CallStep:
 		return s.admission.Handle(ctx, from, kind, body)

@@ -15,7 +15,12 @@ import (
 // rows of dropped tables. It returns when every committer has switched and they are
 // gone. An older view changes nothing. After an error it may be called again, or with
 // a newer view.
+//
+// A view below schema.OldestFeatureLevel changes nothing either, so the earlier release can run here again.
 func (r *Replica) Adopt(ctx context.Context, v *schema.View) error {
+	if v.Features < schema.OldestFeatureLevel {
+		return nil
+	}
 	if err := r.views.adopting.lock(ctx); err != nil {
 		return fmt.Errorf("replica: adopt catalog version %s: %w", v.Version, err)
 	}
@@ -41,22 +46,12 @@ func (r *Replica) Adopt(ctx context.Context, v *schema.View) error {
 	return nil
 }
 
-// raiseFormat lets the store write the newest directory format that a view's feature level allows.
+// raiseFormat lets the store write the newest directory format.
 func (r *Replica) raiseFormat(v *schema.View) error {
-	switch level := v.Features; {
-	case level >= schema.FeatureLoggedRows:
-		if err := r.engine.Format.KeepSynopses(eventTables(v)); err != nil {
-			return err
-		}
-		return r.engine.Format.LogRows()
-	case level >= schema.FeatureSynopses:
-		return r.engine.Format.KeepSynopses(eventTables(v))
-	case level >= schema.FeatureExtendedRuns:
-		return r.engine.Format.ExtendRuns()
-	case level >= schema.FeatureSustainedIngest:
-		return r.engine.Format.StartSealing()
+	if err := r.engine.Format.KeepSynopses(eventTables(v)); err != nil {
+		return err
 	}
-	return nil
+	return r.engine.Format.LogRows()
 }
 
 // eventTables returns the ids of the tables that are dunlin.events, or may take its place. A table's
@@ -83,7 +78,7 @@ func (r *Replica) switchTo(ctx context.Context, v *schema.View) error {
 			c.sums.adopt(b, r.views.committers[i].view, v)
 			c.sums.noteEmpty(c.leaves)
 			c.indexes.Adopt(r.engine, b, v)
-			c.leaves.tellsGarbage = v.Features >= schema.FeatureSustainedIngest
+			c.leaves.tellsGarbage = true
 			r.views.committers[i] = committerView{v, hasCutoffs}
 			return nil
 		})

@@ -12,16 +12,17 @@ import (
 
 // A node writes a format only once all members can read it, so that it can be rolled back until then.
 func TestFormatFollowsTheFeatureLevel(t *testing.T) {
-	r := &Replica{engine: kit.Open(t, vfs.NewMem(), kit.Store())}
-	defer r.engine.Close()
 	catalog := kit.Cluster(t, kit.Members(1), 1, kit.Days)
 	for _, step := range []struct {
 		level  schema.FeatureLevel
 		format byte
-	}{{4, 4}, {6, 5}, {7, 6}, {8, 7}, {8, 7}} {
+	}{{schema.OldestFeatureLevel - 1, 3}, {schema.OldestFeatureLevel, 7}} {
 		catalog.Features = step.level
-		if err := r.raiseFormat(catalog.View()); err != nil {
-			t.Fatal(err)
+		r := &keeper{fs: vfs.NewMem(), view: catalog.View()}
+		r.start(t, 0)
+		defer r.stop(t)
+		if adopted := r.View() != nil; adopted != (step.level >= schema.OldestFeatureLevel) {
+			t.Errorf("a view of level %d was adopted: %v", step.level, adopted)
 		}
 		stored, _, err := r.engine.Meta().Get("storage/format")
 		if err != nil || !bytes.Equal(stored, []byte{step.format}) {

@@ -39,7 +39,7 @@ type leafTracker struct {
 
 	arriving map[record.Leaf]struct{} // leaves whose received packs are being installed
 
-	tellsGarbage bool // the feature level allows plainRecord and expiringRecord
+	tellsGarbage bool // a view was adopted, so no rollback meets plainRecord and expiringRecord
 }
 
 // leafSet is the leaves of all ranges that are otherwise alike: a bit for each range.

@@ -8,7 +8,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/storage"
@@ -126,9 +125,6 @@ func TestLateWritesShowInReadings(t *testing.T) {
 func withClock(t *testing.T) *fixture {
 	first := kit.Cluster(t, kit.Members(1), 1, kit.Rows, kit.Days)
 	view := first.View()
-	if view.Features < schema.FeatureSustainedIngest {
-		t.Fatal("the view allows no sums")
-	}
 	k := &keeper{fs: vfs.NewMem(), view: view}
 	k.start(t, 0)
 	t.Cleanup(func() { k.stop(t) })

@@ -98,8 +98,6 @@ func (t *committerSums) adopt(b *storage.Batch, before, v *schema.View) {
 		t.noteAllEvents()
 	}
 	switch {
-	case v.Features < schema.FeatureSustainedIngest:
-		t.restart() // a peer that is ahead may have taken a reading
 	case before == nil:
 		t.load(v)
 	case changesPlacement(before, v):

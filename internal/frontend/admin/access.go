@@ -57,7 +57,7 @@ func reachesStreams(pattern string) bool {
 
 // serve makes a route's handler, which lets in its audience, confirms the catalog, and audits what they change.
 func (s *Server) serve(rt route) http.HandlerFunc {
-	handle := s.confirming(rt)
+	handle := s.unlessWaiting(rt, s.confirming(rt))
 	return func(w http.ResponseWriter, r *http.Request) {
 		if status, err := s.guard(r, rt.who); err != nil {
 			stranger := s.env.Logins.Anonymous(r.RemoteAddr)

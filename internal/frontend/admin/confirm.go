@@ -41,6 +41,22 @@ type catalogReader interface {
 	AwaitNewest(context.Context) error
 	Moved() *document.Moved
 	HeldBack() bool
+	AwaitsUpgrade() error
+}
+
+// unlessWaiting refuses a route while the node waits for an upgrade. Only what watches the process stays.
+func (s *Server) unlessWaiting(rt route, handle http.HandlerFunc) http.HandlerFunc {
+	profiles := rt.who == keyHolders && rt.exemption == aboutNode
+	if s.env.Catalog == nil || rt.who == anybody || rt.who == monitors || rt.exemption == connecting || profiles {
+		return handle
+	}
+	return func(w http.ResponseWriter, r *http.Request) {
+		if err := s.env.Catalog.AwaitsUpgrade(); err != nil {
+			unavailable(w, err)
+			return
+		}
+		handle(w, r)
+	}
 }
 
 // confirming returns a route's handler, preceded by the confirmation that the route needs.

@@ -45,6 +45,7 @@ type fakeCatalog struct {
 
 func (c *fakeCatalog) Document() *document.Document      { return c.doc }
 func (c *fakeCatalog) Moved() *document.Moved            { return nil }
+func (c *fakeCatalog) AwaitsUpgrade() error              { return nil }
 func (c *fakeCatalog) HeldBack() bool                    { return c.heldBack }
 func (c *fakeCatalog) AwaitNewest(context.Context) error { return c.confirm() }
 

@@ -13,7 +13,7 @@ import (
 type Undo struct {
 	Now    time.Time
 	Window time.Duration
-	// Mergeable has the table that takes a name keep its tombstones for a merge. It needs FeatureMerges.
+	// Mergeable has the table that takes a name keep its tombstones for a merge.
 	Mergeable bool
 }
 

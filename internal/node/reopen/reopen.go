@@ -78,9 +78,6 @@ func New(env Env) *Reopener { return &Reopener{env: env} }
 // Obstacle says what keeps all cutoffs from moving back until an operator or a topology change
 // has acted. It is empty if this node knows of nothing.
 func (r *Reopener) Obstacle(v *schema.View) string {
-	if v.Features < schema.FeatureReopenedWindows {
-		return fmt.Sprintf("the upgrade to feature level %d", schema.FeatureReopenedWindows)
-	}
 	if v.Ring.Change() != nil {
 		return "the topology change"
 	}

@@ -138,8 +138,6 @@ func findOffline(v *schema.View, name string, id uint32) (found []*schema.TableV
 	case restore != nil:
 		return nil, fmt.Errorf(`%s has only the table of an unfinished restore: run that restore again, or abandon it with "dunlin table forget %s --id %d"`,
 			name, restore.ClientName(), restore.ID)
-	case v.Features < schema.FeatureOfflineTables:
-		return nil, &admin.NotOfflineError{Detail: `dropped tables are kept only when all members run this release: finish the upgrade ("dunlin status" shows the feature level)`}
 	case similar != "":
 		detail = fmt.Sprintf("nothing is kept under the name %s, but there is %s", name, similar)
 	case v.TableNamed(keyspace, table) != nil:

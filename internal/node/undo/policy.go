@@ -27,7 +27,6 @@ const (
 // Catalog is this node's catalog: *catalog.Catalog.
 type Catalog interface {
 	View() *schema.View
-	FeatureLevel() schema.FeatureLevel
 	Refresh(ctx context.Context) error
 	AwaitNewest(ctx context.Context) error
 	Define(ctx context.Context, change schema.Change) (changed bool, err error)
@@ -81,9 +80,6 @@ func (p *Policy) UndoFor(ctx context.Context, tables []uint32) (_ schema.Undo, w
 	if p.env.Window <= 0 {
 		return schema.Undo{}, ""
 	}
-	if p.env.Catalog.FeatureLevel() < schema.FeatureOfflineTables {
-		return schema.Undo{}, `that needs all members to run this release ("dunlin status" shows the feature level)`
-	}
 	if id, full := p.findDisk(ctx, tables, endsUndo); full {
 		return schema.Undo{}, fmt.Sprintf("the disk of node %s is full, so the rows are deleted at once", id)
 	}
@@ -93,7 +89,7 @@ func (p *Policy) UndoFor(ctx context.Context, tables []uint32) (_ schema.Undo, w
 // undoFor returns an undo window that begins now.
 func (p *Policy) undoFor(window time.Duration) schema.Undo {
 	// A window that began by one slow clock would be over at once by the other clocks.
-	return schema.Undo{Now: p.env.Median(), Window: window, Mergeable: p.env.Catalog.FeatureLevel() >= schema.FeatureMerges}
+	return schema.Undo{Now: p.env.Median(), Window: window, Mergeable: true}
 }
 
 // endsUndo is true if a member would give up the tables at once: see WouldGiveWay. A member of release 0.6

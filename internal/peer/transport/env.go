@@ -91,8 +91,7 @@ type Env struct {
 	// understand. call is the kind of the control call that the message responds to. It is empty for a
 	// group, and for the response of a Method. Compresses must not block. Nil: nothing is compressed.
 	Compresses func(call string) bool
-	// Synced returns the position up to which this node has synced its rows, or 0 while a peer may not know
-	// wire.KindSynced. It must not block. May be nil.
+	// Synced returns the position up to which this node has synced its rows. It must not block. May be nil.
 	Synced func() uint64
 	// Rand spreads reconnects; Transport guards it, nobody else may use it.
 	Rand       *rand.Rand

@@ -51,9 +51,6 @@ func (w *Writer) Add(b *storage.Batch, key, value []byte) (entries int) {
 // is committed before the next row is staged, so an index is never "built" while a committer omits
 // its entries. Each committer removes the keys again: the others were still adding some.
 func (w *Writer) Adopt(engine *storage.Engine, b *storage.Batch, v *schema.View) {
-	if v.Features < schema.FeatureIndexes {
-		return
-	}
 	// At a start nothing is known of the view that the keys were written by.
 	starting := w.view == nil
 	if starting {
