@@ -17,8 +17,9 @@ import (
 
 func (r *Replica) openIndexes() (err error) {
 	r.Indexes, err = index.New(index.Env{
-		Engine: r.engine, Gaps: func() storage.Gaps { return *r.Quarantine.Reads() }, Quarantine: func(id token.RangeID, err error) { r.Quarantine.Note(id, err) },
-		Logger: r.env.Logger, Registerer: r.env.Registerer,
+		Engine: r.engine, Gaps: func() storage.Gaps { return *r.Quarantine.Reads() },
+		Quarantine: func(id token.RangeID, err error) { r.Quarantine.Note(id, err) },
+		Logger:     r.env.Logger, Registerer: r.env.Registerer,
 	})
 	return err
 }

@@ -187,7 +187,7 @@ func TestFenceSurvivesACrash(t *testing.T) {
 }
 
 // TestFenceInTheQueue: of the groups in a committer's queue those behind the fence
-// are refused, and those before it can be read when RaiseFence returns.
+// are refused, and those before it can be read when Fence.Raise returns.
 func TestFenceInTheQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, vfs.NewMem(), 2, nil)
@@ -227,7 +227,7 @@ func TestFenceInTheQueue(t *testing.T) {
 }
 
 // TestNothingLateIsStoredBehindTheFence: while late groups come in, what of them can
-// be read when RaiseFence returns is all that there will be; on one committer they
+// be read when Fence.Raise returns is all that there will be; on one committer they
 // are applied whole or not at all.
 func TestNothingLateIsStoredBehindTheFence(t *testing.T) {
 	for _, committers := range []int{1, 3} {

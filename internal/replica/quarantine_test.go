@@ -76,7 +76,7 @@ func TestQuarantine(t *testing.T) {
 			}
 		}
 		if f.Quarantine.Has(bad) != (want != wire.OK) {
-			t.Errorf("%s: InQuarantine says otherwise", when)
+			t.Errorf("%s: Has says otherwise", when)
 		}
 		f.mustApply(t, group(entry("bad", 2)))
 	}

@@ -7,7 +7,7 @@ plant 'followers: one replica is enough' \
 
 plant 'followers: a start forgets what was closed' \
   --test ./internal/replica TestWhatWasClosedStaysClosed \
-  --edit internal/replica/replica.go 's/r.closeTo(r.ctx, 0, env.Clock.Ceiling())/r.closeTo(r.ctx, 0, 0)/'
+  --edit internal/replica/replica.go 's/closeTo(r.ctx, 0, env.Clock.Ceiling())/closeTo(r.ctx, 0, 0)/'
 
 plant 'late events get no notes' \
   --test ./internal/test/sim TestConsumersGetWritesAtOne \

@@ -47,7 +47,7 @@ plant 'tombstones are purged by the clock' \
 
 plant 'fences refuse nothing' \
   --test ./internal/test/sim TestLateRepairBringsNothingBack \
-  --edit internal/replica/apply.go 's/if a.group.Born <= c.fence \&\& c.fence > 0 {/if false {/'
+  --edit internal/replica/apply.go 's/a.group.Born <= fence \&\& fence > 0 {/fence < 0 {/'
 
 plant 'the horizon needs no comparison' \
   --test ./antientropy TestPurgeWaitsForComparisons \

@@ -32,7 +32,7 @@ plant 'reads ask new replicas before these are complete' \
   --sim-layout 'no acknowledged write is lost|nothing deleted or expired comes back' \
   --edit internal/cluster/rebalance/report.go 's/case n.complete\[m.ID\] && /case false \&\& n.complete[m.ID] \&\& /'
 
-plant 'no wipe at a new tenure' \
+plant 'no wipe at a new ownership epoch' \
   --test ./internal/test/sim TestRejoinAfterAbort \
   --edit internal/replica/ownership.go 's/^\tfor _, id := range empty {/\tfor _, id := range empty[:0] {/' \
   --edit internal/replica/ownership.go 's/^\tfor id := from; id < token.Ranges; id++ {/\tfor id := token.RangeID(token.Ranges); id < token.Ranges; id++ {/'
@@ -108,11 +108,11 @@ plant 'verifying: sums verify a range whose roots differ' \
 
 plant 'marks: a leaf of a window stays clean after a write' \
   --test ./antientropy TestCrashes \
-  --edit internal/replica/leaf_tracker.go '/^func (m \*marks) soil/,/^}/s/if s.dirty.has(r) {/if s.dirty.has(r) || s.known.has(r) \&\& s.Space == record.SpaceWindows {/'
+  --edit internal/replica/leaf_tracker.go '/^func (m \*leafTracker) markDirty/,/^}/s/if s.dirty.has(r) {/if s.dirty.has(r) || s.known.has(r) \&\& s.Space == record.SpaceWindows {/'
 
 plant 'head start: a deleted row travels' \
   --test ./antientropy TestHeadStartLeavesOutWhatTombstonesShadow \
-  --edit antientropy/packs_serve.go 's/return !a.env.Tallies.MayHaveGarbage(l, expired)/return expired > 0/'
+  --edit antientropy/packs_serve.go 's/return !a.env.Marks.MayHaveGarbage(l, expired)/return expired > 0/'
 
 plant 'copies: two are accepted at once' \
   --test ./internal/test/sim TestEqualCopiesStartTogether \

@@ -10,11 +10,11 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
-// TestHintForAnEarlierTenure: a coordinator keeps hints for a replica that it cannot reach,
+// TestHintForAnEarlierOwnershipEpoch: a coordinator keeps hints for a replica that it cannot reach,
 // of ranges of which it is no replica itself. Meanwhile these move away from that replica,
 // everything is deleted where they are now, and they move back. Then the two meet: what the
 // hints have from the earlier time does not come back. Nothing is purged before, anywhere.
-func TestHintForAnEarlierTenure(t *testing.T) {
+func TestHintForAnEarlierOwnershipEpoch(t *testing.T) {
 	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const from, displaced, joiner, keys = 3, 1, 4, 60 // by zones: the joiner is in that of the displaced
@@ -27,13 +27,13 @@ func TestHintForAnEarlierTenure(t *testing.T) {
 				continue
 			}
 			defer o.end()
-			o.hintForAnEarlierTenure(from, displaced, joiner, keys)
+			o.hintForAnEarlierOwnershipEpoch(from, displaced, joiner, keys)
 			return
 		}
 	})
 }
 
-func (o *outage) hintForAnEarlierTenure(from, displaced, joiner, keys int) {
+func (o *outage) hintForAnEarlierOwnershipEpoch(from, displaced, joiner, keys int) {
 	t := o.t
 	cut, mend := o.c.blocks(append(o.c.between([]int{from}, []int{displaced}), o.c.between([]int{displaced}, []int{from})...))
 	cut()

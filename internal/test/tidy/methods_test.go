@@ -13,7 +13,7 @@ var centralTypes = []struct {
 }{
 	{"storage", "Engine", 148, 76},
 	{"storage/internal/runs", "Store", 70, 18},
-	{"internal/replica", "Replica", 154, 89},
+	{"internal/replica", "Replica", 64, 45},
 	{"internal/cluster/catalog", "Catalog", 69, 30},
 	{"internal/node", "Node", 150, 103},
 }
