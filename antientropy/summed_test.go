@@ -19,7 +19,7 @@ func sealedRow(t *testing.T, number int) []byte {
 func sealed(t *testing.T, test func(t *testing.T, c *cluster, a, b *node)) {
 	bubble(t, func(cfg *Config) { cfg.PieceRows = 40 }, func(t *testing.T, c *cluster, a, b *node) {
 		for _, n := range c.nodes {
-			if err := n.engine.Format.ExtendRuns(); err != nil {
+			if err := n.engine.Format.KeepSynopses(nil); err != nil {
 				t.Fatal(err)
 			}
 			for number := range sealedRows {
@@ -58,7 +58,7 @@ func TestSealedRowsAreReadOnlyOnRequest(t *testing.T) {
 func TestUnsealedRowsAreLeftToTheirSeal(t *testing.T) {
 	bubble(t, func(cfg *Config) { cfg.Settle = 2 * time.Second }, func(t *testing.T, c *cluster, a, b *node) {
 		for _, n := range c.nodes {
-			if err := n.engine.Format.ExtendRuns(); err != nil {
+			if err := n.engine.Format.KeepSynopses(nil); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -37,7 +37,7 @@ func TestSweepOfSharedPacks(t *testing.T) {
 			cfg.Purge.Lag, cfg.Purge.Every, cfg.Purge.Pace = 30*time.Second, 20*time.Second, 30*time.Second
 		})
 		n, shape := c.nodes[0], kit.Days.Shape()
-		if err := n.engine.Format.ExtendRuns(); err != nil {
+		if err := n.engine.Format.KeepSynopses(nil); err != nil {
 			t.Fatal(err)
 		}
 		suffixOf := func(row int) []byte { // 96 rows in a window

@@ -128,8 +128,8 @@ func TestTailSeesReceivedPacks(t *testing.T) {
 		source, e := mustOpen(t, testConfig(), vfs.NewMem()), mustOpen(t, testConfig(), vfs.NewMem())
 		defer source.Close()
 		defer e.Close()
-		succeed(t, source.Format.ExtendRuns())
-		succeed(t, e.Format.ExtendRuns())
+		setFormat(t, source, formatExtended)
+		setFormat(t, e, formatExtended)
 		now := time.Now().UnixMicro()
 		q := ChangesRequest{Ranges: token.AllRanges(), After: now, To: now + 1, Appended: true, MaxRows: 1000, MaxLooked: 1000}
 		readSlice(t, e, q)

@@ -17,7 +17,7 @@ func TestChangesShowTheEarliestVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := mustOpen(t, testConfig(), vfs.NewMem())
 		defer e.Close()
-		succeed(t, e.Format.ExtendRuns())
+		setFormat(t, e, formatExtended)
 		const dataColumn = 4
 		stream := []byte("s")
 		suffix, _ := hourlyShape.AppendSuffix(nil, make([]byte, 8))

@@ -41,7 +41,7 @@ func TestChangesEndAmongOldPacks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := mustOpen(t, testConfig(), vfs.NewMem())
 		defer e.Close()
-		succeed(t, e.Format.ExtendRuns())
+		setFormat(t, e, formatExtended)
 		const rows = 2000 // in about 900 token ranges, and so in as many packs
 		var keys [][]byte
 		for n := range rows {

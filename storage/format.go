@@ -12,8 +12,8 @@ import (
 // The versions of everything under the directory that is not Pebble's; any other is refused.
 const (
 	formatUnsealed = 3 // a range has several leaves of a table; new directories begin here
-	formatSealed   = 4 // the row store may have generations and runs: see StartSealing
-	formatExtended = 5 // runs may be extended: see ExtendRuns
+	formatSealed   = 4 // the row store may have generations and runs
+	formatExtended = 5 // runs may be extended: they store sums and other facts about their rows
 	formatSynopses = 6 // runs may have synopses: see KeepSynopses
 	formatVersion  = 7 // generations may be logged: see LogRows
 )
@@ -29,35 +29,9 @@ type Format struct {
 // before the caller has read its schema.
 const keyEventTables = "storage/event-tables"
 
-// StartSealing has the rows of windowed tables sealed into runs from now on, also after a
-// restart. It raises the directory's format for good, so that older releases refuse it.
-func (f Format) StartSealing() error {
-	if f.runs.Sealing() {
-		return nil
-	}
-	if err := f.meta.Set(keyFormat, binary.AppendUvarint(nil, formatSealed)); err != nil {
-		return err
-	}
-	f.runs.Seal()
-	return nil
-}
-
-// ExtendRuns is StartSealing for format 5, in which a run also stores facts about its
-// rows that release 0.3 would not keep true. It raises the directory's format for good.
-func (f Format) ExtendRuns() error {
-	if f.runs.Extended() {
-		return nil
-	}
-	if err := f.meta.Set(keyFormat, binary.AppendUvarint(nil, formatExtended)); err != nil {
-		return err
-	}
-	f.runs.Extend()
-	return nil
-}
-
-// KeepSynopses is ExtendRuns for format 6, in which the sealed packs of some tables of events
-// have synopses for searches. Each call replaces the tables of the last. It raises the directory's
-// format for good, since release 0.4 would delete a pack and leave its synopsis.
+// KeepSynopses has the rows of windowed tables sealed into extended runs, also after a restart. The packs
+// of some tables of events get synopses for searches. Each call replaces the tables of the last. It raises
+// the directory's format for good, since release 0.4 would delete a pack and leave its synopsis.
 func (f Format) KeepSynopses(eventTables []uint32) error {
 	encoded := []byte{}
 	for _, table := range eventTables {

@@ -70,7 +70,7 @@ func (m *storeModel) load(b *testing.B, scale func(*runs.Config)) {
 	e, err := Open(cfg, env)
 	succeed(b, err)
 	b.Cleanup(func() { succeed(b, e.Close()) })
-	succeed(b, e.Format.ExtendRuns())
+	setFormat(b, e, formatExtended)
 	m.engine = e
 	m.ingest(b)
 	succeed(b, e.rows.Flush())

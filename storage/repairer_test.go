@@ -31,7 +31,7 @@ func newLayered(t *testing.T, sealing bool) *layered {
 	l := &layered{fs: vfs.NewMem(), rows: map[string][]byte{}, top: map[string]bool{}}
 	e := l.open(t)
 	if sealing {
-		succeed(t, e.Format.ExtendRuns())
+		setFormat(t, e, formatExtended)
 	}
 	stage(t, e, func(b *Batch) {
 		for n := range layeredRows {

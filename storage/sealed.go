@@ -33,7 +33,7 @@ func (s *SealedRuns) BackfillSynopses(rate int64) (m backfill.Member, err error)
 	}
 	defer s.gate.leave()
 	if !s.runs.KeepsSynopses() {
-		return m, errors.New("the node has not reached feature level 7 yet; try again in a few seconds")
+		return m, errors.New("the node has not raised its storage format yet; try again in a few seconds")
 	}
 	if rate > 0 {
 		s.runs.Backfill(rate)

@@ -56,7 +56,7 @@ type Reception struct {
 	run  *runs.Reception
 }
 
-// Receive begins a Reception. The runs must be extended: see Format.
+// Receive begins a Reception. It must follow Format.KeepSynopses.
 func (s *SealedRuns) Receive() (*Reception, error) {
 	if !s.runs.Extended() {
 		return nil, errors.New("storage: the directory's format is too old to receive packs")

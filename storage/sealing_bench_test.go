@@ -40,7 +40,7 @@ func BenchmarkSealing(b *testing.B) {
 				defer e.Close()
 				switch sealed {
 				case "true":
-					succeed(b, e.Format.ExtendRuns())
+					setFormat(b, e, formatExtended)
 				case "synopses":
 					succeed(b, e.Format.KeepSynopses([]uint32{eventShape.Table}))
 				}

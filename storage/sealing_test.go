@@ -97,6 +97,15 @@ func awaitIdle(t *testing.T, e *Engine) {
 	}
 }
 
+// setFormat raises an engine to a format that only older releases store, unless its runs are extended.
+func setFormat(t testing.TB, e *Engine, version uint64) {
+	t.Helper()
+	if !e.runs.Extended() {
+		succeed(t, e.Meta().Set(keyFormat, binary.AppendUvarint(nil, version)))
+		succeed(t, e.Format.resume(version))
+	}
+}
+
 // logRows gives an engine the newest format.
 func logRows(t testing.TB, e *Engine) {
 	t.Helper()
@@ -167,9 +176,9 @@ func TestSealingRaisesTheFormat(t *testing.T) {
 			}
 			switch e.Identity().Boot {
 			case 2:
-				succeed(t, e.Format.StartSealing())
+				setFormat(t, e, formatSealed)
 			case 3:
-				succeed(t, e.Format.ExtendRuns())
+				setFormat(t, e, formatExtended)
 			case 4:
 				succeed(t, e.Format.KeepSynopses(nil))
 			case 5:
@@ -428,7 +437,7 @@ func TestDamageInSealedRows(t *testing.T) {
 func TestHotSealedKeyIsCollapsed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := openTest(t)
-		succeed(t, e.Format.ExtendRuns())
+		setFormat(t, e, formatExtended)
 		for n := range 40 {
 			put(t, e, sealedKey(0), liveRow(int64(n+1)))
 			synctest.Wait()
@@ -478,7 +487,7 @@ func TestReadsWhileJobsRun(t *testing.T) {
 	cfg.Dir, cfg.Durability, cfg.DiskReserve = filepath.Join(t.TempDir(), "data"), Periodic, 0
 	e := mustOpen(t, cfg, unsyncedDisk())
 	defer e.Close()
-	succeed(t, e.Format.ExtendRuns())
+	setFormat(t, e, formatExtended)
 	deleted := func(n int) bool { return n%7 == 0 }
 	var readers sync.WaitGroup
 	for n := 0; n < sealedRows; n += 40 {

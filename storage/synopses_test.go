@@ -122,7 +122,7 @@ func TestOldEventsGetSynopses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewMem()
 		e := mustOpen(t, testConfig(), fs)
-		succeed(t, e.Format.ExtendRuns())
+		setFormat(t, e, formatExtended)
 		writeEvents(t, e)
 		if _, err := e.Sealed.BackfillSynopses(1 << 20); err == nil {
 			t.Error("a directory of format 5 accepts a backfill")
@@ -170,7 +170,7 @@ func TestFailingBackfillIsBlocked(t *testing.T) {
 			return nil
 		})))
 		defer e.Close()
-		succeed(t, e.Format.ExtendRuns())
+		setFormat(t, e, formatExtended)
 		writeEvents(t, e)
 		succeed(t, e.Format.KeepSynopses([]uint32{9}))
 		buildFor := func(seconds int) (left backfill.Member) {

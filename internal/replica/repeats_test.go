@@ -128,7 +128,7 @@ func withClock(t *testing.T) *fixture {
 	k := &keeper{fs: vfs.NewMem(), view: view}
 	k.start(t, 0)
 	t.Cleanup(func() { k.stop(t) })
-	if err := k.engine.Format.ExtendRuns(); err != nil {
+	if err := k.engine.Format.KeepSynopses(nil); err != nil {
 		t.Fatal(err)
 	}
 	return &fixture{Replica: k.Replica, engine: k.engine, first: first}

@@ -164,7 +164,7 @@ func TestIndexOfAnOlderReleaseIsVerified(t *testing.T) {
 func TestIndexIsVerifiedAfterDamageHasPassed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := start(t, 1, nil)
-		if err := f.engine.Format.StartSealing(); err != nil {
+		if err := f.engine.Format.KeepSynopses(nil); err != nil {
 			t.Fatal(err)
 		}
 		f.writeYear(t)

@@ -33,7 +33,7 @@ func (d *disk) reopen() *prometheus.Registry {
 		FS: unsynced{vfs.Default}, Logger: kit.Logger(), Registerer: registry, Fatal: func(err error) { d.tb.Error(err) },
 	})
 	d.must(err)
-	d.must(d.engine.Format.ExtendRuns())
+	d.must(d.engine.Format.KeepSynopses(nil))
 	return registry
 }
 
@@ -86,7 +86,7 @@ func (r *reader) missing(table uint32, want []string) (missing int) {
 // the older run and of the other table are all rescued, and the directory stays as it was.
 func TestRescueOfASmallRun(t *testing.T) {
 	d := newDisk(t, kit.Cluster(t, kit.Members(1), 1, kit.Rows, kit.Days), 1)
-	d.must(d.engine.Format.ExtendRuns())
+	d.must(d.engine.Format.KeepSynopses(nil))
 	older, plain := d.fill(kit.Days, "older", 300, 20), d.fill(kit.Rows, "plain", 100, 1)
 	d.seal(t)
 	before := d.tableFiles()
@@ -229,7 +229,7 @@ func TestRescueOfADamagedManifest(t *testing.T) {
 		t.Skip("it rescues a directory some forty times")
 	}
 	d := newDisk(t, kit.Cluster(t, kit.Members(1), 1, kit.Rows, kit.Days), 1)
-	d.must(d.engine.Format.ExtendRuns())
+	d.must(d.engine.Format.KeepSynopses(nil))
 	removed := d.fill(kit.Rows, "removed", 10, 1)
 	windowed := d.fill(kit.Days, "sealed", 300, 20)
 	d.seal(t)
