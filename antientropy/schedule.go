@@ -44,6 +44,8 @@ type peer struct {
 	ranges     []shared
 	due        time.Time // of the next comparison of roots; zero: something has become urgent
 	round      time.Time // when all roots were compared last
+	delayed    bool      // due was put off after a refusal
+	higher     bool      // its id is above this node's
 	asking     bool      // roots are being compared
 	after      time.Time // nothing is asked before: it has failed
 	failures   int
@@ -157,7 +159,7 @@ func (s *schedule) meet(v *schema.View, self ring.NodeID, complete func(shared, 
 func (p *peer) forget(self ring.NodeID) {
 	// The other side goes the other way, so that the two seldom want a session about the
 	// same range at once.
-	if bytes.Compare(self[:], p.id[:]) > 0 {
+	if p.higher = bytes.Compare(self[:], p.id[:]) < 0; !p.higher {
 		slices.Reverse(p.ranges)
 	}
 	still := make(map[shared]struct{}, len(p.ranges))
@@ -324,6 +326,7 @@ func later(a, b time.Time) time.Time {
 // compared takes how the roots of ranges compare with a peer's.
 func (s *schedule) compared(now time.Time, p *peer, ranges []shared, alike []message.Likeness) {
 	p.asking, p.failures = false, 0
+	p.delayed = false
 	p.due = now.Add(s.cfg.Round)
 	for i, r := range ranges {
 		_, urgent := p.urgent[r]
@@ -402,12 +405,25 @@ func (s *schedule) ended(now time.Time, t task, err error) {
 	if came(err) {
 		delete(s.sources, t.of)
 	}
-	// Two replicas that defer a range in step open their sessions together, and refuse each other. The
-	// range has waited its turn, and must not begin to wait again.
-	if reasonOf(err) == reasonBusy {
-		t.peer.deferred[t.of] = s.cfg.Deferrals
-	}
 	s.retry(now, t.peer)
+	if reasonOf(err) == reasonBusy {
+		t.peer.deferred[t.of] = s.cfg.Deferrals // the range has waited its turn, and must not begin to wait again
+		t.peer.delay(now)
+	}
+}
+
+// delay puts the next comparison off a little, once, after a session was refused as busy. Two replicas
+// whose rounds are in step open their sessions together, and refuse each other's pulls. They would do
+// so in every round, so they delay by different amounts. One that alone is refused leaves the step too.
+func (p *peer) delay(now time.Time) {
+	if p.delayed || p.due.IsZero() {
+		return
+	}
+	by := max(p.due.Sub(now), again) / 10
+	if p.higher {
+		by *= 2
+	}
+	p.due, p.delayed = later(p.due, now).Add(by), true
 }
 
 // failed leaves a peer alone for a while.

@@ -1,12 +1,14 @@
 package antientropy
 
 import (
+	"context"
 	"testing"
 	"time"
 
 	"github.com/dunlindb/dunlin/antientropy/internal/message"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/test/kit"
+	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 
@@ -93,4 +95,48 @@ func TestBusySessionKeepsItsTurn(t *testing.T) {
 		}
 		s.ended(now, session, refusal(reasonBusy, "the range has a session already"))
 	}
+}
+
+// delayCalls gives all calls a round trip.
+func (c *cluster) delayCalls(oneWay time.Duration) {
+	for _, n := range c.nodes {
+		call := n.ae.env.Call
+		n.ae.env.Call = func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error) {
+			time.Sleep(oneWay)
+			defer time.Sleep(oneWay)
+			return call(ctx, to, kind, body)
+		}
+	}
+}
+
+// TestSessionsInStepDoNotRefuseEachOtherForEver: each replica gets a write a second time, as from a
+// repeated merge. The rows are equal, but the sums are not, and the leaves are not hashed again for long.
+// Each session offers the repeated row, so it needs the peer to have no session. The rounds of the two are in step.
+func TestSessionsInStepDoNotRefuseEachOtherForEver(t *testing.T) {
+	bubble(t, nil, func(t *testing.T, c *cluster, a, b *node) {
+		id := rangeOf("p")
+		var rows [][]byte
+		for i := range 200 {
+			rows = append(rows, kit.Rows.Entry("p", i, 1, "value"))
+		}
+		a.apply(t, rows...)
+		b.apply(t, rows...)
+		for _, n := range c.nodes {
+			n.close(t) // so that the rows are in a file, and do not count as arrivals
+			c.open(t, n)
+		}
+		c.run(t, time.Minute)
+		a.apply(t, rows[2]) // the start may have asked for one more hash of the leaf
+		b.apply(t, rows[2])
+		c.run(t, time.Minute)
+
+		a.apply(t, rows[0])
+		b.apply(t, rows[1])
+		repeated := time.Now()
+		c.delayCalls(time.Millisecond)
+		c.until(t, 2*time.Minute, func() bool { return a.verified(id, 1).After(repeated) && b.verified(id, 0).After(repeated) })
+		if a.counter(a.ae.metrics.refused.WithLabelValues(reasonBusy)) == 0 {
+			t.Error("the sessions have not met")
+		}
+	})
 }
