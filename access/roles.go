@@ -26,13 +26,6 @@ func (s Scope) Resource() string {
 // Administrator reports whether the user is one by a grant of its own.
 func (u User) Administrator() bool { return slices.Contains(u.Grants, Administer()) }
 
-// NeedCQL reports whether there is something about a user that versions without CQL do not know.
-func (all Users) NeedCQL() bool {
-	return slices.ContainsFunc(all, func(u User) bool {
-		return u.NoLogin || len(u.Roles) > 0 || slices.ContainsFunc(u.Grants, func(g Grant) bool { return g.Right == Define })
-	})
-}
-
 // Put returns the users with one more, or with one in the place of that of its name.
 func (all Users) Put(u User) (Users, error) {
 	all = slices.Clone(all)

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/antientropy/internal/message"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
 )
 
@@ -83,12 +82,8 @@ func (d *distances) roundTrip(peer ring.NodeID) time.Duration {
 	return min(to.least, to.before)
 }
 
-// farness is how many sessions with a peer count as one. A peer of release 0.5 serves too few
-// control calls at once for more: they would crowd out those of the catalog.
+// farness is how many sessions with a peer count as one.
 func (a *AntiEntropy) farness(peer ring.NodeID) int {
-	if v := a.env.Replica.View(); v == nil || v.Features < schema.FeatureFarPeers {
-		return 1
-	}
 	return max(1, min(int(a.distances.roundTrip(peer)/sessionWork), a.cfg.FarSessions))
 }
 

@@ -11,7 +11,6 @@ import (
 
 	"github.com/dunlindb/dunlin/antientropy/internal/message"
 	"github.com/dunlindb/dunlin/antientropy/internal/overlap"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
@@ -19,10 +18,9 @@ import (
 
 const farTrip = 60 * time.Millisecond
 
-// newJoiningAt is a join without rows, at a feature level.
-func newJoiningAt(t *testing.T, level schema.FeatureLevel) *joining {
+// newEmptyJoin is a join without rows.
+func newEmptyJoin(t *testing.T) *joining {
 	catalog := kit.Cluster(t, kit.Members(1), 1, kit.Days)
-	catalog.Origin.Features = level
 	c := newClusterOf(t, catalog.Announce(ring.Plan{Join: []ring.Member{kit.Member(2)}}).Advance())
 	return &joining{cluster: c, source: c.nodes[0], gains: c.nodes[1]}
 }
@@ -43,19 +41,17 @@ func (j *joining) fill(t *testing.T, partitions, valueBytes int) {
 func TestPagesOfPacksGrowWithTheRoundTrip(t *testing.T) {
 	const partitions, valueBytes = 400, 16 << 10 // 50 small pages
 	for name, test := range map[string]struct {
-		level       schema.FeatureLevel
 		trip        time.Duration
 		pace        float64
 		most, pages int
 	}{
-		"far":           {schema.FeatureFarPeers, farTrip, 1, packPageMax, 20},
-		"near":          {schema.FeatureFarPeers, time.Millisecond, 1, 0, 60},
-		"throttled":     {schema.FeatureFarPeers, farTrip, 0.02, 0, 60},
-		"an old source": {schema.FeatureFarPeers - 1, farTrip, 1, 0, 60},
+		"far":       {farTrip, 1, packPageMax, 20},
+		"near":      {time.Millisecond, 1, 0, 60},
+		"throttled": {farTrip, 0.02, 0, 60},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				j := newJoiningAt(t, test.level)
+				j := newEmptyJoin(t)
 				j.fill(t, partitions, valueBytes)
 				j.gains.ae.cfg.UrgentBytes = DefaultConfig().UrgentBytes
 				j.gains.ae.env.Pace = func() float64 { return test.pace }
@@ -102,18 +98,16 @@ func TestLargePagesShareALimit(t *testing.T) {
 func TestADistantSourceGetsMoreSessions(t *testing.T) {
 	cfg := DefaultConfig()
 	for name, test := range map[string]struct {
-		level schema.FeatureLevel
-		trip  time.Duration
-		most  int
+		trip time.Duration
+		most int
 	}{
-		"far":           {schema.FeatureFarPeers, farTrip, int(farTrip/sessionWork) * cfg.Sessions / 2},
-		"farthest":      {schema.FeatureFarPeers, 5 * farTrip, cfg.FarSessions * cfg.Sessions / 2},
-		"near":          {schema.FeatureFarPeers, 2 * time.Millisecond, cfg.Sessions / 2},
-		"an old source": {schema.FeatureFarPeers - 1, farTrip, cfg.Sessions / 2},
+		"far":      {farTrip, int(farTrip/sessionWork) * cfg.Sessions / 2},
+		"farthest": {5 * farTrip, cfg.FarSessions * cfg.Sessions / 2},
+		"near":     {2 * time.Millisecond, cfg.Sessions / 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				j := newJoiningAt(t, test.level)
+				j := newEmptyJoin(t)
 				j.fill(t, 100, 10)
 				var mu sync.Mutex
 				open, most := 0, 0

@@ -87,7 +87,7 @@ func (a *AntiEntropy) steer(ctx context.Context, work *sync.WaitGroup, v *schema
 		h.cancel()
 		a.headStart.Store(nil)
 	}
-	if !streaming || a.env.ReceivePacks == nil || v.Features < schema.FeatureExtendedRuns {
+	if !streaming || a.env.ReceivePacks == nil {
 		return nil
 	}
 	h := &headStart{a: a, view: v, change: change, saving: make(chan struct{}, 1)}

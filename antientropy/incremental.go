@@ -152,7 +152,7 @@ func (a *AntiEntropy) withoutKnown(rows []byte) ([]byte, error) {
 func (a *AntiEntropy) notePurged(leaves []record.Leaf, first, last []byte) {
 	v := a.env.Replica.View()
 	table := v.Table(leaves[0].Table)
-	if table == nil || !a.usesSums(v) {
+	if table == nil || a.env.Tallies == nil {
 		return
 	}
 	from, _ := record.KeyToken(first)

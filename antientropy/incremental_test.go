@@ -8,9 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/dunlindb/dunlin/antientropy/internal/message"
 	"github.com/dunlindb/dunlin/internal/model/record"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/kit"
@@ -340,27 +338,6 @@ func TestOneRowAMinute(t *testing.T) {
 		}
 		if read := s.rowsRead(); read == 0 || read > len(s.nodes)*s.next {
 			s.t.Errorf("%d rows were read of two leaves with %d each", read, s.next)
-		}
-	})
-}
-
-// TestNoSumsBelowTheirFeatureLevel: older members hear nothing that they cannot read.
-func TestNoSumsBelowTheirFeatureLevel(t *testing.T) {
-	bubble(t, func(cfg *Config) { cfg.Deferrals = 1 }, func(t *testing.T, c *cluster, a, b *node) {
-		c.catalog.Features = schema.FeatureSustainedIngest - 1
-		for _, n := range c.nodes {
-			n.close(t)
-			n.view = c.catalog.View()
-			c.open(t, n)
-		}
-		s := &steady{cluster: c, t: t, stop: c.start(t)}
-		defer s.stop()
-		a.apply(t, s.row())
-		s.expectRepair()
-		c.mu.Lock() // the nodes still run
-		defer c.mu.Unlock()
-		if calls := c.calls[message.Tallies]; calls > 0 {
-			t.Errorf("%d requests for sums", calls)
 		}
 	})
 }

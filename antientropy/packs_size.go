@@ -3,7 +3,6 @@ package antientropy
 import (
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
 )
 
@@ -18,12 +17,9 @@ const (
 )
 
 // nextPageBytes is the size of the page after one of last bytes, whose call took some time.
-// 0 leaves the size to the source, and is all that release 0.5 understands.
+// 0 leaves the size to the source.
 func (h *headStart) nextPageBytes(source ring.NodeID, last int, took time.Duration) int {
 	a := h.a
-	if h.view.Features < schema.FeatureFarPeers {
-		return 0
-	}
 	trip := a.distances.roundTrip(source)
 	next := max(last, a.cfg.AnswerBytes)
 	switch {

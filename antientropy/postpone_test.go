@@ -8,7 +8,6 @@ import (
 
 	"github.com/dunlindb/dunlin/antientropy/internal/message"
 	"github.com/dunlindb/dunlin/antientropy/internal/verify"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/tally"
 	"github.com/dunlindb/dunlin/internal/replica"
 	"github.com/dunlindb/dunlin/ring"
@@ -95,18 +94,13 @@ func TestReadRepairsPostponeNothing(t *testing.T) {
 	})
 }
 
-func TestOlderPeersHearOfNoLag(t *testing.T) {
+func TestPeersHearOfALag(t *testing.T) {
 	bubble(t, func(*Config) {}, func(t *testing.T, c *cluster, a, b *node) {
 		b.behind.Store(true)
-		for _, level := range []schema.FeatureLevel{schema.FeatureLagReports, schema.FeatureLagReports - 1} {
-			v := *b.view
-			v.Features = level
-			b.ae.env.Replica = viewed{b.Replica, &v}
-			r := shared{v.Ring.PlacementName(0), 0}
-			samples, err := a.ae.sample(t.Context(), b.id, a.ae.queryOf(&v, []shared{r}))
-			if err != nil || samples[0].Peer.Behind != (level == schema.FeatureLagReports) {
-				t.Errorf("level %d: %+v, %v", level, samples[0], err)
-			}
+		r := shared{b.view.Ring.PlacementName(0), 0}
+		samples, err := a.ae.sample(t.Context(), b.id, a.ae.queryOf(b.view, []shared{r}))
+		if err != nil || !samples[0].Peer.Behind {
+			t.Errorf("%+v, %v", samples, err)
 		}
 	})
 }

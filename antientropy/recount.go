@@ -115,7 +115,7 @@ func (a *AntiEntropy) beginRecount(ctx context.Context, r *recount, horizon int6
 
 // readAndRecount is read for a comparison, which goes through a leaf in order and may step back.
 func (a *AntiEntropy) readAndRecount(ctx context.Context, urgent bool, p message.Part, f tree.Form, see tree.Visit) (through []byte, err error) {
-	if p.Leaf.Space != record.SpaceWindows || f.Since != 0 || f.Past != tree.NoGap || !sumsRuns(a.env.Replica.View()) {
+	if p.Leaf.Space != record.SpaceWindows || f.Since != 0 || f.Past != tree.NoGap || a.env.Replica.View() == nil {
 		return a.read(ctx, urgent, p, f, see)
 	}
 	r := a.recounts.take(p.Leaf, p.After)

@@ -102,7 +102,7 @@ func (a *AntiEntropy) loadRests() rests {
 // saveRests stores them if enough rows were read since the last time.
 func (a *AntiEntropy) saveRests(v *schema.View) error {
 	h := &a.hashing
-	if !a.usesSums(v) || len(h.rests) == 0 || h.unsaved < rowsPerSavedRest*uint64(len(h.rests)) {
+	if a.env.Tallies == nil || len(h.rests) == 0 || h.unsaved < rowsPerSavedRest*uint64(len(h.rests)) {
 		return nil
 	}
 	h.unsaved = 0 // also after a failure, which must not hold up hashing
@@ -114,7 +114,7 @@ func (a *AntiEntropy) saveRests(v *schema.View) error {
 
 // worthReading reports whether a leaf that is dirty, or has something to purge, is to be read now.
 func (a *AntiEntropy) worthReading(v *schema.View, l *record.LeafState) bool {
-	if !a.usesSums(v) {
+	if a.env.Tallies == nil {
 		return true
 	}
 	garbage := a.mayHaveGarbage(v, l)
@@ -139,5 +139,5 @@ func (a *AntiEntropy) mayHaveGarbage(v *schema.View, l *record.LeafState) bool {
 // leftToSeal reports whether a leaf waits for the seal of its rows. That seal stores their sum, so a
 // reading would hash them twice. Meanwhile the sums of writes verify the range.
 func (a *AntiEntropy) leftToSeal(v *schema.View, l *record.LeafState) bool {
-	return !l.Clean && a.usesSums(v) && sumsRuns(v) && !a.mayHaveGarbage(v, l) && a.env.Engine.Sealed.AwaitsSeal(l.Leaf)
+	return !l.Clean && a.env.Tallies != nil && !a.mayHaveGarbage(v, l) && a.env.Engine.Sealed.AwaitsSeal(l.Leaf)
 }

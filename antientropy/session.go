@@ -42,7 +42,7 @@ func (a *AntiEntropy) converge(ctx context.Context, v *schema.View, t task) (err
 	s.full = t.full
 	s.whole = !a.awaits(v, t.of)
 	compared := true
-	if a.usesSums(v) && s.whole {
+	if a.env.Tallies != nil && s.whole {
 		compared, err = s.runWithSums(ctx, v, t)
 	} else {
 		err = s.run(ctx)

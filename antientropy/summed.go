@@ -18,13 +18,11 @@ import (
 // unsummedMax is how many bytes without a sum are read in one piece, to complete the sums of a leaf.
 const unsummedMax = 1 << 20
 
-func sumsRuns(v *schema.View) bool { return v != nil && v.Features >= schema.FeatureExtendedRuns }
-
 // sumLeaf returns the content of a leaf by its sums. usable is false if the leaf must be read: its sums
 // are unknown, some of it may be missing, or it has something to purge.
 func (a *AntiEntropy) sumLeaf(ctx context.Context, urgent bool, l record.Leaf) (sum storage.LeafSum, usable bool, err error) {
 	v := a.env.Replica.View()
-	if l.Space != record.SpaceWindows || !sumsRuns(v) || a.env.Gaps.Has(l.Range) {
+	if l.Space != record.SpaceWindows || v == nil || a.env.Gaps.Has(l.Range) {
 		return sum, false, nil
 	}
 	sum, known, err := a.env.Engine.Sealed.SumLeaf(l, unsummedMax)
@@ -91,7 +89,7 @@ func (a *AntiEntropy) sumDirty(ctx context.Context, about *message.Subject, l *r
 // up their dirty leaves now, so a session need not wait for hashing, and reads no sealed row of these.
 func (s *session) withoutEqualSums(ctx context.Context, rows []difference) ([]difference, error) {
 	unhashed := func(d difference) bool { return d.Space == record.SpaceWindows && d.here && d.there && !d.hashed }
-	if s.full || !sumsRuns(s.a.env.Replica.View()) || !slices.ContainsFunc(rows, unhashed) {
+	if s.full || s.a.env.Replica.View() == nil || !slices.ContainsFunc(rows, unhashed) {
 		return rows, nil
 	}
 	theirs, err := s.theirs(ctx, message.Sums)
@@ -142,7 +140,7 @@ func (a *AntiEntropy) summedRanges(ctx context.Context, v *schema.View, ranges [
 		if err != nil {
 			return nil, err
 		}
-		summed[r] = root.windows && sumsRuns(v)
+		summed[r] = root.windows
 	}
 	return summed, nil
 }

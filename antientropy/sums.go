@@ -68,11 +68,6 @@ func (ls *links) lock(v *schema.View, r shared, peer ring.NodeID) *verify.Link {
 
 func (ls *links) unlock() { ls.mu.Unlock() }
 
-// usesSums reports whether all members can compare by sums.
-func (a *AntiEntropy) usesSums(v *schema.View) bool {
-	return a.env.Tallies != nil && v.Features >= schema.FeatureSustainedIngest
-}
-
 // queryOf asks about ranges of one placement. The cut leaves writes most of Config.Settle to reach
 // both replicas, and is yet late enough to cover the sample of the round before.
 func (a *AntiEntropy) queryOf(v *schema.View, ranges []shared) *tally.Query {
@@ -146,18 +141,13 @@ func (a *AntiEntropy) serveSums(ctx context.Context, from ring.NodeID, body []by
 	if err != nil {
 		return nil, err
 	}
-	if v := a.env.Replica.View(); v == nil || v.Features < schema.FeatureLagReports {
-		for i := range readings {
-			readings[i].Behind = false // the peer may not know the flag
-		}
-	}
 	return message.EncodeReadings(readings), nil
 }
 
 // compareRanges compares ranges with a peer without reading a row: by their roots, and by their sums
 // where the roots have not settled. The ranges of a placement follow each other.
 func (a *AntiEntropy) compareRanges(ctx context.Context, v *schema.View, peer ring.NodeID, ranges []shared) (outcomes []verify.Outcome, err error) {
-	if !a.usesSums(v) {
+	if a.env.Tallies == nil {
 		alike, err := a.compareRoots(ctx, v, peer, ranges)
 		for _, likeness := range alike {
 			outcomes = append(outcomes, verify.Outcome{Likeness: likeness})

@@ -83,7 +83,7 @@ func TestIncrementIsRepeatedOnlyIfNothingWasDone(t *testing.T) {
 		"overloaded":          {verdict(wire.Overloaded), 1, 2, "ok"},
 		"damaged":             {verdict(wire.Quarantined), 2, 3, "ok"},
 		"not sent":            {errors.Join(verdict(wire.Unreachable), wire.ErrNotSent), 1, 2, "ok"},
-		"a full disk":         {wire.Verdict{Code: wire.Failed, Detail: "storage: the disk is full"}.Err(), 1, 2, "ok"},
+		"a full disk":         {wire.Verdict{Code: wire.Failed, Reason: wire.ReasonDiskFull}.Err(), 1, 2, "ok"},
 		"all are overloaded":  {verdict(wire.Overloaded), 3, 3, "overloaded"},
 		"all are damaged":     {verdict(wire.Quarantined), 3, 3, "unavailable"},
 		"a broken connection": {verdict(wire.Unreachable), 1, 1, "timeout"},

@@ -15,9 +15,8 @@ import (
 // TestFullDiskIsNamed, with its node, whatever the replica's release and whatever the others say.
 func TestFullDiskIsNamed(t *testing.T) {
 	for release, refusal := range map[string]wire.Verdict{
-		"0.2":                           {Detail: "storage: the disk is full: 246 MiB are free under /data, and 256 MiB are kept for compactions; free some space"},
-		"this, as release 0.5 reads it": {Detail: (&storage.DiskFullError{Dir: "/data"}).Error()},
-		"that rewords the message":      {Reason: wire.ReasonDiskFull, Detail: "out of space"},
+		"this":                     wire.VerdictFor(wire.Failed, &storage.DiskFullError{Dir: "/data"}),
+		"that rewords the message": {Reason: wire.ReasonDiskFull, Detail: "out of space"},
 	} {
 		refusal.Code = wire.Failed
 		synctest.Test(t, func(t *testing.T) {
@@ -44,9 +43,8 @@ func TestFullDiskOfTheBatchLogIsNamed(t *testing.T) {
 		refusal wire.Verdict
 		full    bool
 	}{
-		"by its reason":       {wire.Verdict{Code: wire.Failed, Reason: wire.ReasonDiskFull, Detail: "out of space"}, true},
-		"by the words of 0.5": {wire.Verdict{Code: wire.Failed, Detail: "storage: the disk is full: 3 MiB are free"}, true},
-		"another failure":     {wire.Verdict{Code: wire.Failed, Detail: "the hint store has failed"}, false},
+		"by its reason":   {wire.Verdict{Code: wire.Failed, Reason: wire.ReasonDiskFull, Detail: "out of space"}, true},
+		"another failure": {wire.Verdict{Code: wire.Failed, Detail: "the hint store has failed"}, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			cl := newCluster(t, 3, 3, nil)

@@ -29,7 +29,7 @@ var sicknesses = map[string]wire.Verdict{
 	"full disk":    {Code: wire.Failed, Detail: (&storage.DiskFullError{Dir: "/data"}).Error()},
 	"shed writes":  {Code: wire.Overloaded, Detail: storage.ErrOverloaded.Error()},
 	"hanging disk": {Code: wire.Timeout},
-	"stalled node": {Code: wire.Overloaded, Detail: "the disk hangs: a sync has taken over 2s"},
+	"stalled node": {Code: wire.Overloaded, Reason: wire.ReasonDiskHangs, Detail: "the disk hangs: a sync has taken over 2s"},
 }
 
 // sickPeers has one replica that responds to reads, and stores nothing.

@@ -44,8 +44,7 @@ type DiskFullError struct {
 // Is gives the error its reason in a verdict, and in the log.
 func (e *DiskFullError) Is(target error) bool { return target == diskfault.ErrFull }
 
-// Error says how much is free and how much has to be. Coordinators of releases up to 0.5 look for its
-// first words: see oldtext.DiskFull.
+// Error says how much is free and how much has to be.
 func (e *DiskFullError) Error() string {
 	remedy := "delete data or add space, and writes resume"
 	switch {

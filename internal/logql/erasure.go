@@ -2,7 +2,6 @@ package logql
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"unicode/utf8"
 
@@ -53,23 +52,6 @@ func (p *Program) PrepareErasure() {
 			p.stages[i] = p.watch(s, parsed)
 		}
 	}
-}
-
-// escapable finds the characters that some writer of JSON escapes. For example, Gson escapes = and '.
-var escapable = regexp.MustCompile("[^ -~]|[\"\\\\/&<>'=+`]")
-
-// MayMissEscapes reports whether a line filter may get another result without PrepareErasure. It is false
-// for texts that a logger never escapes.
-func (p *Program) MayMissEscapes() bool {
-	for _, f := range p.asWritten {
-		for _, pattern := range f.patterns {
-			texts := pattern.Exact()
-			if texts == nil || slices.ContainsFunc(texts, escapable.MatchString) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // matchesDecoded reports whether a pattern of a filter matches the line once its escapes are decoded.

@@ -208,7 +208,6 @@ func (b *builder) lineFilter(f *syntax.LineFilter) error {
 		}
 		filter.patterns = append(filter.patterns, p)
 	}
-	b.p.asWritten = append(b.p.asWritten, filter)
 	// Grafana's editor starts each query with an empty filter, which must not choose the candidates.
 	if !filter.negated && slices.ContainsFunc(filter.patterns, (*pattern.Pattern).MatchesAll) {
 		return nil

@@ -41,7 +41,6 @@ type Program struct {
 	// The line filters before the first stage that changes the line run first, and choose the candidates.
 	// Later line filters are stages.
 	lineFilters []lineFilter
-	asWritten   []lineFilter // all line filters, also those that the plan has dropped or made stages
 	stages      []stage
 	// fieldTest is the part of the stages that also chooses the candidates; see plan_words.go.
 	fieldTest allOf

@@ -35,9 +35,6 @@ func (n *Node) PlanTable(ctx context.Context, table string, change schema.Settin
 	}
 	before := doc.Schema.TableNamed(keyspace, name)
 	after := next.TableNamed(keyspace, name)
-	if err := doc.CheckSizeLimits(&next); err != nil {
-		return plan, err
-	}
 	if after.SizeLimit.InForce() && (change.Retention != nil || change.MaxDiskPercent != nil || change.MinRetention != nil) {
 		if plan.SizeLimit, err = n.sizeLimiter.Preview(ctx, doc, next, after.ID); err != nil {
 			return plan, err

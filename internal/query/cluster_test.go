@@ -59,12 +59,7 @@ func must[T any](v T, err error) T {
 }
 
 func newCluster(t *testing.T, nodes int, configure func(*replica.Config)) *cluster {
-	return newClusterAt(t, schema.NewestFeatureLevel(), nodes, configure)
-}
-
-func newClusterAt(t *testing.T, level schema.FeatureLevel, nodes int, configure func(*replica.Config)) *cluster {
 	c := &cluster{t: t, catalog: kit.Cluster(t, kit.Members(nodes), 3), metrics: prometheus.NewRegistry()}
-	c.catalog.Features = level
 	c.view.Store(c.catalog.View())
 	c.table = c.view.Load().Table(schema.EventsTable)
 	for i := range nodes {

@@ -10,11 +10,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/peer/quorum"
 )
 
-func (c *cluster) setLevel(level schema.FeatureLevel) {
-	c.catalog.Features = level
-	c.view.Store(c.catalog.View())
-}
-
 func (c *cluster) find(text string) *LogsRequest { return c.logs(text, MaxPageEvents) }
 
 // No other event has the words of the text, so only the escaped spelling keeps its pack from being skipped.

@@ -80,10 +80,8 @@ func (e *Engine) plan(ctx context.Context, program *logql.Program, o Options, in
 	}
 	o.Progress = cmp.Or(o.Progress, new(Progress))
 	s := &scan{Engine: e, Options: o, turn: make(chan struct{}, 1), sink: into, memory: reservation{hold: o.Hold}}
-	s.request = round.Request{Program: program, Streams: s.listed(ctx, view, program, round.Select(program, o.Readable))}
-	if view.Features >= schema.FeatureFastLines {
-		s.request.AbsentLabels = s.absentLabels(ctx)
-	}
+	s.request = round.Request{Program: program, Streams: s.listed(ctx, program, round.Select(program, o.Readable))}
+	s.request.AbsentLabels = s.absentLabels(ctx)
 	s.marks = newMarksCache()
 	table := view.Current(o.Table)
 	s.far = crossesDatacenters(view, table, o.Level)
@@ -118,16 +116,14 @@ func crossesDatacenters(view *schema.View, table *schema.TableView, level quorum
 //
 // A selector on labels has the prefix of a whole tenant or namespace, so replicas list only the
 // names that it matches. That costs far less than a scan which passes each of the other streams.
-func (s *scan) listed(ctx context.Context, view *schema.View, program *logql.Program, streams Streams) Streams {
+func (s *scan) listed(ctx context.Context, program *logql.Program, streams Streams) Streams {
 	if len(streams.Prefixes) > listedPrefixesMax || slices.Contains(streams.Prefixes, "") {
 		return streams
 	}
 	request := coordinator.ListRequest{Table: s.Table, MaxRows: listedStreamsMax, Level: &s.Level}
 	if program.OnLabels() {
 		filter := namefilter.Filter{Program: program}
-		if view.Features >= schema.FeatureFastLines {
-			filter.Pick = namefilter.Indexed // a stream without events changes no result
-		}
+		filter.Pick = namefilter.Indexed // a stream without events changes no result
 		request.Filter = filter.Encode()
 	}
 	names := slices.Clone(streams.Names)

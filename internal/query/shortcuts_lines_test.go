@@ -16,7 +16,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/format/backfill"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 	"github.com/dunlindb/dunlin/internal/logql"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/namefilter"
 	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/round"
@@ -106,11 +105,11 @@ func (j *lineJournal) lines() (all []modelLine) {
 	return all
 }
 
-// The first lines have synopses of version 1. Most streams are idle, so that no query lists them all.
+// Most streams are idle, so that no query lists them all.
 func TestShortcutsForLinesEqualTheModel(t *testing.T) {
 	for seed := range max(1, *journalSeeds) {
 		synctest.Test(t, func(t *testing.T) {
-			c := newClusterAt(t, schema.FeatureSynopses, 3, func(c *replica.Config) { c.MaxRows = 1000 })
+			c := newCluster(t, 3, func(c *replica.Config) { c.MaxRows = 1000 })
 			j := &lineJournal{newJournal(c, rand.New(rand.NewPCG(seed, 80))), map[string]map[string]string{}, map[event.ID]int64{}}
 			j.run(time.Now().Add(-time.Hour).Truncate(time.Second))
 		})

@@ -16,7 +16,6 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/format/backfill"
 	"github.com/dunlindb/dunlin/internal/logql"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/round"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
@@ -43,12 +42,17 @@ func TestShortcutsEqualTheModel(t *testing.T) {
 	}
 }
 
-// runJournal seals its first events below the feature level of synopses, and upgrades then.
+// runJournal seals its first events without synopses, as release 0.4 did. The next catalog version ends that.
 func runJournal(t *testing.T, seed uint64) {
 	r := rand.New(rand.NewPCG(seed, 58))
-	j := newJournal(newClusterAt(t, schema.FeatureQueries, 3, func(c *replica.Config) {
+	j := newJournal(newCluster(t, 3, func(c *replica.Config) {
 		c.MaxLooked, c.MaxRows = pick(r, 300, 20_000, 20_000), pick(r, 100, 1000)
 	}), r)
+	for _, n := range j.nodes {
+		if err := n.Engine().Format.KeepSynopses(nil); err != nil {
+			t.Fatal(err)
+		}
+	}
 	for phase := range 5 {
 		end := time.Now().Add(phaseLength)
 		expires := end.Add(time.Duration(phase%2) * phaseLength).Unix()
@@ -122,7 +126,7 @@ func (j *journal) trickle(nodes ...*node) {
 
 func (j *journal) upgrade() {
 	j.catalog.Version = j.catalog.Version.Next()
-	j.setLevel(schema.NewestFeatureLevel())
+	j.view.Store(j.catalog.View())
 	for _, n := range j.nodes {
 		if err := n.Adopt(j.t.Context(), j.View()); err != nil {
 			j.t.Fatal(err)

@@ -17,7 +17,7 @@ const (
 	Roots   = "antientropy.roots"
 	Tallies = "antientropy.tallies"
 	Leaves  = "antientropy.leaves"
-	Sums    = "antientropy.sums" // Leaves, with the present sums of dirty leaves; from feature level 6
+	Sums    = "antientropy.sums" // Leaves, with the present sums of dirty leaves
 	Compare = "antientropy.compare"
 	Rows    = "antientropy.rows"
 	Piece   = "antientropy.piece"

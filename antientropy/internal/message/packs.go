@@ -64,7 +64,6 @@ type PacksRequest struct {
 	Run    uint32
 	From   []byte // packs that end before this key are skipped
 	// Bytes is the size of the page that is wanted; 0 leaves it to the source, and is not encoded.
-	// Any other value needs schema.FeatureFarPeers.
 	Bytes int
 }
 

@@ -172,7 +172,7 @@ func (m *LeavesAnswer) Encode() []byte {
 const (
 	leafDirty = iota
 	leafClean
-	leafSummed // clean, by the sums of sealed runs; no leaf is so below schema.FeatureExtendedRuns
+	leafSummed // clean, by the sums of sealed runs
 )
 
 func stateOf(l *record.LeafState) byte {

@@ -33,7 +33,7 @@ func DecodeTalliesRequest(b []byte) (q tally.Query, err error) {
 // The flags of a reading.
 const (
 	readingComplete = 1 << iota
-	readingBehind   // from schema.FeatureLagReports
+	readingBehind
 )
 
 // EncodeReadings returns the response: a reading for each range of the request.

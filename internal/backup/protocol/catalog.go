@@ -37,7 +37,7 @@ type Catalog struct {
 	Types     []*types.Type     `json:"types,omitempty"`
 	Tables    []*schema.Table   `json:"tables"`
 	Users     []access.User     `json:"users,omitempty"` // with the hashes of their secrets
-	// Events is nil below schema.FeatureCompleteness.
+	// Events is nil for the data directories of releases up to 0.5.
 	Events *schema.Completeness `json:"events_complete,omitempty"`
 	// Unconfirmed says that the node has made use of CatalogRequest.AllowStale.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`

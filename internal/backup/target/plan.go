@@ -104,9 +104,6 @@ func (s *Service) survey(ctx context.Context, req *protocol.RestoreRequest) (*su
 		return nil, &RefusedError{err}
 	}
 	found := &survey{doc: s.Catalog.Document(), undo: s.Undo(ctx)}
-	if found.doc.FeatureLevel() < schema.FeatureOfflineTables {
-		return nil, refusef(`a restore needs all members to run this release of Dunlin: finish the upgrade first ("dunlin status" shows the feature level)`)
-	}
 	var err error
 	if found.keyspaces, found.notes, err = placeKeyspaces(found.doc, req); err != nil {
 		return nil, err

@@ -36,10 +36,6 @@ func addUsers(d document.Document, users []access.User) (_ document.Document, di
 			did.notes = append(did.notes, fmt.Sprintf("user %s does not get permissions on what the cluster lacks: %s", u.Name, access.Flags(omitted)))
 		}
 		u.Grants = granted
-		if u.WriteRate != 0 && d.FeatureLevel() < schema.FeatureUserLimits {
-			did.notes = append(did.notes, fmt.Sprintf(`user %[1]s does not get its limit: finish the upgrade, and run "dunlin user limit %[1]s --write-rate %[2]d"`, u.Name, u.WriteRate))
-			u.WriteRate = 0
-		}
 		if slices.Contains(u.Grants, access.Monitoring()) && d.FeatureLevel() < schema.FeatureMonitorPermission {
 			did.notes = append(did.notes, fmt.Sprintf(`user %[1]s may not read the metrics yet: finish the upgrade, and run "dunlin user grant %[1]s --monitor"`, u.Name))
 			u.Grants = slices.DeleteFunc(u.Grants, func(g access.Grant) bool { return g.Right == access.Monitor })

@@ -23,7 +23,6 @@ type cluster struct {
 	id             string
 	catalogVersion uint64
 	members        int
-	features       int // the cluster's level
 	replication    replication
 	events, values admin.Table
 	rules          []client.RetentionRule
@@ -73,7 +72,7 @@ func askNode(ctx context.Context, port Admin) (*cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{id: status.ClusterID, catalogVersion: status.CatalogVersion, members: len(status.Members), features: status.FeatureLevel}
+	c := &cluster{id: status.ClusterID, catalogVersion: status.CatalogVersion, members: len(status.Members)}
 	for _, table := range status.Tables {
 		switch table.Name {
 		case "dunlin.events":

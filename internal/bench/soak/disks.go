@@ -85,8 +85,6 @@ func (r *run) verifyDisks(ctx context.Context) error {
 	r.judgeDisks(members)
 	c := r.cluster.Load()
 	switch {
-	case !r.ledger.WatchesDisks:
-		r.unchecked = "No disk was checked for lost syncs: that needs release 0.7 on all members, from the start of the run."
 	case c.members == 1:
 		r.unchecked = "The disk was not checked by itself: only a peer can tell that a node has lost synced writes."
 	case len(members) < c.members:

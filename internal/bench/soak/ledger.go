@@ -29,8 +29,6 @@ type ledger struct {
 	Counter int64 `json:"counter"`
 	// LostSyncs has each member's count of lost synced writes, as far as it was judged.
 	LostSyncs map[string]int64 `json:"lost_syncs"`
-	// WatchesDisks says that the cluster could notice lost syncs when the run began.
-	WatchesDisks bool `json:"watches_disks"`
 	// Cutoffs has an event's number for each stream: retention may have deleted the events below it.
 	// The numbers never fall, because a cutoff that moves back brings no events back.
 	Cutoffs []int64 `json:"cutoffs"`

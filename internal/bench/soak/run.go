@@ -14,7 +14,6 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/bench/headroom"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/conc"
 )
 
@@ -161,7 +160,6 @@ func (r *run) meetCluster(ctx context.Context, m mode) error {
 	if r.ledger.ClusterID == "" {
 		r.ledger.ClusterID = c.id
 		r.ledger.BytesBefore = c.eventBytes
-		r.ledger.WatchesDisks = c.features >= int(schema.FeatureSyncedPositions)
 	}
 	if c.id != r.ledger.ClusterID {
 		return badFlag("%s records a run in cluster %s, but these nodes are of cluster %s: give other nodes, or another --ledger",

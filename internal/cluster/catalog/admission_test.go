@@ -17,7 +17,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/dunlindb/dunlin/internal/cluster/document"
-	"github.com/dunlindb/dunlin/internal/input/oldtext"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/model/types"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
@@ -151,7 +150,7 @@ func TestOlderCopyOfADirectory(t *testing.T) {
 		n.start()
 		h := n.catalog.Hello()
 		err := nodes[0].catalog.Admission.Admit(h)
-		if refused, ok := errors.AsType[*document.RefusedError](err); !ok || !refused.OlderDirectory || !oldtext.OlderDirectory(err.Error()) {
+		if refused, ok := errors.AsType[*document.RefusedError](err); !ok || !refused.OlderDirectory {
 			t.Errorf("as a peer: %v", err)
 		}
 		if err := n.catalog.Learner.CatchUp(within(t, 10*time.Second), nodes[0].catalog.Self(), n.catalog.Version()+1); err == nil || !strings.Contains(err.Error(), "older copy") {

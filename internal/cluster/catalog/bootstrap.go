@@ -56,7 +56,6 @@ func (j *Joiner) createCluster(ctx context.Context, first func(document.Document
 			return false, err
 		}
 	}
-	d.Format = d.OldestFormat()
 	for _, id := range []*uuid.UUID{&d.Cluster, &d.Proposal} {
 		if *id, err = uuid.NewRandomFromReader(j.entropy); err != nil {
 			return false, fmt.Errorf("catalog: generate the cluster's ids: %w", err)

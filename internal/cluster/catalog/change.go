@@ -28,7 +28,7 @@ func (c *Catalog) SetTable(ctx context.Context, table string, change schema.Sett
 			return doc, document.ErrUnchanged
 		}
 		doc.Schema = next
-		return doc, doc.CheckSizeLimits(&next)
+		return doc, nil
 	})
 }
 

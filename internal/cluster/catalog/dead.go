@@ -30,9 +30,6 @@ func (c *Catalog) ConfirmDead(ctx context.Context, ids []ring.NodeID) error {
 			return c.reached(ctx, ids), nil
 		}
 		text, err := control(ctx, c.env.Caller, m, callReaches, body)
-		if wire.RefusalKind(err) == kindInvalid {
-			return nil, nil // an older release, which cannot tell
-		}
 		if err != nil {
 			return nil, err
 		}

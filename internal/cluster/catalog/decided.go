@@ -47,7 +47,7 @@ func decode(raw []byte, before *decided, others ...*decided) (*decided, error) {
 		return nil, err
 	}
 	next := &decided{doc: e.Doc, encoded: e, hash: e.Hash, raw: e.Bundle(has, bundleMax)}
-	origin := schema.Origin{Cluster: e.Doc.Cluster, Version: e.Doc.Version, Upgraded: e.Doc.Upgraded(), Features: e.Doc.FeatureLevel()}
+	origin := schema.Origin{Cluster: e.Doc.Cluster, Version: e.Doc.Version, Features: e.Doc.FeatureLevel()}
 	if next.view, err = view.Next(origin, &e.Doc.Layout, &e.Doc.Schema); err != nil {
 		return nil, document.Invalidf("document %s: %v", e.Doc.Version, err)
 	}

@@ -162,7 +162,6 @@ func (id Identity) checkFollows(shown Identity) error {
 	return nil
 }
 
-// refuseOlderf ends with words that nodes up to release 0.5 look for: see oldtext.OlderDirectory.
 func (id Identity) refuseOlderf(reason, format string, args ...any) error {
 	const older = ": it may have been started from an older copy of its directory, which lacks writes that it acknowledged"
 	return &document.RefusedError{Node: id.Node.String(), Reason: reason, Detail: fmt.Sprintf(format, args...) + older, OlderDirectory: true}

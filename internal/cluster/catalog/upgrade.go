@@ -23,14 +23,10 @@ const (
 func (c *Catalog) FeatureLevel() schema.FeatureLevel {
 	d := c.Document()
 	if d == nil {
-		return schema.FeatureBase
+		return 0
 	}
 	return d.FeatureLevel()
 }
-
-// Upgraded reports whether all members run a version that has CQL. Until then nothing may be
-// written or asked that the version before does not understand. Once true, it stays so.
-func (c *Catalog) Upgraded() bool { return c.FeatureLevel() >= schema.FeatureCQL }
 
 // supportedLevel is the highest feature level that this node lets the cluster have.
 func (c *Catalog) supportedLevel() schema.FeatureLevel {

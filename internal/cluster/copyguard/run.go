@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/input/oldtext"
 	"github.com/dunlindb/dunlin/internal/peer/members"
 	"github.com/dunlindb/dunlin/internal/peer/transport"
 	"github.com/dunlindb/dunlin/internal/process/conc"
@@ -144,10 +143,6 @@ func connectedOf(peers []transport.PeerStatus) (ids []ring.NodeID) {
 	return ids
 }
 
-func claimsOlderDirectory(kind, text string) bool {
-	return kind == KindOlderDirectory || oldtext.OlderDirectory(text)
-}
-
 // watch asks the peers that refuse this node for their evidence.
 func (g *Guard) watch(ctx context.Context, peers []transport.PeerStatus) *CopyError {
 	var addresses, claims []string
@@ -157,9 +152,7 @@ func (g *Guard) watch(ctx context.Context, peers []transport.PeerStatus) *CopyEr
 		case p.Connected || !errors.As(p.Err, &refused):
 		case refused.Reason.Kind == kindCopy:
 			addresses = append(addresses, p.Address)
-		case claimsOlderDirectory(refused.Reason.Kind, refused.Reason.Text):
-			// The rule of boot numbers, which is all that earlier releases have. Their text
-			// goes on to advise wiping the directory, and is not repeated.
+		case refused.Reason.Kind == KindOlderDirectory:
 			claims = append(claims, fmt.Sprintf("node %s at %s has seen a later start of this node", p.ID, p.Address))
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/internal/cluster/document"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/transport"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/ring"
@@ -132,7 +131,7 @@ func refusef(m ring.Member, reason, format string, args ...any) *document.Refuse
 // checkDirectory applies the rules of the history and of the fence; nil: both hold.
 func (g *Guard) checkDirectory(m ring.Member, c credentials) *document.RefusedError {
 	if c.Lineage == "" {
-		if g.env.Catalog.LastDocument().FeatureLevel() >= schema.FeatureLargeRows {
+		if g.env.Catalog.LastDocument().CheckLevel() == nil { // in an older cluster, it may run release 0.2
 			return refusef(m, reasonVersion, "it runs an earlier release than all members have run, so it was started from an %s", olderCopy)
 		}
 		return nil

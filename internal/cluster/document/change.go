@@ -104,7 +104,7 @@ func (d *Document) DefaultLocation() (zone, datacenter string) {
 		zones[m.Zone], datacenters[m.Datacenter] = true, true
 	}
 	choose := func(used map[string]bool, name, former string) string {
-		if !d.Upgraded() || used[former] && !used[name] {
+		if used[former] && !used[name] {
 			return former
 		}
 		return name

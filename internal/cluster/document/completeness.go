@@ -9,9 +9,12 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
+// completenessLevel is that of release 0.6. The stored catalogs of earlier releases have no record.
+const completenessLevel schema.FeatureLevel = 8
+
 // Completeness returns the record of dunlin.events, or nil below the feature level that keeps one.
 func (d *Document) Completeness() *schema.Completeness {
-	if d.FeatureLevel() < schema.FeatureCompleteness {
+	if d.FeatureLevel() < completenessLevel {
 		return nil
 	}
 	return new(d.Events)
@@ -41,9 +44,6 @@ func (d *Document) TrackCompleteness(next *Document, now time.Time) {
 
 // RecordLostRows is the change for rows that a node gives up, which no other change shows.
 func (d Document) RecordLostRows() (Document, error) {
-	if d.Completeness() == nil {
-		return d, ErrUnchanged
-	}
 	d.Events.LostIn = d.Version.Next()
 	return d, nil
 }

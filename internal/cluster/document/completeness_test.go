@@ -46,7 +46,7 @@ func TestWhatCountsAsALossOfEvents(t *testing.T) {
 			t.Errorf("a version after %s: %+v", name, later.Events)
 		}
 	}
-	d.Format = FormatOf(schema.FeatureCompleteness - 1)
+	d.Format = FormatOf(completenessLevel - 1)
 	if next := tracked(d, truncated("events"), lossTime); next.Events != (schema.Completeness{}) {
 		t.Errorf("below the feature level: %+v", next.Events)
 	}

@@ -17,7 +17,6 @@ var inBoth = ring.Placement{Strategy: ring.NetworkTopologyStrategy, Factors: map
 func withIdleDatacenter(t *testing.T) Document {
 	t.Helper()
 	d := loaded(t, 2, 2)
-	d.Format = FormatOf(featureStagedKeyspaces)
 	joiners := kit.Members(4)[2:]
 	joiners[0].Datacenter, joiners[1].Datacenter = "dc2", "dc2"
 	var err error
@@ -89,15 +88,12 @@ func TestNewKeyspaceSharesTheChangeInProgress(t *testing.T) {
 	}
 }
 
-// Release 0.2 accepted this, and the keyspace had all its replicas when the change had finished.
+// The keyspace has all its replicas when the change has finished.
 func TestNewKeyspaceWhileTheBuiltinOneGainsADatacenter(t *testing.T) {
-	for _, level := range []schema.FeatureLevel{featureStagedKeyspaces - 1, featureStagedKeyspaces} {
-		d := withIdleDatacenter(t)
-		d.Format = FormatOf(level)
-		d = agreed(t, d, schema.AlterKeyspace(schema.BuiltinKeyspace, schema.KeyspaceSettings{Replication: &inBoth}))
-		d = agreed(t, carried(t, d, ring.Streaming), schema.CreateKeyspace("k", inBoth))
-		expectReplicas(t, carried(t, d, ""), inBoth)
-	}
+	d := withIdleDatacenter(t)
+	d = agreed(t, d, schema.AlterKeyspace(schema.BuiltinKeyspace, schema.KeyspaceSettings{Replication: &inBoth}))
+	d = agreed(t, carried(t, d, ring.Streaming), schema.CreateKeyspace("k", inBoth))
+	expectReplicas(t, carried(t, d, ""), inBoth)
 }
 
 func TestNewKeyspaceInAnIdleDatacenterIsRefused(t *testing.T) {
@@ -106,14 +102,6 @@ func TestNewKeyspaceInAnIdleDatacenterIsRefused(t *testing.T) {
 	if _, err := d.Define(schema.CreateKeyspace("k", only)); err == nil || !strings.Contains(err.Error(), "only datacenters that hold no data") {
 		t.Errorf("without dc1: %v", err)
 	}
-	d.Format--
-	if _, err := d.Define(schema.CreateKeyspace("k", inBoth)); err == nil || !strings.Contains(err.Error(), "finish the upgrade") {
-		t.Errorf("below the level: %v", err)
-	}
-	// What that error advises works.
-	d = agreed(t, d, schema.CreateKeyspace("k", d.Schema.Keyspaces[0].Replication))
-	d = agreed(t, d, schema.AlterKeyspace("k", schema.KeyspaceSettings{Replication: &inBoth}))
-	expectReplicas(t, carried(t, d, ""), inBoth)
 }
 
 // A change takes the ranges from a datacenter that no keyspace names any more.
@@ -133,7 +121,6 @@ func TestNewKeyspaceWaitsWhileItsDatacenterLosesItsRanges(t *testing.T) {
 // Release 0.2 created such a keyspace without a change.
 func TestUnplacedReplicasAreReportedAndPlaced(t *testing.T) {
 	d := withIdleDatacenter(t)
-	d.Format = Format
 	d.Schema.Keyspaces = append(d.Schema.Keyspaces, schema.Keyspace{Name: "k", Replication: inBoth})
 	if got := d.Shortages(false); len(got) != 1 || got[0] != (Shortage{Keyspace: "k", Datacenter: "dc2", Factor: 2, Unplaced: true}) {
 		t.Errorf("the shortages are %v", got)

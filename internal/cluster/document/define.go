@@ -23,30 +23,11 @@ func (e *DatacenterError) Error() string {
 }
 
 // Define is the document with a change of its schema. Another replication of a keyspace begins
-// a topology change, or is queued. Below the queue's feature level the error is ring.ErrChanging
-// while a change is in progress. So it is for a new keyspace that needs members without ranges,
-// unless that change gives them some.
+// a topology change, or is queued. While a change is in progress, the error is ring.ErrChanging for a
+// new keyspace that needs members without ranges, unless that change gives them some.
 func (d Document) Define(change schema.Change) (_ Document, err error) {
-	if !d.Upgraded() {
-		return d, Conflictf("schema changes need all members to run this release of Dunlin: finish the upgrade first")
-	}
 	before := d.Schema
 	if d.Schema, err = change(before); err != nil {
-		return d, err
-	}
-	if d.FeatureLevel() < schema.FeatureOfflineTables && d.Schema.HasOffline() {
-		return d, Conflictf(`restoring a table needs all members to run this release of Dunlin: finish the upgrade first ("dunlin status" shows the feature level)`)
-	}
-	if d.FeatureLevel() < schema.FeatureCounters && slices.ContainsFunc(d.Schema.Tables, (*schema.Table).HasCounters) {
-		return d, Conflictf(`counters need all members to run this release of Dunlin: finish the upgrade first ("dunlin status" shows the feature level)`)
-	}
-	if d.FeatureLevel() < schema.FeatureStreamRetention && len(d.Schema.StreamRules()) > 0 {
-		return d, Conflictf(`retention rules need all members to run this release of Dunlin: finish the upgrade first ("dunlin status" shows the feature level)`)
-	}
-	if d.FeatureLevel() < schema.FeatureIndexes && d.Schema.HasIndexes() {
-		return d, Conflictf(`secondary indexes need all members to run this release of Dunlin: finish the upgrade first ("dunlin status" shows the feature level)`)
-	}
-	if err := d.CheckSizeLimits(&d.Schema); err != nil {
 		return d, err
 	}
 	d.Schema = d.Schema.WithUndoneReturns(&before, d.Cluster)
@@ -57,9 +38,6 @@ func (d Document) Define(change schema.Change) (_ Document, err error) {
 		d.Schema = d.Schema.WithoutDroppedColumns()
 	}
 	d.followGrants(&before)
-	if !d.queues() {
-		return d.beginDefined(&before)
-	}
 	targets := d.takeTargets(&before)
 	if d, err = d.beginDefined(&before); err != nil {
 		return d, err
@@ -103,9 +81,6 @@ func (d Document) beginDefined(before *schema.Schema) (Document, error) {
 	moves := false
 	for i, k := range d.Schema.Keyspaces {
 		was := before.Keyspace(k.Name)
-		if k.Queued != nil && !d.queues() {
-			return d, ring.ErrChanging
-		}
 		if k.Offline() || was != nil && was.Replication.Equal(k.Replication) {
 			continue
 		}
@@ -126,9 +101,6 @@ func (d Document) beginDefined(before *schema.Schema) (Document, error) {
 	return d, nil
 }
 
-// featureStagedKeyspaces is the level from which voters accept a new keyspace that has a next replication.
-const featureStagedKeyspaces = schema.FeatureConditionalWrites
-
 // stage prepares a new keyspace that needs members without ranges. It starts with the replicas that
 // the owners can hold, and gets the others by a topology change, as if it had been altered. So every
 // consistency level works from the start, and an abort leaves a replication that tells the truth.
@@ -147,14 +119,9 @@ func (d *Document) stage(keyspace int) error {
 		return nil
 	case c != nil && (c.Kind != apitypes.KindReplication || len(part.Factors) == 0):
 		return ring.ErrChanging
-	case c != nil && d.FeatureLevel() < featureStagedKeyspaces:
-		return nil // as in release 0.2, levels that need the missing replicas fail until the change has finished
 	case len(part.Factors) == 0: // its first rows would have to be stored in a datacenter that it does not name
 		return Conflictf("keyspace %s names only datacenters that hold no data yet: create it with replicas in a datacenter that does too, "+
 			"and remove that one with ALTER KEYSPACE when the topology change has finished", k.Name)
-	case d.FeatureLevel() < featureStagedKeyspaces:
-		return Conflictf(`keyspace %s needs nodes that hold no data yet: finish the upgrade first ("dunlin status" shows the feature level), `+
-			`or create it with the replication %v, and raise that with ALTER KEYSPACE`, k.Name, part)
 	}
 	part.Next = &wanted
 	d.Schema.Keyspaces = slices.Clone(d.Schema.Keyspaces)

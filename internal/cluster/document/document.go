@@ -83,7 +83,7 @@ const EarlierMax = 32
 
 // Precede makes next the document after d, which has a hash, and stamps the tables that it changes.
 func (d *Document) Precede(next *Document, hash Hash) {
-	next.Format, next.Version, next.Previous = next.OldestFormat(), d.Version.Next(), hash
+	next.Version, next.Previous = d.Version.Next(), hash
 	next.Schema.Stamp(&d.Schema, next.Number)
 	next.pruneRevoked()
 	next.Earlier = append(slices.Clone(d.Earlier[max(0, len(d.Earlier)-EarlierMax+1):]), d.Proposal)
@@ -177,7 +177,7 @@ func (d *Document) OnlyJoins(id ring.NodeID) bool {
 
 func (d *Document) validate() error {
 	switch {
-	case d.Format < d.OldestFormat():
+	case d.Format < formatOpen:
 		return Invalidf("the catalog has format %d, which this release cannot read: keep the directory, run the release that wrote it, and see docs/upgrade.md", d.Format)
 	case d.Cluster == uuid.Nil || d.Name == "" || len(d.Name) > NameMax:
 		return Invalidf("the catalog has no cluster id")
@@ -200,7 +200,7 @@ func (d *Document) validate() error {
 		if k.Replication.Next != nil && d.Layout.Change == nil {
 			return Invalidf("catalog version %s: the replication of keyspace %s is changing without a topology change", d.Version, k.Name)
 		}
-		if k.Queued != nil && (!d.queues() || k.Offline()) {
+		if k.Queued != nil && k.Offline() {
 			return Invalidf("catalog version %s: keyspace %s cannot have a queued change of its replication", d.Version, k.Name)
 		}
 	}
@@ -243,13 +243,8 @@ func (d *Document) checkLayout(next *Document) error {
 	before, then := d.Schema.Placements(), make([]ring.Placement, len(d.Schema.Keyspaces))
 	for _, k := range next.Schema.Keyspaces {
 		i := slices.IndexFunc(d.Schema.Keyspaces, func(o schema.Keyspace) bool { return o.Name == k.Name })
-		switch {
-		case i >= 0:
+		if i >= 0 { // a new keyspace may begin a change, or share the one in progress
 			then[i] = k.Replication
-		case k.Offline(): // it goes on with the change that it was dropped in
-		case d.FeatureLevel() >= featureStagedKeyspaces: // it may begin a change, or share the one in progress
-		case k.Replication.Next != nil:
-			return Invalidf("keyspace %s is new, so its replication cannot be changing", k.Name)
 		}
 	}
 	if err := ring.CheckStep(&d.Layout, &next.Layout, next.Number, before, then); err != nil {

@@ -8,15 +8,10 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
-// The formats of documents. What older versions may ignore does not change the format, and they
-// keep it; what they must not ignore raises the format of the documents that say it.
+// The formats of documents before feature level 1.
 const (
-	formatOpen  = 4 // the oldest one
-	formatUsers = 5 // users, and protection
-	formatCQL   = 6 // says that all members know what CQL defines, writes and asks
-
-	// Format is the format of feature level 1. For the newest one, see NewestFormat.
-	Format = formatCQL
+	formatOpen  = 4 // the oldest one that this release reads
+	formatUsers = 5 // feature level 0
 )
 
 // FormatOf is the format of documents at a feature level. Each level is a format of its own, so
@@ -31,28 +26,8 @@ func LevelOf(format int) schema.FeatureLevel {
 // NewestFormat is the newest format that this version reads.
 func NewestFormat() int { return FormatOf(schema.NewestFeatureLevel()) }
 
-// OldestFormat is the oldest format that says all of the document. That one is written.
-func (d *Document) OldestFormat() int {
-	switch {
-	case d.Upgraded():
-		return d.Format
-	case d.Protected() || len(d.Users) > 0:
-		return formatUsers
-	}
-	return formatOpen
-}
-
 // FeatureLevel is the cluster's feature level.
 func (d *Document) FeatureLevel() schema.FeatureLevel { return LevelOf(d.Format) }
-
-// Upgraded reports whether all members run a version that has CQL. That stays so: older
-// versions cannot read the document.
-func (d *Document) Upgraded() bool { return d.FeatureLevel() >= schema.FeatureCQL }
-
-// Upgrade is RaiseFeatureLevel to the level that has CQL.
-func (d Document) Upgrade(readers []ring.NodeID) (Document, error) {
-	return d.RaiseFeatureLevel(schema.FeatureCQL, readers)
-}
 
 // OlderClusterError says that a cluster is below schema.OldestFeatureLevel.
 type OlderClusterError struct{ Level schema.FeatureLevel }

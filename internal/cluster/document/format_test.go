@@ -48,7 +48,7 @@ func TestFormats(t *testing.T) {
 	if e, err := Decode(with("", "")); err != nil || !reflect.DeepEqual(e.Doc.Schema, d.Schema) || !reflect.DeepEqual(e.Doc.Layout, d.Layout) {
 		t.Errorf("%v: another document came back", err)
 	}
-	now := fmt.Sprintf(`"format":%d`, Format)
+	now := fmt.Sprintf(`"format":%d`, FormatOf(schema.OldestFeatureLevel))
 	for name, newer := range map[string][]byte{
 		"a newer one":          with(now, `"format":99`),
 		"one of another shape": AddParts(nil, [][]byte{[]byte(`{"format":99,"cluster":["?"],"layout":7}`)}),

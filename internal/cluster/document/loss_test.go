@@ -48,7 +48,7 @@ func TestAcceptanceIsForWhatWasShown(t *testing.T) {
 // many nodes as replicas cannot remove it instead.
 func TestLostNodeIsReplacedAtAnyFeatureLevel(t *testing.T) {
 	d := withSingle(loaded(t, 3, 3), "single")
-	d.Format = FormatOf(schema.FeatureCQL)
+	d.Format = FormatOf(schema.OldestFeatureLevel)
 	next, err := WithMember(begun(t, d, accepting(ask(apitypes.KindReplace, 3))), kit.Member(10), 1)
 	if err != nil || next.Layout.Change.Kind != apitypes.KindReplace {
 		t.Fatalf("the join: %v", err)

@@ -174,8 +174,6 @@ func (d Document) replace(id ring.NodeID, alive func(ring.NodeID) bool, acceptLo
 	case len(losses) > 0 && !acceptLoss:
 		return d, errLoss([]ring.NodeID{id}, losses)
 	}
-	// This needs no feature level, which the lost node may hold back. A member of an earlier release
-	// ignores ReplacingLoses, and so refuses the new node: that must join at another member.
 	d.Replacing, d.ReplacingLoses = &id, nil
 	for _, l := range losses {
 		d.ReplacingLoses = append(d.ReplacingLoses, l.Keyspace)
@@ -209,17 +207,16 @@ func (d Document) replicate(r *apitypes.ChangeRequest) (Document, error) {
 	if next.Strategy == ring.SimpleStrategy && len(r.Factors) == 1 { // it knows no datacenters
 		next.Factors = map[string]int{"": next.Factor()}
 	}
-	mayQueue := r.Queue && d.queues()
 	switch err := next.Validate(); {
 	case err != nil:
 		return d, Invalidf("%v", err)
-	case k.Queued != nil && !mayQueue:
+	case k.Queued != nil && !r.Queue:
 		return d, Conflictf("keyspace %s has a queued change of its replication: wait for it, or abort it (dunlin layout abort)", k.Name)
 	case k.Queued == nil && next.Equal(k.Replication):
 		return d.placeMissing(next)
 	case k.Queued == nil && next.Equal(k.Target()):
 		return d, ErrUnderway
-	case mayQueue:
+	case r.Queue:
 		return d.retarget(k.Name, next)
 	}
 	if err := d.checkDatacenters(k.Name, next); err != nil {

@@ -17,7 +17,7 @@ func loaded(t *testing.T, members, factor int) Document {
 	t.Helper()
 	c := kit.Cluster(t, kit.Members(members), factor)
 	return Document{
-		Format: Format, Cluster: c.Cluster, Name: "test", Version: c.Version, GossipKey: make([]byte, GossipKeyBytes), Schema: c.Schema, Layout: c.Layout,
+		Format: FormatOf(schema.OldestFeatureLevel), Cluster: c.Cluster, Name: "test", Version: c.Version, GossipKey: make([]byte, GossipKeyBytes), Schema: c.Schema, Layout: c.Layout,
 	}
 }
 

@@ -40,15 +40,6 @@ func (d Document) ChangeUser(c *access.Change) (_ Document, err error) {
 	if d.Users, err = c.Apply(d.Users); err != nil {
 		return d, err
 	}
-	if err := d.CheckUserName(c.Name); err != nil {
-		return d, err
-	}
-	if !d.Upgraded() && d.Users.NeedCQL() {
-		return d, Conflictf("the define permission can be granted only when all members run this release of Dunlin: finish the upgrade first")
-	}
-	if c.WriteRate != 0 && d.FeatureLevel() < schema.FeatureUserLimits {
-		return d, Conflictf(`a user can be limited only when all members run this release: finish the upgrade ("dunlin status" shows the feature level)`)
-	}
 	if slices.Contains(c.Grants, access.Monitoring()) && d.FeatureLevel() < schema.FeatureMonitorPermission {
 		return d, Conflictf(`--monitor can be granted only when all members run this release: finish the upgrade ("dunlin status" shows the feature level), ` +
 			`and scrape as an administrator until then`)
@@ -60,17 +51,6 @@ func (d Document) ChangeUser(c *access.Change) (_ Document, err error) {
 		}
 	}
 	return d, nil
-}
-
-// shortUserName is the longest name that a member below schema.FeatureLargeRows can change or drop.
-const shortUserName = 64
-
-// CheckUserName refuses a name that is too long for the cluster's feature level.
-func (d *Document) CheckUserName(name string) error {
-	if len(name) > shortUserName && d.FeatureLevel() < schema.FeatureLargeRows {
-		return Conflictf(`a user name can have more than %d characters only when all members run this release: finish the upgrade ("dunlin status" shows the feature level)`, shortUserName)
-	}
-	return nil
 }
 
 // Has reports whether the keyspace or table of a scope exists.

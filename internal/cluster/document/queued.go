@@ -17,9 +17,6 @@ import (
 // are not stored: each is planned when it begins, for the members that there are by then.
 // An entry leaves the queue when its last step begins, or when an operator takes it out.
 
-// queues reports whether all members know the queue.
-func (d *Document) queues() bool { return d.FeatureLevel() >= schema.FeatureQueuedReplication }
-
 // queue lists the keyspaces that have an entry, in their turns.
 func (d *Document) queue() (all []schema.Keyspace) {
 	for _, k := range d.Schema.Keyspaces {
@@ -112,10 +109,7 @@ func (d Document) beginReplication() (Document, error) {
 // errTooFar refuses a change of replication that would replace several replicas of a range at once.
 func (d *Document) errTooFar() error {
 	const why = "would replace more than one replica of a range at once"
-	remedy := `The cluster makes these steps by itself once all members run this release ("dunlin status" shows the feature level)`
-	if d.queues() {
-		remedy = `ALTER KEYSPACE makes these steps by itself, and so does a request with "queue": true`
-	}
+	const remedy = `ALTER KEYSPACE makes these steps by itself, and so does a request with "queue": true`
 	for _, k := range d.Schema.Keyspaces {
 		if k.Replication.Next == nil {
 			continue
@@ -214,9 +208,6 @@ func (d *Document) unblock() {
 
 // requeue puts the targets of the step in progress at the head of the queue. The caller drops that step.
 func (d *Document) requeue() {
-	if !d.queues() {
-		return
-	}
 	var first int64
 	if all := d.queue(); len(all) > 0 {
 		first = all[0].Queued.Turn - 1
@@ -239,7 +230,7 @@ func (d *Document) requeue() {
 func (d Document) MakeWay(r *apitypes.ChangeRequest, alive func(ring.NodeID) bool) (Document, error) {
 	c := d.Layout.Change
 	urgent := r.Kind == apitypes.KindReplace || r.Kind == apitypes.KindRemove
-	if !urgent || !d.queues() || c == nil || c.Kind != apitypes.KindReplication || c.Phase == ring.Flipped {
+	if !urgent || c == nil || c.Kind != apitypes.KindReplication || c.Phase == ring.Flipped {
 		return d, ErrUnchanged
 	}
 	d.requeue()

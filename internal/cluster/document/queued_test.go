@@ -58,10 +58,6 @@ func newQueueStory(t *testing.T, data *datadriven.TestData) *queueStory {
 	data.ScanArgs(t, "zones", &zones)
 	data.MaybeScanArgs(t, "idle", &idle)
 	d := loaded(t, 1, 3)
-	d.Format = FormatOf(schema.FeatureQueuedReplication)
-	if data.HasArg("old") {
-		d.Format--
-	}
 	d.Layout.Members = kit.Members(len(zones) + idle)
 	for i := range d.Layout.Members {
 		if m := &d.Layout.Members[i]; i < len(zones) {
@@ -224,14 +220,4 @@ func (s *queueStory) shorten(text string) string {
 		text = strings.ReplaceAll(text, kit.Node(i).String(), strconv.Itoa(i))
 	}
 	return text
-}
-
-// TestQueueNeedsItsLevel: a member of the release before would keep an entry, and never act on it.
-func TestQueueNeedsItsLevel(t *testing.T) {
-	d := loaded(t, 3, 3)
-	d.Format = FormatOf(schema.FeatureQueuedReplication - 1)
-	d.Schema.Keyspaces[0].Queued = &schema.QueuedReplication{To: placementOf(t, "2")}
-	if _, err := Decode(encoded(t, &d, nil).Bundle(nil, 0)); err == nil || !strings.Contains(err.Error(), "queued") {
-		t.Errorf("got %v", err)
-	}
 }

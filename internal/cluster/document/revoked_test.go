@@ -77,14 +77,6 @@ func TestUndropGivesGrantsBack(t *testing.T) {
 	}
 }
 
-func TestOfflineTablesWaitForTheFeatureLevel(t *testing.T) {
-	d := loaded(t, 3, 3)
-	d.Format = FormatOf(schema.FeatureLargeRows)
-	if _, err := d.Define(anHour.Truncate("dunlin", "kv")); err == nil {
-		t.Error("a table went offline that some members would serve")
-	}
-}
-
 // TestDroppedKeyspaceKeepsItsDatacenter: it does not keep a cluster from shrinking otherwise.
 func TestDroppedKeyspaceKeepsItsDatacenter(t *testing.T) {
 	d := loaded(t, 4, 3)

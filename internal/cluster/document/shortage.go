@@ -58,9 +58,6 @@ func (d *Document) wayToLeave(kind string, nodes int, few []Shortage) string {
 	if nodes > 1 {
 		way = "start all but one of them again, and replace that one (dunlin node replace)"
 	}
-	if !d.queues() {
-		return way
-	}
 	var keyspaces []string
 	for _, s := range few {
 		keyspaces = append(keyspaces, s.Keyspace)

@@ -20,11 +20,6 @@ func TestRefusedRemovalAdvisesWhatWorks(t *testing.T) {
 	alive := func(id ring.NodeID) bool { return id != kit.Node(4) && id != kit.Node(5) }
 	removal := ask(apitypes.KindRemove, 4, 5)
 
-	d.Format = FormatOf(schema.FeatureQueuedReplication - 1)
-	if _, err := d.Begin(removal, alive); err == nil || !strings.HasSuffix(err.Error(), "replace that one (dunlin node replace)") {
-		t.Errorf("without the queue: %v", err)
-	}
-	d.Format = FormatOf(schema.FeatureQueuedReplication)
 	if _, err := d.Begin(removal, alive); err == nil || !strings.Contains(err.Error(), "lower the replication of a, b (") || strings.Contains(err.Error(), "--join") {
 		t.Errorf("with the queue: %v", err)
 	}

@@ -1,7 +1,6 @@
 package document
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -9,21 +8,9 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
-func TestRulesWaitForTheFeatureLevel(t *testing.T) {
-	set := schema.SetStreamRule("debug/", 3)
-	d := loaded(t, 3, 3)
-	d.Format = FormatOf(schema.FeatureStreamRetention - 1)
-	if _, err := d.Define(set); err == nil || !strings.Contains(err.Error(), "finish the upgrade") {
-		t.Errorf("with members that do not know rules: %v", err)
-	}
-	d.Format = FormatOf(schema.FeatureStreamRetention)
-	defined(t, d, set)
-}
-
 func TestRecoverySuspendsRules(t *testing.T) {
 	set := schema.SetStreamRule("debug/", 3)
 	d := loaded(t, 3, 3)
-	d.Format = FormatOf(schema.FeatureStreamRetention)
 	raise := func() schema.StreamRule {
 		d.Schema, _ = d.Schema.RaiseFloors(time.Date(2026, 3, 14, 0, 0, 0, 0, time.UTC))
 		return d.Schema.StreamRules().For("debug/")

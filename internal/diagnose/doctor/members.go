@@ -176,7 +176,7 @@ func (e *exam) changeGivesWay() bool {
 	if c == nil {
 		return true
 	}
-	return c.Kind == apitypes.KindReplication && c.Phase != string(ring.Flipped) && e.View.Features >= schema.FeatureQueuedReplication
+	return c.Kind == apitypes.KindReplication && c.Phase != string(ring.Flipped)
 }
 
 func (e *exam) awaitsReplacement(m *Member) apitypes.Finding {
@@ -332,7 +332,7 @@ func (e *exam) checkVersions() {
 	}
 	releaseOf := func(m *Member) (r release, uptime time.Duration) {
 		if m.Report == nil {
-			return release{m.Version(), schema.FeatureCQL}, 0
+			return release{m.Version(), 1}, 0
 		}
 		return release{m.Version(), m.Report.FeatureLevel}, m.Report.Uptime
 	}

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/client/apitypes"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -16,7 +15,6 @@ func TestLostNodeGetsFixesThatWork(t *testing.T) {
 	const (
 		replace = "dunlin node replace 03000000 --node 10.0.0.1:7483"
 		remove  = "dunlin node remove 03000000 04000000 --node 10.0.0.1:7483"
-		queues  = schema.FeatureQueuedReplication
 	)
 	change := func(kind string, phase ring.Phase) *Change {
 		return &Change{ChangeProgress: apitypes.ChangeProgress{Kind: kind, Phase: string(phase)}}
@@ -25,17 +23,15 @@ func TestLostNodeGetsFixesThatWork(t *testing.T) {
 		name   string
 		down   []int
 		change *Change
-		level  schema.FeatureLevel
 		want   []string
 	}{
-		{"a step of replication gives way", []int{3}, change(apitypes.KindReplication, ring.Streaming), queues, []string{replace}},
-		{"not after its cutover", []int{3}, change(apitypes.KindReplication, ring.Flipped), queues, nil},
-		{"not without the queue", []int{3}, change(apitypes.KindReplication, ring.Streaming), queues - 1, nil},
-		{"no other change gives way", []int{3}, change(apitypes.KindDecommission, ring.Streaming), queues, nil},
-		{"two nodes are removed together", []int{3, 4}, nil, queues, []string{replace, remove}},
+		{"a step of replication gives way", []int{3}, change(apitypes.KindReplication, ring.Streaming), []string{replace}},
+		{"not after its cutover", []int{3}, change(apitypes.KindReplication, ring.Flipped), nil},
+		{"no other change gives way", []int{3}, change(apitypes.KindDecommission, ring.Streaming), nil},
+		{"two nodes are removed together", []int{3, 4}, nil, []string{replace, remove}},
 	} {
 		s := healthy(kit.Cluster(t, kit.Members(5), 3))
-		s.Change, s.View.Features = c.change, c.level
+		s.Change = c.change
 		for _, node := range c.down {
 			fact{t, []string{"down", strconv.Itoa(node)}}.applyToNode(s)
 		}

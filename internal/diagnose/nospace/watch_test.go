@@ -92,7 +92,6 @@ func TestSymptomsAreMarkedAndNotWorded(t *testing.T) {
 		w.Check(),
 		diskfault.ErrNoRoom,
 		wire.Verdict{Code: wire.Failed, Reason: wire.ReasonDiskFull, Detail: "any words"}.Err(),
-		wire.Verdict{Code: wire.Failed, Detail: "storage: the disk is full: 0 MiB are free"}.Err(), // release 0.5
 	} {
 		log.Warn("job failed", "error", err)
 	}

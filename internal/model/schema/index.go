@@ -55,11 +55,6 @@ func (x Index) Equal(o Index) bool {
 	return x.Name == o.Name && x.Column == o.Column && x.Target == o.Target && x.Class == o.Class && maps.Equal(x.Options, o.Options)
 }
 
-// HasIndexes reports whether the schema needs FeatureIndexes.
-func (s *Schema) HasIndexes() bool {
-	return slices.ContainsFunc(s.Tables, func(t *Table) bool { return len(t.Indexes) > 0 })
-}
-
 // TableWithIndex finds the online table of a keyspace that has an index with a name; nil if there is none.
 func (s *Schema) TableWithIndex(keyspace, index string) *Table {
 	for _, t := range s.Tables {

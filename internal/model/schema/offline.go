@@ -73,11 +73,6 @@ func clientName(keyspace string) string {
 	return name
 }
 
-// HasOffline reports whether the schema needs FeatureOfflineTables for an offline table.
-func (s *Schema) HasOffline() bool {
-	return slices.ContainsFunc(s.Tables, func(t *Table) bool { return t.Offline != nil })
-}
-
 // Restoring finds the table that the restore with a label fills; nil if there is none.
 func (s *Schema) Restoring(label string) *Table {
 	for _, t := range s.Tables {

@@ -53,7 +53,7 @@ func TestDropIsUndone(t *testing.T) {
 	}
 	refuses(t, s, BringOnline(3, Naming{}), ErrUnchanged.Error())
 	refuses(t, s, Forget(4, 3), "with id 3")
-	if s = follows(t, s, Forget(4)); !s.Dropped.Has(4) || s.HasOffline() {
+	if s = follows(t, s, Forget(4)); !s.Dropped.Has(4) || s.Table(4) != nil {
 		t.Errorf("forgotten: %+v", s)
 	}
 }

@@ -17,8 +17,6 @@ import (
 type Origin struct {
 	Cluster uuid.UUID
 	Version Version
-	// Upgraded: all members run a version that has CQL, and take what older ones would refuse.
-	Upgraded bool
 	// Features is the cluster's feature level at this version.
 	Features FeatureLevel
 }

@@ -119,7 +119,6 @@ func (c *Ceiling) SyncTime() time.Duration {
 
 type stalledError struct{ dir string }
 
-// Error begins with the words that coordinators of release 0.5 look for: see oldtext.DiskHangs.
 func (e stalledError) Error() string {
 	return fmt.Sprintf("the disk hangs: a sync under %s has taken over %s, so the node cannot store its clock's ceiling; use another node, and check the disk", e.dir, stalledAfter)
 }

@@ -28,7 +28,7 @@ const (
 	Values                // a label set for each value of Filter.Label
 	Pairs                 // a label set for each value of each label
 
-	// These picks need schema.FeatureFastLines. Their streams may have no event: see Page.NeedsEvents.
+	// The streams of these picks may have no event: see Page.NeedsEvents.
 
 	Indexed // all
 	Bearers // a label set for each of the labels in Filter.Label, which has spaces between them

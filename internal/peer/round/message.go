@@ -21,7 +21,7 @@ type Request struct {
 	Mismatches int
 	// Marks, if any, may let the leader do without followers.
 	Marks *Marks
-	// AbsentLabels are in the name of no selected stream. They need schema.FeatureFastLines.
+	// AbsentLabels are in the name of no selected stream.
 	AbsentLabels []string
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/dunlindb/dunlin/internal/input/oldtext"
 	"github.com/dunlindb/dunlin/internal/model/bulk"
 	"github.com/dunlindb/dunlin/internal/peer/transport/compress"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
@@ -231,13 +230,11 @@ type endedError struct {
 	stopping bool
 }
 
-// endStopping is the argument of wire.KindEnd from a node that stops. Releases up to 0.5 send 0, and
-// ignore the argument.
+// endStopping is the argument of wire.KindEnd from a node that stops.
 const endStopping = 1
 
 func endedBy(it wire.Item) endedError {
-	text := string(it.Payload)
-	return endedError{text, it.Arg == endStopping || oldtext.Stopping(text)}
+	return endedError{string(it.Payload), it.Arg == endStopping}
 }
 
 func (e endedError) Error() string { return "the peer closed the connection: " + e.text }

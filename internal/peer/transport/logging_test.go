@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/input/oldtext"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 )
 
@@ -85,15 +84,12 @@ func TestAStoppedPeerIsAWarningOnlyIfItStaysDown(t *testing.T) {
 }
 
 // A peer that took a planned stop for a failure would warn at each rolling restart.
-func TestPlannedStopIsKnownByItsCodeOrByTheWordsOfOldReleases(t *testing.T) {
-	if !oldtext.Stopping(errStopping.Error()) {
-		t.Errorf("releases up to 0.5 do not recognize %q", errStopping)
-	}
+func TestPlannedStopIsKnownByItsCode(t *testing.T) {
 	for _, c := range []struct {
 		arg      uint32
 		text     string
 		stopping bool
-	}{{endStopping, "goodbye", true}, {0, "the node is stopping", true}, {0, "frame refused", false}} {
+	}{{endStopping, "goodbye", true}, {0, "the node is stopping", false}, {0, "frame refused", false}} {
 		if got := peerIsStopping(endedBy(wire.Item{Arg: c.arg, Payload: []byte(c.text)})); got != c.stopping {
 			t.Errorf("an end with the argument %d and %q is a stop: %v", c.arg, c.text, got)
 		}

@@ -3,7 +3,6 @@ package wire
 import (
 	"errors"
 
-	"github.com/dunlindb/dunlin/internal/input/oldtext"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/process/diskfault"
 )
@@ -14,7 +13,7 @@ type Reason uint8
 
 // The reasons. Their numbers are sent.
 const (
-	// ReasonNone: the code says all, or the verdict is from a release up to 0.5.
+	// ReasonNone: the code says all.
 	ReasonNone Reason = iota
 	// ReasonDiskFull: the node's disk has less free space than its reserve.
 	ReasonDiskFull
@@ -36,22 +35,13 @@ func VerdictFor(code Code, err error) Verdict {
 
 // DiskFull reports whether a node has refused a write because its disk is full.
 func (v Verdict) DiskFull() bool {
-	if v.Reason == ReasonNone {
-		return oldtext.DiskFull(v.Detail)
-	}
 	return v.Reason == ReasonDiskFull
 }
 
 // DiskHangs reports whether a node has refused a request because its disk hangs. The code of such a
 // verdict is Overloaded, which tells every release that nothing was done.
 func (v Verdict) DiskHangs() bool {
-	if v.Code != Overloaded {
-		return false
-	}
-	if v.Reason == ReasonNone {
-		return oldtext.DiskHangs(v.Detail)
-	}
-	return v.Reason == ReasonDiskHangs
+	return v.Code == Overloaded && v.Reason == ReasonDiskHangs
 }
 
 // OnlyDeletes reports whether the group frees more than it takes, in time. A full disk takes

@@ -9,22 +9,16 @@ import (
 	"github.com/dunlindb/dunlin/internal/process/diskfault"
 )
 
-func TestTheReasonDecidesAndOtherwiseTheOldWords(t *testing.T) {
-	const (
-		fullIn05  = "storage: the disk is full: 3 MiB are free under /data"
-		hangsIn05 = "the disk hangs: a sync under /data has taken over 2s"
-	)
+func TestTheReasonDecides(t *testing.T) {
 	for name, c := range map[string]struct {
 		sent        Verdict
 		full, hangs bool
 	}{
 		"full, reworded":         {sent: Verdict{Code: Failed, Reason: ReasonDiskFull, Detail: "any words"}, full: true},
 		"hangs, reworded":        {sent: Verdict{Code: Overloaded, Reason: ReasonDiskHangs, Detail: "any words"}, hangs: true},
-		"full, from 0.5":         {sent: Verdict{Code: Failed, Detail: fullIn05}, full: true},
-		"hangs, from 0.5":        {sent: Verdict{Code: Overloaded, Detail: hangsIn05}, hangs: true},
 		"hangs, after some work": {sent: Verdict{Code: Failed, Reason: ReasonDiskHangs}},
 		"mere overload":          {sent: Verdict{Code: Overloaded, Detail: "too many reads are waiting"}},
-		"a later reason":         {sent: Verdict{Code: Overloaded, Reason: 200, Detail: fullIn05 + hangsIn05}},
+		"a later reason":         {sent: Verdict{Code: Overloaded, Reason: 200, Detail: "storage: the disk is full, and the disk hangs"}},
 	} {
 		got, err := DecodeVerdict(uint32(c.sent.Code), AppendVerdict(nil, c.sent))
 		if err != nil || got != c.sent {

@@ -220,8 +220,7 @@ type ReadRequest struct {
 	MaxRows, MaxBytes int
 	// Now is the coordinator's time in unix seconds: what is expired then is not live.
 	Now int64
-	// Tombstones says which range tombstones the response's head has. Nodes below
-	// schema.FeatureLargeRows refuse a request for less than all.
+	// Tombstones says which range tombstones the response's head has.
 	Tombstones record.TombstoneScope
 }
 

@@ -34,7 +34,7 @@ type ScanRequest struct {
 	// table without windows. It must not be combined with Indexed.
 	SkipWindows []uint32
 	// SumWindows, if not empty, replaces the walk: the entries of each part are then the WindowSums of
-	// these windows, which ascend too. Both lists need schema.FeatureSkippingBackups.
+	// these windows, which ascend too.
 	SumWindows []uint32
 
 	Count  bool // rows are counted, not sent, and their number has no limit

@@ -172,7 +172,7 @@ const whyReceiving = "is receiving ranges in a topology change"
 func (k *Surveyor) mayReceivePacks(table uint32) bool {
 	v := k.env.View()
 	t, change := v.Table(table), v.Ring.Change()
-	if t == nil || t.Shape.Window == 0 || change == nil || change.Phase != ring.Streaming || v.Features < schema.FeatureExtendedRuns {
+	if t == nil || t.Shape.Window == 0 || change == nil || change.Phase != ring.Streaming {
 		return false
 	}
 	me, member := v.Ring.Index(k.env.Self)

@@ -70,7 +70,7 @@ type MatchPage struct {
 	Silent bool `json:"-"`
 	// Found says that this page or an earlier one has a match.
 	Found bool `json:"-"`
-	// DecodesEscapes is true in the page of a member after release 0.6.
+	// DecodesEscapes is always true. Release 0.7 takes a member that omits it for one of 0.6.
 	DecodesEscapes bool `json:"decodes_escapes,omitempty"`
 }
 
@@ -161,9 +161,6 @@ func (k *Surveyor) Matches(ctx context.Context, s Selection, cursor []byte) (Mat
 		}
 		all.Matches = append(all.Matches, page.Matches...)
 		all.Unsearched = append(all.Unsearched, page.Unsearched...)
-		if _, begun := at.Positions[r.Member.String()]; !begun && !page.DecodesEscapes && s.mayMissEscapes() {
-			all.Unsearched = append(all.Unsearched, Waiting{Node: r.Member, Why: whyNoEscapes})
-		}
 		next.Positions[r.Member.String()] = page.Next
 		more = more || page.Next != nil
 	}

@@ -48,21 +48,7 @@ const whySearching = "is searching its events for remaining copies"
 // MatchesErased is Erased for all versions of events that match a query, and were written before the
 // erasure began. Waiting.Missed is the id of such an event that has no tombstone.
 func (k *Surveyor) MatchesErased(ctx context.Context, d DeletedMatches) ([]Waiting, error) {
-	var outdated []Waiting
-	if d.mayMissEscapes() { // first: a member that is upgraded between the two questions has checked the old way
-		var err error
-		if outdated, err = k.membersWithoutEscapes(ctx, d.Selection); err != nil {
-			return nil, err
-		}
-	}
-	if slices.ContainsFunc(outdated, func(w Waiting) bool { return w.Why != whyNoEscapes }) {
-		return outdated, nil // a second question would wait for the silent member again
-	}
-	waiting, err := k.askWaiting(ctx, question{DeletedMatches: &d})
-	if err != nil {
-		return nil, err
-	}
-	return append(waiting, outdated...), nil
+	return k.askWaiting(ctx, question{DeletedMatches: &d})
 }
 
 func (k *Surveyor) lookAtMatches(d DeletedMatches) []Waiting {

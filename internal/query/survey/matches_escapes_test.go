@@ -3,14 +3,12 @@ package survey
 import (
 	"bytes"
 	"context"
-	"slices"
+	"encoding/json"
 	"testing"
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/test/kit"
-	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/storage"
 )
 
@@ -22,43 +20,16 @@ func (noEvents) SearchStored(context.Context, *storage.SearchRequest, storage.Se
 
 func (noEvents) DropVersions(context.Context, [][]byte, int64) error { return nil }
 
-// TestMemberThatMissesEscapes: the third member replies as release 0.6 does.
-func TestMemberThatMissesEscapes(t *testing.T) {
-	nodes := newNodes(t)
-	for _, n := range nodes {
-		n.env.Events = noEvents{}
-	}
-	ask, upgraded := nodes[0].env.Ask, false
-	nodes[0].env.Ask = func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error) {
-		reply, err := ask(ctx, to, kind, body)
-		if to == kit.Node(3) && !upgraded {
-			reply = bytes.ReplaceAll(reply, []byte(`,"decodes_escapes":true`), nil)
-		}
-		return reply, err
-	}
-	for _, c := range []struct {
-		filter          string
-		upgraded, named bool
-	}{
-		{filter: `|= "a&b"`, named: true},
-		{filter: `!= "Müller"`, named: true},
-		{filter: `|~ "a.b"`, named: true},
-		{filter: `|= "hunter2"`},
-		{filter: `| json | a="a&b"`},
-		{filter: `|= "a&b"`, upgraded: true},
-	} {
-		upgraded = c.upgraded
-		s := Selection{Table: schema.EventsTable, Program: `@3 {app="a"} ` + c.filter, From: event.MinTime, To: event.MaxTime}
-		page, searchErr := nodes[0].Matches(t.Context(), s, nil)
-		waiting, checkErr := nodes[0].MatchesErased(t.Context(), DeletedMatches{Selection: s})
-		if searchErr != nil || checkErr != nil {
-			t.Fatal(searchErr, checkErr)
-		}
-		for step, places := range map[string][]Waiting{"search": page.Unsearched, "check": waiting} {
-			places = slices.DeleteFunc(places, func(w Waiting) bool { return w.Why != whyNoEscapes })
-			if (len(places) > 0) != c.named || slices.ContainsFunc(places, func(w Waiting) bool { return w.Node != kit.Node(3) }) {
-				t.Errorf("%+v: the %s names %v", c, step, places)
-			}
+// Without the flag, release 0.7 would wait for this member in each erasure of a text that JSON escapes.
+func TestEachPageSaysThatEscapesAreDecoded(t *testing.T) {
+	n := newNodes(t)[0]
+	n.env.Events = noEvents{}
+	s := Selection{Table: schema.EventsTable, Program: `@3 {app="a"} |= "a&b"`, From: event.MinTime, To: event.MaxTime}
+	finished := matchCursor{Positions: map[string][]byte{n.env.Self.String(): nil}}
+	for _, at := range []matchCursor{{}, finished} {
+		page, err := n.localMatches(t.Context(), &matchQuestion{s, at})
+		if text, _ := json.Marshal(page); err != nil || !bytes.Contains(text, []byte(`"decodes_escapes":true`)) {
+			t.Errorf("at %+v: %s, %v", at, text, err)
 		}
 	}
 }

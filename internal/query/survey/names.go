@@ -49,7 +49,7 @@ type UnaskedError struct {
 }
 
 func (e *UnaskedError) Error() string {
-	return fmt.Sprintf("node %s has not listed its streams, so some may be missed: %v. All members must be up, and run a release after 0.3", e.Node, e.Err)
+	return fmt.Sprintf("node %s has not listed its streams, so some may be missed: %v. All members must be up", e.Node, e.Err)
 }
 
 // StoredNames lists the partitions of which any member stores anything, in a table or in its copies

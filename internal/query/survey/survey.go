@@ -103,13 +103,11 @@ type question struct {
 	Windows *oldWindows  `json:"windows,omitempty"`
 	Disk    *diskRequest `json:"disk,omitempty"`
 
-	// Release 0.3 refuses these, and so counts as a member that does not respond.
 	Names         *NameQuery     `json:"names,omitempty"`
 	DeletedPrefix *DeletedPrefix `json:"deleted_prefix,omitempty"`
 
-	Synopses *synopsesRequest `json:"synopses,omitempty"` // from feature level 7
+	Synopses *synopsesRequest `json:"synopses,omitempty"`
 
-	// These need schema.FeatureEventErasure.
 	Matches        *matchQuestion  `json:"matches,omitempty"`
 	DeletedMatches *DeletedMatches `json:"deleted_matches,omitempty"`
 

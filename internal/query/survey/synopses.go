@@ -2,10 +2,8 @@ package survey
 
 import (
 	"context"
-	"errors"
 
 	"github.com/dunlindb/dunlin/internal/format/backfill"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // synopsesRequest asks for a backfill.Member.
@@ -16,9 +14,6 @@ type synopsesRequest struct {
 // Synopses asks all members which of their sealed events lack synopses. With a positive rate, in bytes
 // a second, each member also rewrites those for the next minute.
 func (k *Surveyor) Synopses(ctx context.Context, rate int64) (report backfill.Report, err error) {
-	if v := k.env.View(); v != nil && v.Features < schema.FeatureSynopses {
-		return report, errors.New("synopses need feature level 7: upgrade all members first, and wait some seconds for the level to rise (see docs/upgrade.md)")
-	}
 	replies, err := ask[backfill.Member](ctx, k, question{Synopses: &synopsesRequest{Rate: rate}})
 	for _, r := range replies {
 		member, silent := r.Get()

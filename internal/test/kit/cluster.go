@@ -47,7 +47,7 @@ type Catalog struct {
 // so many replicas of everything in each datacenter of its members.
 func Cluster(tb testing.TB, members []ring.Member, replicas int, tables ...Table) Catalog {
 	tb.Helper()
-	c := Catalog{tb: tb, Origin: schema.Origin{Cluster: uuid.UUID{9}, Upgraded: true, Features: schema.NewestFeatureLevel()}, Schema: schema.Builtin(replicas, members[0].Datacenter)}
+	c := Catalog{tb: tb, Origin: schema.Origin{Cluster: uuid.UUID{9}, Features: schema.NewestFeatureLevel()}, Schema: schema.Builtin(replicas, members[0].Datacenter)}
 	for _, m := range members {
 		c.Schema.Keyspaces[0].Replication.Factors[m.Datacenter] = replicas
 	}

@@ -62,7 +62,6 @@ func runRemainsStory(t *testing.T, nodes int, m mechanisms, story func(remainsSt
 			t.Fatal(err)
 		}
 		s := remainsStory{&cqlStory{o, o.c.newCQLClient()}, c, newAdministrator(t, o.c).login, rand.New(rand.NewPCG(1, 2))}
-		s.await("synopses", func() bool { return s.node(0).View().Features >= schema.FeatureSynopses })
 		story(s)
 	})
 }

@@ -79,7 +79,7 @@ func (r request) unless(foreseen bool, err error) (access.Users, error) {
 
 func (r request) put(u access.User) (access.Users, error) {
 	all, err := r.doc.Users.Put(u)
-	if err := cmp.Or(err, r.doc.CheckUserName(u.Name)); err != nil {
+	if err != nil {
 		return nil, wire.Invalidf("%v", err)
 	}
 	return all, nil

@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/internal/cluster/document"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 func TestALimitOutlastsOtherChanges(t *testing.T) {
@@ -23,9 +21,6 @@ func TestALimitOutlastsOtherChanges(t *testing.T) {
 		}
 	}
 	limit := access.Change{Kind: access.SetLimit, Name: "ann", WriteRate: 5e6}
-	n.known.Format = document.FormatOf(schema.FeatureUserLimits - 1)
-	change(limit, "finish the upgrade")
-	n.known.Format = document.FormatOf(schema.FeatureUserLimits)
 	change(limit, "")
 
 	n.do(n.login("root"), "CREATE ROLE team", "")

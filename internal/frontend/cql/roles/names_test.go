@@ -5,24 +5,17 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/internal/cluster/document"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
-func TestLongNamesWaitForTheFeatureLevel(t *testing.T) {
+func TestLongNames(t *testing.T) {
 	for _, c := range []struct {
-		level  schema.FeatureLevel
 		length int
 		want   string
 	}{
-		{schema.FeatureCQL, 64, ""},
-		{schema.FeatureCQL, 65, "finish the upgrade"},
-		{schema.FeatureLargeRows, 128, ""},
-		{schema.FeatureLargeRows, 129, "up to 128"},
+		{128, ""},
+		{129, "up to 128"},
 	} {
 		n, name := newNode(t), strings.Repeat("v", c.length)
-		n.known.Format = document.FormatOf(c.level)
-		n.decided = n.known
 		_, err := n.known.ChangeUser(&access.Change{Kind: access.AddUser, Name: name})
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%+v, by the admin API: %v", c, err)

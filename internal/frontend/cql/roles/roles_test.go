@@ -128,15 +128,6 @@ func TestAuditHasAllButPasswords(t *testing.T) {
 	})
 }
 
-func TestOlderVersionsNeverMeetTheRightToDefine(t *testing.T) {
-	add := &access.Change{Kind: access.AddUser, Name: "app", Grants: []access.Grant{{Right: access.Define, On: access.Everything()}}}
-	for _, d := range []document.Document{{Format: 5}, {Format: document.Format}} {
-		if _, err := d.ChangeUser(add); (err == nil) != d.Upgraded() {
-			t.Errorf("format %d: %v", d.Format, err)
-		}
-	}
-}
-
 func TestChangesThatFailFillNoDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
