@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptrace"
-	"time"
 	"unicode/utf8"
 
 	"github.com/dunlindb/dunlin/event"
@@ -70,7 +69,7 @@ const memberBytes = 16 << 10
 
 // newMember prepares an event for a batch. It returns nil if the event must be sent alone.
 func (c *Client) newMember(ctx context.Context, stream string, ev Event) *member {
-	if c.cfg.Batching == BatchingOff || time.Now().UnixNano() < c.unbatchedUntil.Load() {
+	if c.cfg.Batching == BatchingOff {
 		return nil
 	}
 	if httptrace.ContextClientTrace(ctx) != nil { // net/http itself reads this value

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"time"
 )
 
 // result is what a batch tells one of its members.
@@ -32,9 +31,6 @@ const (
 	// superseded: the event is stored, but hidden. A member that still waits writes it again.
 	superseded
 )
-
-// unbatchedFor is how long appends are sent alone after a node has turned out not to know ack=each.
-const unbatchedFor = time.Minute
 
 var errNoResponse = errors.New("client: the response ended before it reported on the event")
 
@@ -69,9 +65,6 @@ func (c *Client) sendBatch(b *batch) {
 		return
 	}
 	response, err := c.once(b.ctx, r)
-	if p, ok := errors.AsType[*Problem](err); ok && p.Field == "ack" { // release 0.2
-		c.unbatchedUntil.Store(time.Now().Add(unbatchedFor).UnixNano())
-	}
 	if err != nil {
 		failAll(sent, err, attemptFailed)
 		return

@@ -403,19 +403,3 @@ func TestRetriesAfterABatch(t *testing.T) {
 		})
 	}
 }
-
-func TestNodesWithoutBatchResults(t *testing.T) {
-	withBusyClient(t, func(t *testing.T, c *busyClient) {
-		calls := c.startAll("a", "b")
-		c.next().response <- reply(400, `{"field":"ack"}`, problemJSON)
-		calls = append(calls, c.startAll(slices.Repeat([]string{"s"}, appendPermits)...)...)
-		for _, r := range append(c.received(len(calls)), c.holders...) {
-			r.acknowledge()
-		}
-		c.wantStored(calls...)
-
-		time.Sleep(unbatchedFor) // they may have been upgraded
-		c.startAll(slices.Repeat([]string{"s"}, appendPermits+1)...)
-		c.received(appendPermits)
-	})
-}

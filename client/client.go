@@ -133,10 +133,9 @@ type Client struct {
 	// appendOnly: the user may append, but not choose timestamps.
 	appendOnly atomic.Bool
 
-	batcher        batcher
-	unbatchedUntil atomic.Int64 // Unix nanoseconds until which appends are sent alone
-	readBatcher    batcher
-	unmergedUntil  atomic.Int64 // the same for reads
+	batcher       batcher
+	readBatcher   batcher
+	unmergedUntil atomic.Int64 // the same for reads
 
 	mu     sync.Mutex // guards spread
 	spread *rand.Rand

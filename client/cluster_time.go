@@ -5,7 +5,7 @@ import (
 	"net/http"
 )
 
-// Clocks asks all members for their clocks. A node of release 0.6 or earlier responds with 404.
+// Clocks asks all members for their clocks.
 func (a *Admin) Clocks(ctx context.Context) (Clocks, error) {
 	return decoded[Clocks](a.call(ctx, http.MethodGet, "/v1/clock", nil))
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/input/oldtext"
 )
 
 // Condition makes a write depend on the current version of a value or a stream. Set either Match
@@ -154,22 +153,13 @@ func (c *Client) doIf(ctx context.Context, r *request, cond Condition, repeatabl
 		return repeatable || !doubt
 	}
 	a, err := c.do(ctx, r)
-	switch {
-	case err != nil && doubt && !errors.Is(err, ErrConditionFailed):
+	if err != nil && doubt && !errors.Is(err, ErrConditionFailed) {
 		if p, ok := errors.AsType[*Problem](err); ok {
 			p.MayHaveApplied = true // the last attempt's problem does not know of the earlier attempts
 		}
 		return nil, fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
-	case lacksConditions(err):
-		return nil, fmt.Errorf("the node runs release 0.2, and conditional writes wait until all members are upgraded: %w", err)
 	}
 	return a, err
-}
-
-// lacksConditions recognises how a node of release 0.2 refuses the parameter "conditional".
-func lacksConditions(err error) bool {
-	p, ok := errors.AsType[*Problem](err)
-	return ok && oldtext.LacksConditions(p.Detail)
 }
 
 // mayHaveApplied reports whether an attempt that has failed may have written all the same.

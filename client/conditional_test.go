@@ -130,12 +130,3 @@ func TestSpellingsOfAVersion(t *testing.T) {
 		}
 	}
 }
-
-func TestAConditionAtAnOldNodeAsksForTheUpgrade(t *testing.T) {
-	const refusal = `{"type":"urn:dunlin:problem:bad-input","field":"conditional","detail":"conditional is no parameter of this request; known are w"}`
-	c := virtual(t, func(*http.Request) (*http.Response, error) { return reply(400, refusal, problemJSON), nil })
-	err := c.DeleteIf(t.Context(), "b", "k", Condition{Match: "*"})
-	if !errors.As(err, new(*Problem)) || !strings.Contains(err.Error(), "upgraded") {
-		t.Errorf("the error is %v", err)
-	}
-}

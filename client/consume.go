@@ -121,6 +121,8 @@ func (c *Client) Consume(ctx context.Context, group string, o ConsumeOptions, ha
 	return err
 }
 
+var errOldCluster = errors.New("client: the cluster is older than 0.7, or has not finished its upgrade: upgrade all nodes before the clients")
+
 // worker is one call of Consume.
 type worker struct {
 	c         *Client
@@ -133,17 +135,14 @@ type worker struct {
 	turns   *semaphore.Weighted // a handler takes one permit, or all permits if it must run alone
 	permits int64               // of turns
 
-	tracked     atomic.Bool // a response has had TracksFailures
-	reports     atomic.Bool // the nodes speak groupsync.ProtocolReports
 	interrupted atomic.Bool // StopTimeout has ended a reader between a batch and its watermark
 
 	// Only the goroutine of Consume uses these.
 	seq          int64
 	syncTimeout  time.Duration // of one attempt
 	parts        map[int]*partReader
-	validSeconds float64  // of the last response, if the nodes want to hear it
+	validSeconds float64  // of the last response; 0 before the first
 	warnings     []string // of the last response
-	namesStream  bool     // a response has had CountsDeadLetters
 
 	reporting sync.Mutex // serializes the calls of OnError
 }
@@ -167,7 +166,7 @@ func (w *worker) run(wanted, working context.Context) error {
 		switch {
 		case err == nil:
 			validUntil := sent.Add(fromSeconds(response.ValidSeconds))
-			w.noteProtocol(&response)
+			w.validSeconds = response.ValidSeconds
 			w.reportWarnings(response.Warnings)
 			w.reconcile(commits, &response, validUntil)
 			w.startReaders(wanted, working, &response, validUntil)
@@ -184,22 +183,6 @@ func (w *worker) run(wanted, working context.Context) error {
 		}
 	}
 	return nil
-}
-
-// noteProtocol never goes back, although one node may learn of the feature level after another.
-func (w *worker) noteProtocol(response *groupsync.Response) {
-	if response.Protocol >= groupsync.ProtocolReports {
-		w.reports.Store(true)
-	}
-	if response.TracksFailures {
-		w.tracked.Store(true)
-	}
-	if response.CountsDeadLetters {
-		w.namesStream = true
-	}
-	if w.reports.Load() {
-		w.validSeconds = response.ValidSeconds
-	}
 }
 
 func (w *worker) reportSlowCalls() {
@@ -233,12 +216,7 @@ func (w *worker) reading() bool {
 
 func (w *worker) commits() (all []groupsync.Commit) {
 	for _, r := range w.parts {
-		commit := r.nextCommit()
-		if !w.reports.Load() {
-			commit.Stall = nil
-			commit.DeadLetters = nil
-		}
-		all = append(all, commit)
+		all = append(all, r.nextCommit())
 	}
 	return all
 }
@@ -249,11 +227,12 @@ func (w *worker) sync(ctx context.Context, body groupsync.Request) (response gro
 	body.Worker = w.id
 	body.Seq = w.seq
 	body.ValidSeconds = w.validSeconds
-	if o := &w.options; o.DeadLetter != "" && w.tracked.Load() {
-		body.Budget = &groupsync.Budget{Letters: o.DeadLetterLimit, PeriodSeconds: int(math.Ceil(o.DeadLetterPeriod.Seconds()))}
-	}
-	if w.namesStream {
-		body.DeadLetter = &w.options.DeadLetter
+	// The first request has only what every release accepts, so that an older cluster gets as far as errOldCluster.
+	if o := &w.options; w.validSeconds > 0 {
+		body.DeadLetter = &o.DeadLetter
+		if o.DeadLetter != "" {
+			body.Budget = &groupsync.Budget{Letters: o.DeadLetterLimit, PeriodSeconds: int(math.Ceil(o.DeadLetterPeriod.Seconds()))}
+		}
 	}
 	r := &request{method: http.MethodPost, path: "/sync"}
 	r.limit = func(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -263,6 +242,8 @@ func (w *worker) sync(ctx context.Context, body groupsync.Request) (response gro
 	response, err = parsed[groupsync.Response](w.c.doGroup(ctx, r, w.group, body))
 	if err == nil && response.ValidSeconds <= 0 {
 		err = errForeignSuccess
+	} else if err == nil && !response.CountsDeadLetters {
+		err = errOldCluster
 	}
 	return response, sent, err
 }
@@ -280,7 +261,7 @@ func (w *worker) reconcile(sent []groupsync.Commit, response *groupsync.Response
 			r.abort(errRevoked)
 		default:
 			r.renew(response.Parts[i], validUntil)
-			r.confirm(&commit, response.TracksFailures)
+			r.confirm(&commit)
 		}
 	}
 }

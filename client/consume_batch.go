@@ -51,47 +51,33 @@ func (a *attempt) String() string {
 	return fmt.Sprintf("the batch of %d events that begins with %s of stream %q", len(a.events), first.ID, first.Stream)
 }
 
-// deliver offers events to the handler until each is handled or dead-lettered. It returns false if
+// deliver offers events to the handler until they are handled or dead-lettered. It returns false if
 // the connection must end: the part is handed over, or the batch must be read again.
 //
-// stepped says that a watermark follows the events, and that the tail can send smaller steps. Then a
-// smaller batch is read again, so that it too ends at a cursor. Otherwise it is cut from the events.
-func (r *partReader) deliver(events []Event, stepped bool) bool {
-	if !r.takeTurn() {
-		return false
-	}
-	if !r.midway && r.wanted.Err() != nil {
+// A smaller batch is read again, and not cut from the events, so that it too ends at a cursor.
+func (r *partReader) deliver(events []Event) bool {
+	if !r.takeTurn() || r.wanted.Err() != nil {
 		return false
 	}
 	r.midway = true
 	read := time.Now()
-	for len(events) > 0 && r.owns() {
-		size := min(len(events), r.sizer.Size())
-		if stepped && size < len(events) {
-			return false
-		}
-		if r.offer(events[:size], stepped) {
-			events = events[size:]
-			continue
+	for r.owns() && len(events) <= r.sizer.Size() {
+		if r.offer(events) {
+			return true
 		}
 		pause := cmp.Or(r.delay, conc.Backoff(handlerPauseMin, handlerPauseMax, r.sizer.Retries()))
-		if conc.Sleep(r.wanted, pause) != nil {
-			return false
-		}
-		// Without steps, a new tail would repeat all events since the last watermark. That is done only
-		// once the cluster has been upgraded, since a dead letter needs steps.
-		if r.w.reports.Load() && (!stepped || time.Since(read) >= rereadAfter) || !r.takeTurn() {
+		if conc.Sleep(r.wanted, pause) != nil || time.Since(read) >= rereadAfter || !r.takeTurn() {
 			return false
 		}
 	}
-	return len(events) == 0
+	return false
 }
 
 // offer calls the handler at most once, and reports whether the part may go past the events.
-func (r *partReader) offer(events []Event, stepped bool) bool {
+func (r *partReader) offer(events []Event) bool {
 	r.delay = 0
 	crashes := r.crashesOn(events)
-	if r.sizer.Lethal(crashes) && r.passLethalEvent(newAttempt(events), crashes, stepped) {
+	if r.sizer.Lethal(crashes) && r.passLethalEvent(newAttempt(events), crashes) {
 		return true
 	}
 	// A suspect runs alone, so that it is not blamed for a crash by another part's event.
@@ -108,7 +94,7 @@ func (r *partReader) offer(events []Event, stepped bool) bool {
 	timedOut, err := r.call(a)
 	r.endTrial()
 	if err != nil {
-		return r.passFailure(a, err, timedOut, stepped)
+		return r.passFailure(a, err, timedOut)
 	}
 	took := time.Since(a.began)
 	r.sizer.Succeeded(len(events), took)
@@ -127,7 +113,7 @@ func wishOf(err error) batching.Wish {
 }
 
 // passFailure decides what follows a failed attempt, and reports whether the part may go past its event.
-func (r *partReader) passFailure(a *attempt, err error, timedOut, stepped bool) bool {
+func (r *partReader) passFailure(a *attempt, err error, timedOut bool) bool {
 	r.releaseTurn() // a bad event must not hold up the other parts
 	if r.owned.Err() != nil || r.wanted.Err() != nil {
 		// The stop or the handover may have caused the failure, so the events are not to blame.
@@ -143,7 +129,7 @@ func (r *partReader) passFailure(a *attempt, err error, timedOut, stepped bool) 
 	case batching.Split:
 		next = "will be split to find the bad event"
 	case batching.BadEvent:
-		return r.passBadEvent(a, err, r.sizer.Failures(), stepped)
+		return r.passBadEvent(a, err, r.sizer.Failures())
 	}
 	reason := groupsync.StallFailing
 	if wish == batching.Later {

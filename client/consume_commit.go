@@ -39,16 +39,16 @@ func (r *partReader) nextCommit() groupsync.Commit {
 	return r.commit
 }
 
-// confirm follows the renew with the response to a commit. tracked is that response's TracksFailures.
-func (r *partReader) confirm(sent *groupsync.Commit, tracked bool) {
+// confirm follows the renew with the response to a commit.
+func (r *partReader) confirm(sent *groupsync.Commit) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.confirmed = r.sent
 	// A refused letter must not be sent again: the next budget would pay for an event that has not failed again.
-	if tracked && r.commit.DeadLetters == sent.DeadLetters {
+	if r.commit.DeadLetters == sent.DeadLetters {
 		r.commit.DeadLetters = r.grant.DeadLetters
 	}
-	if tracked && r.commit.Recovered == sent.Recovered {
+	if r.commit.Recovered == sent.Recovered {
 		r.commit.Recovered = ""
 	}
 	conc.Signal(r.synced)

@@ -23,10 +23,10 @@ func (r *partReader) crashesOn(events []Event) int {
 //
 // An event that cannot be set aside must be tried again, since the handler may have been repaired. That
 // may kill this worker too, so the worker's other parts first get some time.
-func (r *partReader) passLethalEvent(a *attempt, crashes int, stepped bool) bool {
+func (r *partReader) passLethalEvent(a *attempt, crashes int) bool {
 	r.releaseTurn()
 	failure := fmt.Errorf("%d workers in a row have died while handling this event", crashes)
-	if r.passBadEvent(a, failure, crashes, stepped) {
+	if r.passBadEvent(a, failure, crashes) {
 		return true
 	}
 	_ = conc.Sleep(r.wanted, handlerPauseMax) // the caller's takeAllTurns sees the error

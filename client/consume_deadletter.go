@@ -31,10 +31,9 @@ const (
 )
 
 var (
-	errNoDeadLetters = errors.New("dead letters need all nodes at release 0.5: finish the upgrade")
-	errBudgetSpent   = errors.New("the part has spent its budget of dead letters")
-	errNotStored     = errors.New("the group's row has not taken the letter")
-	errTooManyHops   = fmt.Errorf("the event is a dead letter with %d hops: check that no groups read each other's dead letters", hopsMax)
+	errBudgetSpent = errors.New("the part has spent its budget of dead letters")
+	errNotStored   = errors.New("the group's row has not taken the letter")
+	errTooManyHops = fmt.Errorf("the event is a dead letter with %d hops: check that no groups read each other's dead letters", hopsMax)
 )
 
 // skips is true of the records of replays, and of the worker's own dead letters if the group's prefix
@@ -53,7 +52,7 @@ func (w *worker) checkDeadLetterRight(ctx context.Context) {
 }
 
 // passBadEvent dead-letters an event that has used up its attempts, and reports whether it has.
-func (r *partReader) passBadEvent(a *attempt, failure error, attempts int, stepped bool) bool {
+func (r *partReader) passBadEvent(a *attempt, failure error, attempts int) bool {
 	stream := r.w.options.DeadLetter
 	if stream == "" {
 		r.stall(a, groupsync.StallBadEvent, "its part stays there until the handler takes it, or a dead-letter stream is given", failure)
@@ -62,10 +61,7 @@ func (r *partReader) passBadEvent(a *attempt, failure error, attempts int, stepp
 	ev := &a.events[0]
 	key := letterKey(r.w.group, ev)
 	d := deadLetter{Group: r.w.group, Part: r.progress().Part, Attempts: attempts, Error: cutError(failure), Hops: hopsOf(ev)}
-	err := errNoDeadLetters
-	if stepped {
-		err = r.deadLetter(key, d, ev)
-	}
+	err := r.deadLetter(key, d, ev)
 	switch {
 	case errors.Is(err, errBudgetSpent):
 		next := fmt.Sprintf(`will come again, since %v (repair the handler, or run "dunlin group resume %s")`, err, r.w.group)
@@ -84,11 +80,8 @@ func (r *partReader) passBadEvent(a *attempt, failure error, attempts int, stepp
 
 // deadLetter takes steps 1 and 2.
 func (r *partReader) deadLetter(key string, d deadLetter, ev *Event) error {
-	switch {
-	case d.Hops > hopsMax:
+	if d.Hops > hopsMax {
 		return errTooManyHops
-	case !r.w.tracked.Load() && r.letters().InARow >= r.w.options.DeadLetterLimit: // nodes of release 0.5 keep no budget
-		return errBudgetSpent
 	}
 	ctx, cancel := context.WithTimeout(r.owned, deadLetterTimeout)
 	defer cancel()

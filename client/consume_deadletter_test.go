@@ -161,24 +161,6 @@ func TestADeletedEventBecomesNoDeadLetter(t *testing.T) {
 	})
 }
 
-func TestDeadLettersWaitForTheUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := newFakeGroup(t, 1, 20)
-		g.old = true
-		w := g.start(withDeadLetters, (&ledger{bad: oneOf("7")}).handle)
-		time.Sleep(time.Minute)
-		if g.deadLetters() != 0 || w.logged("finish the upgrade") == 0 {
-			t.Errorf("%d dead letters, log %q", g.deadLetters(), w.log)
-		}
-		g.locked(func() { g.old = false })
-		time.Sleep(2 * time.Minute)
-		mustStop(t, w)
-		if g.part(1).After != "20" || g.deadLetters() != 1 {
-			t.Errorf("cursor %s and %d dead letters", g.part(1).After, g.deadLetters())
-		}
-	})
-}
-
 func TestAnOutageDoesNotDrainTheBacklog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newFakeGroup(t, 1, 500)

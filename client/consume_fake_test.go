@@ -18,8 +18,8 @@ import (
 	"github.com/dunlindb/dunlin/client/groupsync"
 )
 
-// fakeGroup stands for a cluster of release 0.5 with one group "g". All its parts have the same events,
-// and a cursor is the number of events before it.
+// fakeGroup stands for a cluster with one group "g". All its parts have the same events,
+// and a cursor is the number of events before it. A budget counts only the dead letters in a row.
 type fakeGroup struct {
 	t      *testing.T
 	events []Event
@@ -27,7 +27,7 @@ type fakeGroup struct {
 	trickle time.Duration
 
 	mu       sync.Mutex
-	old      bool // the nodes are of release 0.4
+	old      bool // the nodes are of release 0.6
 	deleted  int  // the index of an event that tails leave out, or -1
 	parts    []groupsync.Grant
 	warnings []string
@@ -92,25 +92,20 @@ func (g *fakeGroup) sync(r *http.Request) *http.Response {
 	var request groupsync.Request
 	g.decode(r, &request)
 	for _, c := range request.Parts {
-		if g.old && (c.Stall != nil || c.DeadLetters != nil || request.ValidSeconds != 0) {
-			g.t.Errorf("an old node refuses %+v", c)
-		}
-		if request.Budget != nil || c.Trial != nil || c.Recovered != "" {
-			g.t.Errorf("release 0.5 refuses %+v", request)
-		}
 		p := &g.parts[c.Part-1]
 		if c.Stall != nil || c.After != p.After {
 			p.Stall = c.Stall
 		}
 		if c.DeadLetters != nil {
-			p.DeadLetters = c.DeadLetters
+			p.DeadLetters, p.Held = c.DeadLetters, ""
+			if begun := c.DeadLetters.Begun; len(begun) > 0 && c.DeadLetters.InARow >= request.Budget.Letters {
+				p.DeadLetters.Begun, p.Held = nil, begun[0].Key
+			}
 		}
 		p.After = c.After
 	}
 	response := groupsync.Response{Of: len(g.parts), ValidSeconds: 24, SyncSeconds: 5, Parts: g.parts, Warnings: g.warnings}
-	if !g.old {
-		response.Protocol = groupsync.ProtocolReports
-	}
+	response.CountsDeadLetters = !g.old
 	text, _ := json.Marshal(response)
 	return reply(200, string(text))
 }
@@ -118,12 +113,6 @@ func (g *fakeGroup) sync(r *http.Request) *http.Response {
 func (g *fakeGroup) tail(r *http.Request) *http.Response {
 	at, _ := strconv.Atoi(r.URL.Query().Get("after"))
 	step, _ := strconv.Atoi(r.URL.Query().Get("batch"))
-	if g.old && step != 0 {
-		g.t.Error("an old node refuses batch=")
-	}
-	if step == 0 {
-		step = 2500
-	}
 	if g.trickle > 0 {
 		step = 1
 	}

@@ -20,8 +20,8 @@ const (
 // piece is consecutive events of a tail, and the cursor after them.
 type piece struct {
 	events []Event
-	bytes  int    // of their data
-	after  string // empty: no watermark follows these events
+	bytes  int // of their data
+	after  string
 }
 
 // gatherer reads one connection ahead of the handler, and joins what arrives while the handler is busy.
@@ -31,7 +31,7 @@ type piece struct {
 // It holds two pieces, of up to consumeBytesMax each.
 type gatherer struct {
 	w    *worker
-	step int // of the connection; 0: the tail sends watermarks when it likes
+	step int // of the connection: the most events between two watermarks
 
 	// ready has room for one piece. It is closed when the connection has ended, after err is set.
 	ready chan piece
@@ -71,11 +71,7 @@ func (g *gatherer) add(ctx context.Context, x Tailed) bool {
 	}
 	g.open.events = append(g.open.events, x.Event)
 	g.open.bytes += len(x.Data)
-	// With steps, only a watermark ends a piece: a node sends one after each step, and after each page.
-	if g.step > 0 || len(g.open.events) < g.w.options.BatchSize && g.open.bytes < consumeBytesMax {
-		return true
-	}
-	return g.pass(ctx)
+	return true // only a watermark ends a piece: a node sends one after each step, and after each page
 }
 
 // pass makes the open piece ready, as one with the piece that still waits there if both fit into a batch.
@@ -102,11 +98,7 @@ func (g *gatherer) pass(ctx context.Context) bool {
 }
 
 func (g *gatherer) fit(first, second *piece) bool {
-	most := g.step
-	if most == 0 {
-		most = g.w.options.BatchSize
-	}
-	return second.after != "" && len(first.events)+len(second.events) <= most && first.bytes+second.bytes <= consumeBytesMax
+	return len(first.events)+len(second.events) <= g.step && first.bytes+second.bytes <= consumeBytesMax
 }
 
 // stays reports whether the node is still worth reading from.

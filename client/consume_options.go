@@ -41,7 +41,7 @@ type ConsumeOptions struct {
 	// row; 0: 10. After that, the handler itself is suspect. The part keeps trying its next bad event, and
 	// writes no dead letter until that event succeeds, or until ResumeGroup.
 	DeadLetterLimit int
-	// DeadLetterPeriod is from a second to 30 days; 0: an hour. It needs feature level 8.
+	// DeadLetterPeriod is from a second to 30 days; 0: an hour.
 	DeadLetterPeriod time.Duration
 }
 

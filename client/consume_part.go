@@ -141,7 +141,7 @@ func (r *partReader) run() {
 	defer r.end()
 	for failures := 0; r.wanted.Err() == nil && r.owns(); failures++ {
 		before := r.progress().After
-		step := r.step()
+		step := r.sizer.Size()
 		err := r.tail(step)
 		if err != nil {
 			r.report(err)
@@ -149,7 +149,7 @@ func (r *partReader) run() {
 		if r.progress().After != before {
 			failures = 0
 		}
-		if err == nil && r.step() != step {
+		if err == nil && r.sizer.Size() != step {
 			failures = 0
 			continue
 		}
@@ -167,14 +167,6 @@ func (r *partReader) end() {
 	r.expiry.Stop()
 	r.commit.Release = true
 	conc.Signal(r.w.wake)
-}
-
-// step is the most events that the tail should send between two watermarks; 0 if it cannot be asked.
-func (r *partReader) step() int {
-	if !r.w.reports.Load() {
-		return 0
-	}
-	return r.sizer.Size()
 }
 
 // tail reads from one node, until that fails or the reader needs another step. It drops the events
@@ -200,20 +192,15 @@ func (r *partReader) tail(step int) error {
 
 // follow delivers the pieces of one connection.
 func (r *partReader) follow(g *gatherer) error {
-	for r.midway || r.wanted.Err() == nil && r.step() == g.step {
-		// A handover waits for the watermark that covers the events which the handler has had.
-		until := r.wanted
-		if r.midway {
-			until = r.owned
-		}
+	for r.wanted.Err() == nil && r.sizer.Size() == g.step {
 		select {
-		case <-until.Done():
+		case <-r.wanted.Done():
 			return nil
 		case p, open := <-g.ready:
 			if !open {
 				return g.err
 			}
-			if !r.take(p, g.step > 0) {
+			if !r.take(p) {
 				return nil
 			}
 		}
@@ -222,15 +209,13 @@ func (r *partReader) follow(g *gatherer) error {
 }
 
 // take delivers a piece and moves the cursor past it. It reports whether the connection can go on.
-func (r *partReader) take(p piece, stepped bool) bool {
-	if len(p.events) > 0 && !r.deliver(p.events, stepped) {
+func (r *partReader) take(p piece) bool {
+	if len(p.events) > 0 && !r.deliver(p.events) {
 		return false
 	}
-	if p.after != "" {
-		r.advance(p.after)
-		r.midway = false
-		r.releaseTurn()
-	}
+	r.advance(p.after)
+	r.midway = false
+	r.releaseTurn()
 	return true
 }
 

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -26,22 +27,19 @@ func oneOf(data ...string) func(string) bool {
 }
 
 func TestConsumeHalvesAfterATimeout(t *testing.T) {
-	for _, old := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			g := newFakeGroup(t, 1, 3000)
-			g.old = old
-			l := &ledger{cost: 400 * time.Millisecond}
-			w := g.start(ConsumeOptions{BatchTimeout: 5 * time.Minute}, l.handle)
-			time.Sleep(30 * time.Minute)
-			mustStop(t, w)
-			if events, repeats := l.count(); events != 3000 || repeats > 750 || g.part(1).After != "3000" {
-				t.Errorf("old %t: %d events, %d repeats, cursor %s", old, events, repeats, g.part(1).After)
-			}
-			if w.logged("in batches of 500") != 1 {
-				t.Errorf("old %t: the log is %q", old, w.log)
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		g := newFakeGroup(t, 1, 3000)
+		l := &ledger{cost: 400 * time.Millisecond}
+		w := g.start(ConsumeOptions{BatchTimeout: 5 * time.Minute}, l.handle)
+		time.Sleep(30 * time.Minute)
+		mustStop(t, w)
+		if events, repeats := l.count(); events != 3000 || repeats > 750 || g.part(1).After != "3000" {
+			t.Errorf("%d events, %d repeats, cursor %s", events, repeats, g.part(1).After)
+		}
+		if w.logged("in batches of 500") != 1 {
+			t.Errorf("the log is %q", w.log)
+		}
+	})
 }
 
 func TestConsumeRepeatsOneBatchAfterACrash(t *testing.T) {
@@ -63,17 +61,17 @@ func TestConsumeRepeatsOneBatchAfterACrash(t *testing.T) {
 	}
 }
 
-// Old nodes send no watermark after each batch, so a stop goes on to the next one.
-func TestConsumeStopsAtAWatermarkOfOldNodes(t *testing.T) {
+// Older nodes keep no budget of dead letters, so a broken handler could drain the backlog.
+func TestConsumeRefusesAnOlderCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newFakeGroup(t, 1, 6000)
+		g := newFakeGroup(t, 1, 20)
 		g.old = true
-		l := &ledger{cost: time.Millisecond}
-		w := g.start(ConsumeOptions{BatchSize: 50}, l.handle)
-		time.Sleep(time.Second)
-		mustStop(t, w)
-		if events, _ := l.count(); events != 2500 || g.part(1).After != "2500" || l.largest != 50 {
-			t.Errorf("%d events, cursor %s, batches of %d", events, g.part(1).After, l.largest)
+		l := &ledger{}
+		w := g.start(withDeadLetters, l.handle)
+		time.Sleep(time.Minute)
+		err := w.stop()
+		if events, _ := l.count(); !errors.Is(err, errOldCluster) || events != 0 || g.part(1).After != "0" {
+			t.Errorf("%d events, cursor %s: %v", events, g.part(1).After, err)
 		}
 	})
 }

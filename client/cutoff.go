@@ -20,7 +20,6 @@ type cutoffHandlerKey struct{}
 
 // WithCutoffHandler returns a context whose reads, queries and tails call handle for each response
 // that reports a Cutoff. The call comes before the response's events, on the goroutine that reads.
-// Nodes before release 0.7 report none.
 //
 // The handler takes the place of QueryOptions.Warning for this one warning.
 func WithCutoffHandler(ctx context.Context, handle func(Cutoff)) context.Context {

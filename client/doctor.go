@@ -7,8 +7,7 @@ import (
 	"net/url"
 )
 
-// Diagnose has the node examine all members. A node of release 0.2 responds with a Problem of
-// status 404.
+// Diagnose has the node examine all members.
 func (a *Admin) Diagnose(ctx context.Context, o DiagnoseOptions) (Diagnosis, error) {
 	path := "/v1/doctor"
 	if o.BackupMaxAge != nil {
@@ -18,14 +17,14 @@ func (a *Admin) Diagnose(ctx context.Context, o DiagnoseOptions) (Diagnosis, err
 }
 
 // SafeToStop asks whether nodes can be stopped now. It reserves nothing: two callers may each be
-// told yes. A node of release 0.2 responds with a Problem of status 404.
+// told yes.
 func (a *Admin) SafeToStop(ctx context.Context, r StopRequest) (StopVerdict, error) {
 	query := url.Values{"node": r.Nodes, "ignore_keyspace": r.IgnoreKeyspaces}
 	return decoded[StopVerdict](a.call(ctx, http.MethodGet, "/v1/doctor/safe-to-stop?"+query.Encode(), nil))
 }
 
 // ClusterStatus is Status with each member's version, disk and hints, for which the node asks all
-// members. A node of release 0.2 leaves those out.
+// members.
 func (a *Admin) ClusterStatus(ctx context.Context) (json.RawMessage, error) {
 	return a.call(ctx, http.MethodGet, "/v1/status?members=all", nil)
 }

@@ -19,7 +19,6 @@ type EventErasure struct {
 	// without it, the erasure ends as ErasureIncomplete.
 	Unsearched []Waiting
 	// Warnings name what the query probably does not mean. Without matches, they are the likely causes.
-	// The slice is nil only if the node runs release 0.6.
 	Warnings []ErasureWarning
 }
 

@@ -35,7 +35,6 @@ func (c *Client) Groups(ctx context.Context) ([]Group, error) {
 }
 
 // SetGroup changes a consumer group's settings. Only its creator and administrators may.
-// Changing the lease needs feature level 7, and a node of release 0.4 responds with status 405.
 func (c *Client) SetGroup(ctx context.Context, name string, change GroupChange) (Group, error) {
 	return parsed[Group](c.doGroup(ctx, &request{method: http.MethodPatch}, name, change))
 }
@@ -46,7 +45,7 @@ func (c *Client) SeekGroup(ctx context.Context, name string, seek GroupSeek) (Gr
 }
 
 // ResumeGroup gives a new budget of dead letters to a part that waits at its limit, or with 0 to all
-// such parts. A node of release 0.5 responds with status 404.
+// such parts.
 func (c *Client) ResumeGroup(ctx context.Context, name string, part int) (GroupResumed, error) {
 	return parsed[GroupResumed](c.doGroup(ctx, &request{method: http.MethodPost, path: "/resume"}, name, map[string]int{"part": part}))
 }

@@ -10,7 +10,6 @@ import (
 
 // PauseGroup stops a group's deliveries for some time, or with 0 until UnpauseGroup. It replaces an earlier
 // pause. Within seconds, the workers finish their batches and stand by; UnownedParts then equals Parts.
-// A pause needs feature level 9, and a node of release 0.6 responds with status 404.
 func (c *Client) PauseGroup(ctx context.Context, name string, duration time.Duration) (Group, error) {
 	if duration < 0 {
 		return Group{}, fmt.Errorf("client: the duration of a pause is %s: give a positive one, or 0 for a pause without an end", duration)

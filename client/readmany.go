@@ -186,15 +186,18 @@ func (c *Client) mayShare(ctx context.Context, r *pointRead) bool {
 	return r.item != nil && !wantsHeaders && time.Now().UnixNano() >= c.unmergedUntil.Load()
 }
 
-// noteRefusedReads reports whether a shared request has failed in a way that single ones may not: a node
-// before release 0.7 lacks the route, and a proxy may let only GET pass. Reads are then sent alone for a while.
+// unmergedFor is how long reads are sent alone after a proxy has refused a shared request.
+const unmergedFor = time.Minute
+
+// noteRefusedReads reports whether a shared request has failed in a way that single ones may not:
+// a proxy may let only GET pass. Reads are then sent alone for a while.
 func (c *Client) noteRefusedReads(err error) bool {
 	p, ok := errors.AsType[*Problem](err)
 	if !ok || p.Retryable() {
 		return false
 	}
-	if foreign(p) || p.Status == http.StatusNotFound {
-		c.unmergedUntil.Store(time.Now().Add(unbatchedFor).UnixNano())
+	if foreign(p) {
+		c.unmergedUntil.Store(time.Now().Add(unmergedFor).UnixNano())
 	}
 	return true
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // PlanRecovery says what Recover would lose and suspend, or why it would be refused. It changes
-// nothing, whatever r.DryRun is. A node of release 0.5 responds with 404.
+// nothing, whatever r.DryRun is.
 func (a *Admin) PlanRecovery(ctx context.Context, r RecoverRequest) (RecoveryPlan, error) {
 	return decoded[RecoveryPlan](a.send(ctx, "/v1/recover/plan", r))
 }

@@ -151,7 +151,7 @@ func (r *Replay) prepare(ctx context.Context) error {
 		}
 		_, err := r.c.doGroup(ctx, &request{method: http.MethodPost, path: "/forget"}, r.group, forget)
 		if p, ok := errors.AsType[*Problem](err); ok && rejected(err) && p.Status == http.StatusNotFound {
-			return nil // neither a dropped group nor a cluster with a node of release 0.5 remembers letters
+			return nil // a dropped group remembers no letters
 		}
 		if err != nil {
 			return err

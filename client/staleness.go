@@ -22,7 +22,7 @@ type StalenessOptions struct {
 }
 
 // Staleness returns how stale reads of a table ("keyspace.table") can be at each pair of levels,
-// and which pair is advised, as JSON. A node of release 0.2 responds with a Problem of status 404.
+// and which pair is advised, as JSON.
 func (a *Admin) Staleness(ctx context.Context, table string, o StalenessOptions) (json.RawMessage, error) {
 	query := url.Values{"table": {table}, "stale": {o.Stale.String()}}
 	if o.Percentile != 0 {

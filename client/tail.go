@@ -26,10 +26,9 @@ type TailOptions struct {
 	After string
 	// Level is each_quorum by default. A level below quorum can miss events.
 	Level string
-	// Batch is the most events between two marks; 0: no limit. Nodes before release 0.5 refuse it.
+	// Batch is the most events between two marks; 0: no limit.
 	Batch int
-	// Query is a LogQL log query, in place of Stream, Prefix and Type: only its matches come. Nodes
-	// before release 0.5 refuse it.
+	// Query is a LogQL log query, in place of Stream, Prefix and Type: only its matches come.
 	Query  string
 	Tenant string // of Query, as in QueryOptions
 }

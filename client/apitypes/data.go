@@ -45,7 +45,7 @@ type NodeClock struct {
 	Ignored bool `json:"ignored,omitempty"`
 	// Fault says why its clock keeps it from coordinating writes.
 	Fault string `json:"fault,omitempty"`
-	// Confirmed is the time by which it deletes. It is absent if there is none yet, or before release 0.7.
+	// Confirmed is the time by which it deletes. It is absent if there is none yet.
 	Confirmed time.Time `json:"confirmed,omitzero"`
 }
 
@@ -157,7 +157,7 @@ type ReplicaReceipt struct {
 	Node    string `json:"node"`
 	Outcome string `json:"outcome"`
 	// Latency is the time in milliseconds from the start of the request to this replica's response.
-	// It is 0 if there was none yet, or the coordinator runs release 0.2.
+	// It is 0 if there was none yet.
 	Latency float64 `json:"latency_ms,omitempty"`
 }
 

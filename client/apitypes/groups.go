@@ -41,7 +41,7 @@ type Group struct {
 	Pause *GroupPause `json:"pause,omitempty"`
 	// RetentionSeconds is the shortest retention period of the group's streams; 0: unlimited.
 	RetentionSeconds int64 `json:"retention_seconds,omitempty"`
-	// DeadLetters is nil in the responses to changes of a group, and in those of release 0.6.
+	// DeadLetters is nil in the responses to changes of a group.
 	DeadLetters *GroupDeadLetters `json:"dead_letters,omitempty"`
 	// Positions has every part. A list of groups leaves it out.
 	Positions []GroupPosition `json:"positions,omitempty"`
@@ -96,7 +96,7 @@ type GroupChange struct {
 	// LeaseSeconds applies to each worker from its next sync. 0 keeps the lease.
 	LeaseSeconds int `json:"lease_seconds,omitempty"`
 	// DeadLetterStreams replaces the streams in which the group's dead letters are counted, for workers that
-	// do not name their stream. Nil keeps them. It needs feature level 9.
+	// do not name their stream. Nil keeps them.
 	DeadLetterStreams []string `json:"dead_letter_streams,omitzero"`
 }
 

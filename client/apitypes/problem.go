@@ -23,7 +23,7 @@ type Problem struct {
 	Title          string `json:"title"`
 	Status         int    `json:"status"`
 	Detail         string `json:"detail"`
-	Reason         string `json:"reason,omitempty"`           // tells apart problems of one type; releases up to 0.5 send none
+	Reason         string `json:"reason,omitempty"`           // tells apart problems of one type
 	Field          string `json:"field,omitempty"`            // what of the request is wrong
 	Line           int    `json:"line,omitempty"`             // of an error in a query, from 1
 	Column         int    `json:"column,omitempty"`           // of an error in a query, in characters from 1

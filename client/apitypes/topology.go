@@ -152,8 +152,7 @@ type ChangeRequest struct {
 	// Strategy is the keyspace's new one, SimpleStrategy or NetworkTopologyStrategy; empty: it stays.
 	Strategy string `json:"strategy,omitempty"`
 	// Queue lets a change of replication wait for its turn, and take several topology changes. It is
-	// then complete when the status no longer lists it, not when LayoutPlan.Change ends. It has no
-	// effect below feature level 6. Release 0.3 refuses this field and Strategy.
+	// then complete when the status no longer lists it, not when LayoutPlan.Change ends.
 	Queue bool `json:"queue,omitempty"`
 }
 

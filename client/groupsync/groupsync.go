@@ -5,7 +5,7 @@ package groupsync
 import "time"
 
 // ProtocolReports is the Response.Protocol from which commits may have a Stall and DeadLetters, and
-// tails may have the parameter batch. Nodes of release 0.4 refuse all three.
+// tails may have the parameter batch.
 const ProtocolReports = 2
 
 // Request is a worker's report.

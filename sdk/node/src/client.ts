@@ -193,14 +193,14 @@ export class Client {
     return this.#call(options, (scope) => groups.seek(this.#cluster, scope, this.#encoder.clock.now(), group, to, options));
   }
 
-  /** Gives a new budget of dead letters to the parts that wait at their limit, and returns their numbers. Nodes of release 0.5 respond with 404. */
+  /** Gives a new budget of dead letters to the parts that wait at their limit, and returns their numbers. */
   resumeGroup(group: string, options: groups.PartOptions = {}): Promise<number[]> {
     return this.#call(options, (scope) => groups.resume(this.#cluster, scope, group, options));
   }
 
   /**
    * Stops a group's deliveries, and replaces an earlier pause. Within seconds, the workers finish their batches
-   * and stand by. Retention does not wait for the group. Nodes before release 0.7 respond with 404.
+   * and stand by. Retention does not wait for the group.
    */
   pauseGroup(group: string, options: groups.PauseOptions = {}): Promise<groups.Group> {
     return this.#call(options, (scope) => groups.pause(this.#cluster, scope, group, options));

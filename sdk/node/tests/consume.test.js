@@ -86,12 +86,7 @@ test("a part's next owner gives a begun dead letter the same id, and splits one 
   assert.deepEqual([group.letters[1].type, group.letters[1].data], ["dunlin.dead_letter_data/g", { ...group.letters[3].data, error: "" }]);
 });
 
-test("a part waits at the dead-letter limit, and at a dead letter that is refused", async (t) => {
-  const limited = await start(t, failOn(range(8)), { batchSize: 1, attempts: 1, deadLetter: "dead", deadLetterLimit: 2 });
-  await limited.until(() => limited.rows[0].stall?.reason === "dead_letter_limit");
-  await limited.stop();
-  assert.deepEqual([limited.rows[0].after, limited.letters.length], ["2", 2]);
-
+test("a part waits at a dead letter that is refused", async (t) => {
   const refused = await start(t, failOn([0]), { batchSize: 1, attempts: 1, deadLetter: "dead", judge: () => problem(403) });
   await refused.until(() => refused.rows[0].stall?.reason === "dead_letter_refused");
   await refused.stop();
@@ -180,17 +175,10 @@ test("parallel limits the handlers that run at once", async (t) => {
   assert.equal(most, 1);
 });
 
-test("nodes of release 0.4 get no parameter or field that they refuse", async (t) => {
-  const batches = [];
-  const handler = (events) => {
-    if (batches.push(numbers(events)) === 1) {
-      throw new Error("once");
-    }
-  };
-  const group = await start(t, handler, { protocol: 0, count: 5, batchSize: 3 });
-  await group.finish();
-  assert.deepEqual(batches, [[0, 1, 2], [0, 1, 2], [3, 4]]);
-  assert.ok(group.calls.every((call) => !call.query.batch && !/stall|valid_seconds/.test(call.body)));
+test("an older cluster is refused", async (t) => {
+  const group = await start(t, () => assert.fail("the handler has run"), { old: true });
+  await assert.rejects(group.running, /upgrade all nodes before the clients/);
+  assert.deepEqual([group.syncs.length, group.rows[0].after], [1, "0"]);
 });
 
 test("a worker waits out an outage, and ends when its group is dropped", async (t) => {

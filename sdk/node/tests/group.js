@@ -7,10 +7,10 @@ export const eventId = (i) => `${String(i).padStart(8, "0")}-e787-11f0-8080-8080
  * Runs a worker on a group whose parts each have the events 0 to count-1. A cursor is the number of events before it.
  * A test may change `rows`, which are the group's parts, and the fields of `group`.
  *
- * With `track(row)`, which may change each committed row, the nodes track failures. `types` has the events' types by
+ * `track(row)` may change each committed row. With `old`, the nodes run release 0.6. `types` has the events' types by
  * number, and `more` is further text in their data.
  */
-export async function start(t, handler, { count = 8, parts = 1, row = {}, judge, protocol = 2, track, types = {}, more = "", ...options } = {}) {
+export async function start(t, handler, { count = 8, parts = 1, row = {}, judge, old = false, track, types = {}, more = "", ...options } = {}) {
   const rows = range(parts).map((i) => ({ part: i + 1, token: "9007199254740993", after: "0", ...row }));
   const group = { refusal: undefined, syncs: [], letters: [], errors: [] };
 
@@ -29,7 +29,7 @@ export async function start(t, handler, { count = 8, parts = 1, row = {}, judge,
       track?.(stored ?? {});
     }
     const granted = rows.filter((stored) => !stored.released);
-    call.json({ prefix: "", type: "", r: "all", of: parts, valid_seconds: 3600, sync_seconds: 0.005, protocol, tracks_failures: track && true, parts: granted });
+    call.json({ prefix: "", type: "", r: "all", of: parts, valid_seconds: 3600, sync_seconds: 0.005, counts_dead_letters: !old, parts: granted });
   }
 
   function tail(call) {

@@ -8,7 +8,7 @@ import { eventId, failOn, numbers, start } from "./group.js";
 import { range } from "./mock.js";
 
 const keyOf = (i) => letterKey("g", { id: eventId(i), stream: "s" });
-const parking = { batchSize: 1, attempts: 1, deadLetter: "dead", track: () => {} };
+const parking = { batchSize: 1, attempts: 1, deadLetter: "dead" };
 const commits = (group) => group.syncs.flatMap(({ parts }) => parts);
 
 function afterSyncs(group, count) {
@@ -56,7 +56,6 @@ test("Park sets only its event aside, without further attempts", async (t) => {
   const group = await start(t, (events) => numbers(events).includes(5) && Promise.reject(new Park("invalid")), { deadLetter: "dead" });
   await group.finish();
   assert.deepEqual(group.letters.map(({ data }) => [data.event.id, data.attempts, data.error]), [[eventId(5), 1, "invalid"]]);
-  assert.doesNotMatch(JSON.stringify(group.syncs), /budget|recovered|trial/, "nodes of release 0.5 refuse these fields");
 });
 
 test("a letter over the budget stalls its part, and the event's success is reported", async (t) => {
@@ -95,7 +94,7 @@ test("a failed dead letter is parked up to its last hop, and a replay's record i
 
 test("after a crash, the row has each batch before the handler, and the crashed events come alone", async (t) => {
   const trials = [];
-  const group = await start(t, () => trials.push(group.rows[0].trial), { track: () => {}, row: { crash: { key: keyOf(0), events: 2 } } });
+  const group = await start(t, () => trials.push(group.rows[0].trial), { row: { crash: { key: keyOf(0), events: 2 } } });
   await group.finish();
   assert.deepEqual(trials, [1, 1, 6].map((events, i) => ({ key: keyOf(i), stream: "s", id: eventId(i), events })));
   assert.equal(group.rows[0].trial, undefined);

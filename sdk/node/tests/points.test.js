@@ -44,8 +44,8 @@ test("concurrent reads share requests, and each has its own result", async (t) =
   assert.ok(calls.slice(1).every((call) => call.query.r === "one"));
 });
 
-test("older nodes get single reads", async (t) => {
-  const { db, calls } = await cluster(t, (call) => (call.method === "POST" ? call.refuse(404, missing) : serve(call)));
+test("a proxy that lets only GET pass gets single reads", async (t) => {
+  const { db, calls } = await cluster(t, (call) => (call.method === "POST" ? call.page(405) : serve(call)));
   for (let round = 0; round < 2; round++) {
     assert.deepEqual(await Promise.all(numbers(10).map((key) => db.get("b", key))), numbers(10).map(valueOf));
   }

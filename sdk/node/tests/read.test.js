@@ -156,14 +156,12 @@ test("a query's warnings are process warnings, unless onWarning takes them", asy
 test("queryMetric of a log query names the right call", async (t) => {
   const problems = [
     { reason: "log_query", detail: "any words" },
-    { detail: "query is a log query, which needs a range of time: send it to query_range" }, // release 0.5
     { detail: "query has a syntax error" },
   ];
   const { db } = await cluster(t, (call, i) => call.refuse(400, { field: "query", ...problems[i] }));
-  for (const error of [await failure(db.queryMetric("q")), await failure(db.queryMetric("q"))]) {
-    assert.ok(error instanceof InputError);
-    assert.match(error.message, /call query$/);
-  }
+  const error = await failure(db.queryMetric("q"));
+  assert.ok(error instanceof InputError);
+  assert.match(error.message, /call query$/);
   await assert.rejects(db.queryMetric("q"), /BadRequestError: .*syntax error/);
 });
 

@@ -254,9 +254,8 @@ class Group:
     def __init__(self, cluster: Cluster, parts: int = 1) -> None:
         self.parts = {n: {"part": n, "token": "1", "after": "0"} for n in range(1, parts + 1)}
         self.granted = set(self.parts)
-        self.protocol = 2
+        self.is_old = False  # the nodes run release 0.6
         self.lease = 30
-        self.tracks_failures = False
         self.decide: Callable[[Json], None] = lambda _part: None  # changes a part after its commit
         self.syncs: list[Json] = []
         self.fault: Callable[[Json], httpx.Response | None] = lambda _: None
@@ -280,7 +279,5 @@ class Group:
                 if part.pop("give_up", False):
                     self.granted.remove(part["part"])
         grants = [self.parts[n] for n in sorted(self.granted)]
-        lease = {"valid_seconds": self.lease, "sync_seconds": 2, "protocol": self.protocol}
-        if self.tracks_failures:
-            lease["tracks_failures"] = True
+        lease = {"valid_seconds": self.lease, "sync_seconds": 2, "counts_dead_letters": not self.is_old}
         return response({"prefix": "in/", "type": "", "r": "quorum", "of": len(self.parts), "parts": grants} | lease)

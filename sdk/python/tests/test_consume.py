@@ -187,15 +187,6 @@ async def test_a_crash_after_a_dead_letter_stores_no_second_one(cluster, db, gro
     assert len(cluster.data("dead")) == 1
 
 
-async def test_a_broken_handler_reaches_the_dead_letter_limit(cluster, db, group):
-    await fill(db, 8)
-    async with working(db, Recorder(bad=range(8)).handle, dead_letter="dead", dead_letter_limit=3):
-        await asyncio.sleep(300)
-    assert (len(cluster.data("dead")), group.parts[1]["after"]) == (3, "3")
-    assert group.parts[1]["stall"]["reason"] == "dead_letter_limit"
-    assert not any("budget" in sync for sync in group.syncs)  # a node of release 0.5 refuses the field
-
-
 async def test_an_event_is_not_passed_without_its_dead_letter(cluster, db, group):
     await fill(db, 1)
     cluster.refuse_line = lambda *_: problem(403)
@@ -223,18 +214,13 @@ async def test_a_failure_during_a_stop_is_not_the_events_fault(cluster, db, grou
     assert not cluster.data("dead")
 
 
-async def test_nodes_of_release_0_4_get_nothing_that_they_refuse(cluster, db, group):
-    group.protocol = 0
+async def test_an_older_cluster_is_refused(db, group):
+    group.is_old = True
     await fill(db, 8)
-    recorder = Recorder(bad=[5])
-    async with working(db, recorder.handle, batch_size=2, dead_letter="dead"):
-        await asyncio.sleep(60)
-        assert group.parts[1]["after"] == "0"  # no watermark has followed the handled events
-        recorder.bad = ()
-        await until(lambda: group.parts[1]["after"] == "8")
-    assert recorder.handled == list(range(8))
-    assert not any("batch" in request.params for request in cluster.requests)
-    assert not any(word in str(group.syncs) for word in ("stall", "dead_letters", "valid_seconds"))
+    recorder = Recorder()
+    with pytest.raises(DunlinError, match="upgrade all nodes before the clients"):
+        await db.consume("g", recorder.handle, dead_letter="dead")
+    assert (recorder.calls, group.parts[1]["after"]) == ([], "0")
 
 
 async def test_a_node_that_hangs_leaves_time_to_renew_the_lease(cluster, db, group):

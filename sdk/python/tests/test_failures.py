@@ -16,9 +16,7 @@ from dunlindb._consume.verdicts import delay_of, wish_of
 
 @pytest.fixture
 def group(cluster):
-    group = Group(cluster, parts=2)
-    group.tracks_failures = True
-    return group
+    return Group(cluster, parts=2)
 
 
 def key(cluster, index):

@@ -36,7 +36,7 @@ def routes(cluster):
 
 
 async def without_route(_request):
-    return refusal(404)
+    return response(b"a proxy lets only GET pass", 405)
 
 
 def methods(cluster):
@@ -69,7 +69,7 @@ async def test_no_read_joins_a_request_that_was_sent(cluster, db):
     assert b"late" not in cluster.requests[2].body
 
 
-async def test_older_nodes_get_single_reads(cluster, db):
+async def test_a_proxy_for_get_alone_gets_single_reads(cluster, db):
     cluster.routes["POST /v1/read"] = without_route
     for _ in range(2):
         values = await asyncio.gather(*(db.get("b", str(n)) for n in range(10)))

@@ -143,15 +143,8 @@ async def test_a_star_that_finds_nothing_is_reported(cluster, db, caplog, stream
     assert caplog.text.count("The star is an ordinary character") == warnings
 
 
-@pytest.mark.parametrize(
-    "problem",
-    [
-        {"reason": "log_query", "detail": "any words"},
-        {"detail": "query is a log query, which needs a range of time: send it to query_range"},  # release 0.5
-    ],
-)
-async def test_query_metric_names_the_method_for_a_log_query(cluster, db, problem):
-    cluster.always = refuse(400, field="query", **problem)
+async def test_query_metric_names_the_method_for_a_log_query(cluster, db):
+    cluster.always = refuse(400, field="query", reason="log_query", detail="any words")
     with pytest.raises(dunlindb.InvalidRequest, match="for a log query, call query$"):
         await db.query_metric('{a="b"}')
 

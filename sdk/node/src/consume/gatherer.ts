@@ -14,11 +14,11 @@ const waitingMaxMs = 10_000;
 /** After such a pause in reading, a node may have closed the connection because of it. */
 const heldMinMs = 1000;
 
-/** Consecutive events of a tail, and the cursor after them if a watermark follows. */
+/** Consecutive events of a tail, and the cursor after them. */
 export interface Piece {
   events: EventLine[];
   bytes: number;
-  after?: string;
+  after: string;
 }
 
 /**
@@ -35,13 +35,9 @@ export class Gatherer {
   #held = false;
   readonly #state = new Condition();
 
-  /**
-   * @param batchSize the most events of a piece
-   * @param stepped the tail sends a watermark at least every batchSize events
-   */
+  /** @param batchSize the most events of a piece, and between two watermarks of the tail */
   constructor(
     private readonly batchSize: number,
-    private readonly stepped: boolean,
     private readonly skips: (event: EventLine) => boolean,
   ) {}
 
@@ -56,7 +52,7 @@ export class Gatherer {
 
   /** Reads until the scope or the lines end. It never rejects. */
   async read(scope: Scope, lines: AsyncIterable<EventLine | Watermark>): Promise<void> {
-    let open: Piece = { events: [], bytes: 0 };
+    let open: Omit<Piece, "after"> = { events: [], bytes: 0 };
     let wholeMs = performance.now();
     try {
       for await (const line of lines) {
@@ -70,11 +66,6 @@ export class Gatherer {
         } else if (!this.skips(line)) {
           open.events.push(line);
           open.bytes += line.json.length;
-        }
-        // With steps, only a watermark ends a piece: a node sends one after each step, and after each page.
-        if (!this.stepped && (open.events.length >= this.batchSize || open.bytes >= pieceBytesMax)) {
-          await this.#pass(scope, open);
-          open = { events: [], bytes: 0 };
         }
       }
     } catch (error) {
@@ -101,7 +92,7 @@ export class Gatherer {
   }
 
   #fit(first: Piece, second: Piece): boolean {
-    return second.after !== undefined && first.events.length + second.events.length <= this.batchSize && first.bytes + second.bytes <= pieceBytesMax;
+    return first.events.length + second.events.length <= this.batchSize && first.bytes + second.bytes <= pieceBytesMax;
   }
 }
 

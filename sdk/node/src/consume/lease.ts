@@ -64,17 +64,17 @@ export class Lease {
     return this.commit;
   }
 
-  /** Follows `renew` with the response to a commit. `tracked` is that response's `tracks_failures`. */
-  confirm(sent: Commit, tracked: boolean): void {
+  /** Follows `renew` with the response to a commit. */
+  confirm(sent: Commit): void {
     if (this.owned.ended) {
       return;
     }
     this.#confirmed = this.#sent;
     // A refused letter must not be sent again: the next budget would pay for an event that has not failed again.
-    if (tracked && this.commit.dead_letters === sent.dead_letters) {
+    if (this.commit.dead_letters === sent.dead_letters) {
       this.commit = { ...this.commit, dead_letters: this.grant.dead_letters };
     }
-    if (tracked && this.commit.recovered === sent.recovered) {
+    if (this.commit.recovered === sent.recovered) {
       this.commit = { ...this.commit, recovered: undefined };
     }
     this.#synced.changed();

@@ -69,15 +69,11 @@ export class Offers {
     this.sizer = new Sizer(shared.settings, lease.grant.crash?.events);
   }
 
-  /**
-   * Calls the handler at most once, and reports whether the part may go past the events.
-   *
-   * @param stepped a watermark follows the events, as a dead letter needs
-   */
-  async offer(events: EventLine[], stepped: boolean): Promise<boolean> {
+  /** Calls the handler at most once, and reports whether the part may go past the events. */
+  async offer(events: EventLine[]): Promise<boolean> {
     this.delayMs = undefined;
     const crashes = this.#crashesOn(events);
-    if (this.sizer.isLethal(crashes) && (await this.#passLethalEvent(new Attempt(events), crashes, stepped))) {
+    if (this.sizer.isLethal(crashes) && (await this.#passLethalEvent(new Attempt(events), crashes))) {
       return true;
     }
     const needsTrial = crashes > 0 || this.lease.grant.crash !== undefined || this.sizer.afterCrash;
@@ -91,7 +87,7 @@ export class Offers {
     const failure = await this.#call(attempt);
     this.lease.endTrial();
     if (failure !== undefined) {
-      return await this.#passFailure(attempt, failure, stepped);
+      return await this.#passFailure(attempt, failure);
     }
     this.sizer.succeeded(events.length, attempt.ageMs);
     this.passage = { recovered: this.#heldAmong(events), urgent: attempt.ageMs >= commitAfterMs };
@@ -182,7 +178,7 @@ export class Offers {
   }
 
   /** Decides what follows a failed attempt, and reports whether the part may go past its event. */
-  async #passFailure(attempt: Attempt, { error, timedOut }: HandlerFailure, stepped: boolean): Promise<boolean> {
+  async #passFailure(attempt: Attempt, { error, timedOut }: HandlerFailure): Promise<boolean> {
     this.shared.turns.release(this.lease); // a bad event must not hold up the other parts
     if (this.lease.wanted.ended) {
       // The stop or the handover may have caused the failure, so the events are not to blame.
@@ -192,7 +188,7 @@ export class Offers {
     const wish = wishOf(error);
     const verdict = this.sizer.failed(attempt.events.length, attempt.first.id + attempt.first.stream, timedOut, wish);
     if (verdict === "bad event") {
-      return await this.#passBadEvent(attempt, error, this.sizer.failures, stepped);
+      return await this.#passBadEvent(attempt, error, this.sizer.failures);
     }
     const next = { retry: "will come again", halve: `will come again in batches of ${this.sizer.size}`, split: "will be split to find the bad event" };
     this.delayMs = delayMsOf(error, Date.now());
@@ -206,10 +202,10 @@ export class Offers {
    * An event that cannot be set aside must be tried again, since the handler may have been repaired. That may kill
    * this worker too, so the worker's other parts first get some time.
    */
-  async #passLethalEvent(attempt: Attempt, crashes: number, stepped: boolean): Promise<boolean> {
+  async #passLethalEvent(attempt: Attempt, crashes: number): Promise<boolean> {
     this.shared.turns.release(this.lease);
     const error = new Error(`${crashes} workers in a row have died while handling this event`);
-    if (await this.#passBadEvent(attempt, error, crashes, stepped)) {
+    if (await this.#passBadEvent(attempt, error, crashes)) {
       return true;
     }
     await sleep(this.lease.wanted, this.shared.cluster.config.handlerPauseMaxMs);
@@ -217,16 +213,13 @@ export class Offers {
   }
 
   /** Dead-letters an event that has used up its attempts, and reports whether it has. */
-  async #passBadEvent(attempt: Attempt, error: unknown, attempts: number, stepped: boolean): Promise<boolean> {
+  async #passBadEvent(attempt: Attempt, error: unknown, attempts: number): Promise<boolean> {
     const { deadLetters: stream, settings } = this.shared;
     if (stream === undefined) {
       return this.#stall(attempt, "bad_event", "its part stays there until the handler takes it, or a dead-letter stream is given", error);
     }
     const facts = { part: this.lease.commit.part, attempts, error: cutError(messageOf(error)), hops: hopsOf(attempt.first) };
     try {
-      if (!stepped) {
-        throw new Error("dead letters need all nodes at release 0.5: finish the upgrade");
-      }
       if (!(await this.#deadLetter(stream, attempt.first, facts))) {
         const advice = `repair the handler, or run "dunlin group resume ${settings.group}"`;
         return this.#stall(attempt, "dead_letter_limit", `will come again, since the part has spent its budget of dead letters (${advice})`, error);
@@ -247,9 +240,6 @@ export class Offers {
       throw new Error(`the event is a dead letter with ${hopsMax} hops: check that no groups read each other's dead letters`);
     }
     const letters = this.lease.commit.dead_letters;
-    if (!this.shared.tracked && (letters?.in_a_row ?? 0) >= this.shared.settings.deadLetterLimit) {
-      return false; // nodes of release 0.5 keep no budget
-    }
     const key = this.#keyOf(event);
     const scope = new Scope(this.lease.owned).endAfter(deadLetterTimeoutMs, deadLetterTimedOut);
     try {

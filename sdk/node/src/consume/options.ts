@@ -43,7 +43,7 @@ export interface ConsumeOptions {
    * stalls at its next bad event, and writes no dead letter until that event succeeds, or until `resumeGroup`.
    */
   deadLetterLimit?: number | undefined;
-  /** From a second to 30 days; an hour by default. Nodes of release 0.5 count only the letters in a row. */
+  /** From a second to 30 days; an hour by default. */
   deadLetterPeriod?: Duration | undefined;
   /** The most handlers that run at once, each for another part; by default one for each part. */
   parallel?: number | undefined;

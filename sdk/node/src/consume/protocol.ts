@@ -8,9 +8,6 @@ export function groupRequest(method: string, group: string, route: string, body?
   return { method, path: `/v1/groups/${checkGroup(group)}${route}`, ...content };
 }
 
-/** From this protocol on, commits may have stalls and dead letters, and tails may have the parameter batch. */
-export const protocolWithReports = 2;
-
 /** Says that all events of a part before a cursor have been handled. */
 export interface Commit {
   part: number;
@@ -45,10 +42,7 @@ export interface SyncResponse {
   valid_seconds: number;
   sync_seconds: number;
   parts: Grant[] | null;
-  protocol?: number;
-  /** All nodes keep budgets and crashes. Older nodes refuse `budget`, `recovered` and `trial`. */
-  tracks_failures?: boolean;
-  /** All nodes take the request's `dead_letter`. */
+  /** All nodes run release 0.7 or later. */
   counts_dead_letters?: boolean;
   warnings?: string[];
 }

@@ -38,13 +38,13 @@ export class PartReader {
     const { lease } = this;
     for (let failures = 0; !lease.wanted.ended && lease.holds(); failures++) {
       const before = lease.commit.after;
-      const step = this.#step;
+      const step = this.offers.sizer.size;
       const error = await this.#tail(step).catch((unexpected: unknown) => unexpected);
       if (error !== undefined) {
         this.shared.cluster.forgetRefusedClock(error);
         this.#report("the tail has failed", error);
       }
-      const resized = error === undefined && this.#step !== step;
+      const resized = error === undefined && this.offers.sizer.size !== step;
       if (resized || lease.commit.after !== before) {
         failures = 0;
       }
@@ -63,21 +63,16 @@ export class PartReader {
     this.shared.report(cause === undefined ? new Error(message) : new Error(`${message}: ${messageOf(cause)}`, { cause }));
   }
 
-  /** The most events that the tail should send between two watermarks; undefined if it cannot be asked. */
-  get #step(): number | undefined {
-    return this.shared.reports ? this.offers.sizer.size : undefined;
-  }
-
   /**
    * Reads from one node, until that fails or the reader needs another step, and returns the failure.
    * It drops the events after the last watermark: the next tail has them again.
    */
-  async #tail(step: number | undefined): Promise<unknown> {
+  async #tail(step: number): Promise<unknown> {
     const { cluster, settings, turns } = this.shared;
     const skips = (event: EventLine) => isSkipped(event, settings.group, settings.deadLetter);
-    const gatherer = new Gatherer(step ?? settings.batchSize, step !== undefined, skips);
+    const gatherer = new Gatherer(step, skips);
     const connection = new Scope(this.lease.owned);
-    const query = { ...this.#query, after: this.lease.commit.after, batch: step?.toString() };
+    const query = { ...this.#query, after: this.lease.commit.after, batch: step.toString() };
     const reading = gatherer.read(connection, tailOnce(cluster, connection, query));
     this.#midway = false;
     try {
@@ -90,60 +85,49 @@ export class PartReader {
     }
   }
 
-  async #follow(gatherer: Gatherer, step: number | undefined): Promise<unknown> {
+  async #follow(gatherer: Gatherer, step: number): Promise<unknown> {
     const { lease, offers } = this;
-    while (this.#midway || (!lease.wanted.ended && this.#step === step)) {
-      // A handover waits for the watermark that covers the events which the handler has had.
-      const piece = await gatherer.next(this.#midway ? lease.owned : lease.wanted);
+    while (!lease.wanted.ended && offers.sizer.size === step) {
+      const piece = await gatherer.next(lease.wanted);
       if (piece === undefined) {
         return gatherer.error;
       }
-      if (piece.events.length > 0 && !(await this.#deliver(piece.events, step !== undefined))) {
+      if (piece.events.length > 0 && !(await this.#deliver(piece.events))) {
         break;
       }
-      if (piece.after !== undefined) {
-        lease.advance(piece.after, offers.passage);
-        offers.passage = undefined;
-        this.#midway = false;
-        // The turn is kept up to the watermark, so that a stop need not wait for the batches of other parts.
-        this.shared.turns.release(lease);
-      }
+      lease.advance(piece.after, offers.passage);
+      offers.passage = undefined;
+      this.#midway = false;
+      // The turn is kept up to the watermark, so that a stop need not wait for the batches of other parts.
+      this.shared.turns.release(lease);
       await new Promise((resolve) => setImmediate(resolve)); // a handler that never waits must not starve the syncs
     }
     return undefined;
   }
 
   /**
-   * Offers events until each is handled or dead-lettered. It returns false if the connection must end: the part
+   * Offers events until they are handled or dead-lettered. It returns false if the connection must end: the part
    * is handed over, or the batch must be read again.
    *
-   * With steps, a smaller batch is read again, so that it too ends at a cursor. Otherwise it is cut from the events.
+   * A smaller batch is read again, and not cut from the events, so that it too ends at a cursor.
    */
-  async #deliver(events: EventLine[], stepped: boolean): Promise<boolean> {
+  async #deliver(events: EventLine[]): Promise<boolean> {
     const { lease, offers, shared } = this;
-    if (!(await shared.turns.take(lease, lease.wanted)) || (!this.#midway && lease.wanted.ended)) {
+    if (!(await shared.turns.take(lease, lease.wanted)) || lease.wanted.ended) {
       return false;
     }
     this.#midway = true;
     const readMs = performance.now();
-    while (events.length > 0 && lease.holds()) {
-      const size = Math.min(events.length, offers.sizer.size);
-      if (stepped && size < events.length) {
-        return false;
-      }
-      if (await offers.offer(events.slice(0, size), stepped)) {
-        events = events.slice(size);
-        continue;
+    while (lease.holds() && events.length <= offers.sizer.size) {
+      if (await offers.offer(events)) {
+        return true;
       }
       const { handlerPauseMs, handlerPauseMaxMs } = shared.cluster.config;
       await sleep(lease.wanted, offers.delayMs ?? backoffMs(handlerPauseMs, handlerPauseMaxMs, offers.sizer.retries));
-      // Without steps, a new tail would repeat all events since the last watermark. That is done only once
-      // the cluster has been upgraded, since a dead letter needs steps.
-      const reread = shared.reports && (!stepped || performance.now() - readMs >= rereadAfterMs);
-      if (lease.wanted.ended || reread || !(await shared.turns.take(lease, lease.wanted))) {
+      if (lease.wanted.ended || performance.now() - readMs >= rereadAfterMs || !(await shared.turns.take(lease, lease.wanted))) {
         return false;
       }
     }
-    return events.length === 0;
+    return false;
   }
 }

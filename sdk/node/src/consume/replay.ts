@@ -120,7 +120,7 @@ export class Replay {
         await this.connection.cluster.send(this.wanted, request, ({ body }): unknown => JSON.parse(body.toString()));
       }
     } catch (error) {
-      // Neither a dropped group nor a cluster with a node of release 0.5 remembers letters.
+      // A dropped group remembers no letters.
       if (!isRejection(error) || !hasStatus(error, 404)) {
         throw error;
       }

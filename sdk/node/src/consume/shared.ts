@@ -9,10 +9,6 @@ export interface Shared {
   settings: Settings;
   deadLetters: DeadLetterStream | undefined;
   turns: Turns;
-  /** The nodes speak protocolWithReports. */
-  reports: boolean;
-  /** A response has had `tracks_failures`. */
-  tracked: boolean;
   /** The stop timeout has ended a reader between a batch and its watermark. */
   interrupted: boolean;
   report(error: Error): void;

@@ -9,7 +9,7 @@ import { isRejection } from "../net/retry.js";
 import { type Connection, DeadLetterStream } from "./deadletter.js";
 import { Lease, revoked, stopTimedOut } from "./lease.js";
 import type { Settings } from "./options.js";
-import { type Commit, groupRequest, protocolWithReports, type SyncResponse } from "./protocol.js";
+import { type Commit, groupRequest, type SyncResponse } from "./protocol.js";
 import { PartReader } from "./reader.js";
 import type { Shared } from "./shared.js";
 import { Turns } from "./turns.js";
@@ -30,8 +30,6 @@ export class Worker {
   /** A reader has ended or has an urgent commit, or the worker is to stop. */
   #syncDue = false;
   #seq = 0;
-  /** A response has had `counts_dead_letters`. */
-  #namesStream = false;
   #syncTimeoutMs: number;
   #last: SyncResponse | undefined;
 
@@ -54,8 +52,6 @@ export class Worker {
       settings,
       deadLetters: settings.deadLetter === undefined ? undefined : new DeadLetterStream(connection, settings.group, settings.deadLetter),
       turns: new Turns(settings.parallel),
-      reports: false,
-      tracked: false,
       interrupted: false,
       report: (error) => notify(settings.onError, error),
     };
@@ -122,27 +118,28 @@ export class Worker {
   }
 
   #commits(): Commit[] {
-    const commits = [...this.#readers.values()].map(({ lease }) => lease.nextCommit());
-    return this.#shared.reports ? commits : commits.map((commit) => ({ ...commit, stall: undefined, dead_letters: undefined }));
+    return [...this.#readers.values()].map(({ lease }) => lease.nextCommit());
   }
 
   /** Also returns when the successful attempt was sent, from which time the lease counts. */
   async #sync(scope: Scope, fields: { parts: Commit[]; stopping: boolean; leave?: boolean }): Promise<{ response: SyncResponse; sentMs: number }> {
-    const { cluster, settings, reports, tracked } = this.#shared;
+    const { cluster, settings } = this.#shared;
     this.#seq++;
-    const hasBudget = tracked && settings.deadLetter !== undefined;
+    // The first request has only what every release accepts, so that an older cluster reaches the check below.
+    const joined = this.#last !== undefined;
+    const hasBudget = joined && settings.deadLetter !== undefined;
     const body = {
       worker: this.#id,
       seq: this.#seq,
       ...fields,
-      valid_seconds: reports ? this.#last?.valid_seconds : undefined,
+      valid_seconds: this.#last?.valid_seconds,
       budget: hasBudget ? { letters: settings.deadLetterLimit, period_seconds: settings.deadLetterPeriodSeconds } : undefined,
-      dead_letter: this.#namesStream ? (settings.deadLetter ?? "") : undefined,
+      dead_letter: joined ? (settings.deadLetter ?? "") : undefined,
     };
     let sentMs = 0;
     const request: Request = {
       ...groupRequest("POST", settings.group, "/sync", body),
-      outlastsGateway: this.#last !== undefined, // at the start, the address is more likely wrong
+      outlastsGateway: joined, // at the start, the address is more likely wrong
       unpooled: true,
       timeoutMs: () => {
         sentMs = performance.now();
@@ -150,15 +147,13 @@ export class Worker {
       },
     };
     const response = await cluster.send(scope, request, ({ body }) => decodeSync(body));
+    if (response.counts_dead_letters !== true) {
+      throw new DunlinError("the cluster is older than 0.7, or has not finished its upgrade: upgrade all nodes before the clients");
+    }
     return { response, sentMs };
   }
 
   #apply(sent: Commit[], response: SyncResponse, validUntilMs: number): void {
-    // The protocol never goes back, although one node may learn of the feature level after another.
-    this.#shared.reports ||= (response.protocol ?? 0) >= protocolWithReports;
-    const tracked = response.tracks_failures === true;
-    this.#shared.tracked ||= tracked;
-    this.#namesStream ||= response.counts_dead_letters === true;
     for (const warning of response.warnings ?? []) {
       if (!this.#last?.warnings?.includes(warning)) {
         this.#shared.report(new Error(warning));
@@ -178,7 +173,7 @@ export class Worker {
         lease.owned.end(revoked);
       } else {
         lease.renew(grant, validUntilMs);
-        lease.confirm(commit, tracked);
+        lease.confirm(commit);
       }
     }
     for (const grant of grants) {

@@ -2,7 +2,6 @@
 // them apart. It sends no credentials, and needs no TLS, since the HTTP, admin and CQL listeners also take plain text.
 import net from "node:net";
 import tls from "node:tls";
-import { isFrom } from "../core/oldtext.js";
 import { Scope } from "../core/scope.js";
 import { defaultPort } from "./config.js";
 
@@ -84,4 +83,16 @@ function closed(scope: Scope, socket: net.Socket): Promise<unknown> {
   socket.on("error", () => {}); // what has come before the error counts
   scope.onEnd(() => socket.destroy());
   return new Promise((resolve) => socket.once("close", resolve));
+}
+
+// The listeners offer nothing else by which to know them.
+const listenerTexts = {
+  admin: "This is the admin port of a Dunlin node",
+  gossip: "this port is for gossip",
+  cql: "the lowest supported version is 3 and the greatest is 5",
+};
+
+/** Reports whether a response to a probe comes from a certain listener of a node. */
+function isFrom(listener: keyof typeof listenerTexts, response: string): boolean {
+  return response.includes(listenerTexts[listener]);
 }

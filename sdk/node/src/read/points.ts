@@ -193,8 +193,8 @@ export class PointReader {
       if (!(error instanceof ResponseError) || error instanceof UnavailableError) {
         throw error;
       }
-      // A node before release 0.7 lacks the route, and a proxy may let only GET pass.
-      if (error.status === 404 || !error.problem.type?.startsWith("urn:dunlin:problem:")) {
+      // A proxy may let only GET pass.
+      if (!error.problem.type?.startsWith("urn:dunlin:problem:")) {
         this.#unmergedUntil = performance.now() + unmergedMs;
       }
     }

@@ -1,6 +1,5 @@
 import { hasStatus, InputError } from "../core/errors.js";
 import { type CallOptions, checkOptions, checkText, headerText, type Level, levelText } from "../core/input.js";
-import { reasonOf } from "../core/oldtext.js";
 import type { Scope } from "../core/scope.js";
 import { type Duration, durationMs, endOfTime, formatTime, type Ticks, type Time } from "../core/time.js";
 import { performance } from "../core/timers.js";
@@ -119,7 +118,7 @@ export async function queryMetric(cluster: Cluster, scope: Scope, now: Ticks, lo
   });
   return await sent.catch((cause: unknown) => {
     // The node's advice names a route, which is no call of this client.
-    const isLogQuery = hasStatus(cause, 400) && reasonOf(cause.problem) === "log_query";
+    const isLogQuery = hasStatus(cause, 400) && cause.problem.reason === "log_query";
     throw isLogQuery ? new InputError(noSeries, { cause }) : cause;
   });
 }

@@ -167,7 +167,7 @@ class Client:
             dead_letter_limit: How many events of a part may be dead-lettered within the period, or in a row. After
                 that, the handler itself is suspect. The part keeps trying its next bad event, and writes no dead
                 letter until that event succeeds, or until `resume_group`.
-            dead_letter_period: From a second to 30 days. With a node of release 0.5, only letters in a row count.
+            dead_letter_period: From a second to 30 days.
             parallel: The most handlers that run at once, each for another part and on another thread.
             batch_timeout: Sets `Batch.interrupted`. If the handler then raises, the part's batches are halved.
             stop: An Event that starts a clean stop. Without it, on the main thread, SIGINT and SIGTERM do so,

@@ -139,7 +139,7 @@ class GroupCalls:
         Returns the numbers of those parts, or none if the response to an earlier attempt was lost.
 
         Raises:
-            NotFound: The group does not exist, or the node runs release 0.5.
+            NotFound: The group does not exist.
         """
         request = group_request("POST", group, "/resume", {"part": _from_one(part, "part")})
         return list((await self._call_group(request, "parts", deadline))["parts"])
@@ -152,7 +152,7 @@ class GroupCalls:
         Within seconds, the workers finish their batches and stand by. Retention does not wait for the group.
 
         Raises:
-            NotFound: The group does not exist, or the node runs a release before 0.7.
+            NotFound: The group does not exist.
         """
         body = {"seconds": None if duration is None else math.ceil(_times.seconds(duration, "duration"))}
         paused = _to_group(await self._call_group(group_request("POST", group, "/pause", body), "name", deadline))

@@ -201,8 +201,7 @@ class PointReader:
         except Unavailable:
             raise
         except DunlinError as error:
-            # A node before release 0.7 lacks the route, and a proxy may let only GET pass.
-            if is_foreign(error) or error.status == 404:
+            if is_foreign(error):  # a proxy may let only GET pass
                 self._unmerged_until = now() + _UNMERGED_SECONDS
             return
         lines = [line for line in response.body.split(b"\n") if line]

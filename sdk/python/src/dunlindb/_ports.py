@@ -23,7 +23,7 @@ _PROBE_SECONDS = 2.0
 _REPLY_BYTES = 1024
 _HTTP_REQUEST = b"GET / HTTP/1.0\r\n\r\n"
 _TLS_START = b"\x16"  # more bytes would make the gossip listener reset the connection
-# The listeners of release 0.5 offer nothing else by which to know them.
+# The listeners offer nothing else by which to know them.
 _SIGNATURES = {
     _INTERNODE: bytes.fromhex("020101300506032b65703000"),  # of its certificate: serial 1, Ed25519, no issuer
     _GOSSIP: b"this port is for gossip",

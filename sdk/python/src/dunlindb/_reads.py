@@ -14,7 +14,6 @@ from . import _codec, _ids, _times
 from ._errors import DunlinError, InvalidRequest, malformed
 from ._model import Event, Match, Point, Series
 from ._names import Name, check_name
-from ._oldtext import reason_of
 from ._session import NDJSON, Request, Response, Session, form, log
 from ._waiting import cancel_and_wait, now
 
@@ -198,7 +197,7 @@ class Query:
         try:
             response = await self._call(route, {})
         except InvalidRequest as error:
-            if reason_of(error.problem) == "log_query":  # the node's advice names a route, not a method
+            if error.problem.get("reason") == "log_query":  # the node's advice names a route, not a method
                 raise InvalidRequest(no_series, status=error.status, problem=error.problem) from None
             raise
         if _is_ndjson(response):

@@ -32,14 +32,14 @@ class Piece:
 
     events: list[Event] = field(default_factory=list)
     bytes: int = 0
-    after: str | None = None  # None: no watermark follows these events
+    after: str = ""
 
 
 class Gatherer:
     """Holds at most two pieces: the piece that is ready, and the piece that is being read."""
 
-    def __init__(self, session: Session, options: Options, step: int | None, changed: Signal) -> None:
-        self.step = step  # the most events between two watermarks; None for nodes of release 0.4
+    def __init__(self, session: Session, options: Options, step: int, changed: Signal) -> None:
+        self.step = step  # the most events between two watermarks
         self.ready: Piece | None = None
         self._session = session
         self._options = options
@@ -84,8 +84,7 @@ class Gatherer:
             return False
         piece.events.append(item)
         piece.bytes += len(item.raw)
-        # With steps, only a watermark ends a piece: a node sends one after each step, and after each page.
-        return not self.step and (len(piece.events) >= self._options.batch_size or piece.bytes >= _PIECE_BYTES)
+        return False  # only a watermark ends a piece: a node sends one after each step, and after each page
 
     async def _publish(self) -> None:
         piece, self._open = self._open, Piece()
@@ -102,8 +101,7 @@ class Gatherer:
 
     def _fit(self, first: Piece, second: Piece) -> bool:
         events = len(first.events) + len(second.events)
-        most = self.step or self._options.batch_size
-        return second.after is not None and events <= most and first.bytes + second.bytes <= _PIECE_BYTES
+        return events <= self.step and first.bytes + second.bytes <= _PIECE_BYTES
 
     def _delay(self, watermark: Watermark) -> DunlinError | None:
         """Returns why the node is no longer worth reading from."""

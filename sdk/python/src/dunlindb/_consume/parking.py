@@ -41,9 +41,6 @@ async def park(worker: Worker, progress: Progress, stream: str, fields: dict[str
         advice = "check that no groups read each other's dead letters"
         raise DunlinError(f"the event is a dead letter with {letters.HOPS_MAX} hops: {advice}")
     known = progress.letters or Letters()
-    if not worker.tracked and known.in_a_row >= worker.options.dead_letter_limit:  # nodes of 0.5 keep no budget
-        raise BudgetSpent
-
     key = letters.key_of(worker.options.group, event.stream, event.id)
     present = time.time_ns() // 1000 * 1000
     at = known.time_of(key) or present

@@ -67,7 +67,7 @@ class PartReader:
         self._delay: float | None = None  # that the handler has asked for at its last call
 
     def commit(self) -> dict[str, Any]:
-        return self.progress.next_commit(reports=self._worker.reports, release=self.ended)
+        return self.progress.next_commit(release=self.ended)
 
     def renew(self, grant: dict[str, Any], valid_until: float) -> None:
         self._giving_up = self._giving_up or grant.get("give_up", False)
@@ -104,21 +104,18 @@ class PartReader:
     async def _pause(self, seconds: float) -> None:
         await self.changed.until(lambda: not self._wanted(), seconds)
 
-    def _step(self) -> int | None:
-        return self._sizer.size if self._worker.reports else None
-
     async def run(self) -> None:
         """Retries every failure of a tail. If the user has lost access, the next sync ends the worker."""
         failures = 0
         while self._wanted() and self._owns():
             before = self.progress.after
-            step = self._step()
+            step = self._sizer.size
             error = await self._tail(step)
             if error:
                 self._report(error)
             if self.progress.after != before:
                 failures = 0
-            if error or self._step() == step:
+            if error or self._sizer.size == step:
                 await self._pause(jitter(max(backoff(failures), retry_after(error))))
                 failures += 1
         if self._lost in (REVOKED, LEASE_ENDED):
@@ -129,7 +126,7 @@ class PartReader:
         if self._expiry:
             self._expiry.cancel()
 
-    async def _tail(self, step: int | None) -> DunlinError | None:
+    async def _tail(self, step: int) -> DunlinError | None:
         """Reads from one node. The events after the last watermark are dropped: the next tail has them again."""
         gatherer = Gatherer(self._worker.session, self._options, step, self.changed)
         reading = asyncio.create_task(gatherer.read(self._params | {"after": self.progress.after}))
@@ -137,8 +134,7 @@ class PartReader:
         self.midway = False
 
         def is_over() -> bool:
-            # A handover waits for the watermark that covers the events which the handler has had.
-            return bool(self._lost) if self.midway else not self._wanted() or self._step() != step
+            return not self._wanted() or self._sizer.size != step
 
         try:
             while True:
@@ -148,7 +144,7 @@ class PartReader:
                 piece = gatherer.take()
                 if piece is None:
                     return reading.result()
-                if not await self._take(piece, stepped=step is not None):
+                if not await self._take(piece):
                     return None
         finally:
             self._worker.turns.release(self.changed)
@@ -156,14 +152,13 @@ class PartReader:
                 self._worker.interrupted = True
             await cancel_and_wait(reading)
 
-    async def _take(self, piece: Piece, *, stepped: bool) -> bool:
+    async def _take(self, piece: Piece) -> bool:
         """Delivers a piece and moves the cursor past it. Returns whether the connection can go on."""
-        if piece.events and not await self._deliver(piece.events, stepped=stepped):
+        if piece.events and not await self._deliver(piece.events):
             return False
-        if piece.after is not None:
-            self.progress.advance(piece.after)
-            self.midway = False
-            self._worker.turns.release(self.changed)
+        self.progress.advance(piece.after)
+        self.midway = False
+        self._worker.turns.release(self.changed)
         return True
 
     async def _take_turn(self, *, alone: bool = False) -> bool:
@@ -173,37 +168,29 @@ class PartReader:
         await self.changed.until(lambda: turns.is_granted(self.changed) or not self._wanted())
         return turns.is_granted(self.changed)
 
-    async def _deliver(self, events: list[Event], *, stepped: bool) -> bool:
-        """Offers events until each is handled or dead-lettered. Returns false if the connection must end.
+    async def _deliver(self, events: list[Event]) -> bool:
+        """Offers events until they are handled or dead-lettered. Returns false if the connection must end.
 
-        `stepped` says that a watermark follows the events, and that the tail can send smaller steps. Then a smaller
-        batch is read again, so that it too ends at a cursor. Otherwise the batch is cut from the events.
+        A smaller batch is read again, and not cut from the events, so that it too ends at a cursor.
         """
-        if not await self._take_turn() or not (self.midway or self._wanted()):
+        if not await self._take_turn() or not self._wanted():
             return False
         self.midway = True
         read_at = now()
-        while events and self._owns():
-            size = self._sizer.size
-            if stepped and size < len(events):
-                return False
-            if await self._offer(events[:size], stepped=stepped):
-                events = events[size:]
-                continue
+        while self._owns() and len(events) <= self._sizer.size:
+            if await self._offer(events):
+                return True
             await self._pause(self._delay or backoff(self._sizer.retries, _HANDLER_PAUSE_MIN, _HANDLER_PAUSE_MAX))
-            # Without steps, a new tail would repeat all events since the last watermark. That is done only
-            # once the cluster has been upgraded, since a dead letter needs steps.
-            reread = self._worker.reports and (not stepped or now() - read_at >= _REREAD_SECONDS)
-            if not self._wanted() or reread or not await self._take_turn():
+            if not self._wanted() or now() - read_at >= _REREAD_SECONDS or not await self._take_turn():
                 return False
             events = [letters.as_stored(event) for event in events]
-        return not events
+        return False
 
-    async def _offer(self, events: list[Event], *, stepped: bool) -> bool:
+    async def _offer(self, events: list[Event]) -> bool:
         """Calls the handler at most once, and returns whether the part may go past the events."""
         self._delay = None
         crashes = self._crashes_on(events)
-        if self._sizer.is_lethal(crashes) and await self._pass_lethal_event(Attempt(events), crashes, stepped=stepped):
+        if self._sizer.is_lethal(crashes) and await self._pass_lethal_event(Attempt(events), crashes):
             return True
         # A suspect runs alone, so that it is not blamed for a crash by another part's event.
         if crashes and not await self._take_turn(alone=True):
@@ -218,7 +205,7 @@ class PartReader:
         finally:
             self.progress.end_trial()
         if error is not None:
-            return await self._pass_failure(attempt, error, timed_out=timed_out, stepped=stepped)
+            return await self._pass_failure(attempt, error, timed_out=timed_out)
         took = now() - attempt.began
         self._sizer.succeeded(len(events), took)
         self.progress.passed = Passed(handled=True, recovered=self._held_among(events), urgent=took >= _COMMIT_SECONDS)
@@ -247,7 +234,7 @@ class PartReader:
                 return False
         return self._owns()
 
-    async def _pass_lethal_event(self, attempt: Attempt, crashes: int, *, stepped: bool) -> bool:
+    async def _pass_lethal_event(self, attempt: Attempt, crashes: int) -> bool:
         """Dead-letters an event without calling the handler, and returns whether it has.
 
         An event that cannot be set aside must be tried again, since the handler may have been repaired. That may kill
@@ -255,7 +242,7 @@ class PartReader:
         """
         self._worker.turns.release(self.changed)
         failure = DunlinError(f"{crashes} workers in a row have died while handling this event")
-        if await self._pass_bad_event(attempt, failure, crashes, stepped=stepped):
+        if await self._pass_bad_event(attempt, failure, crashes):
             return True
         await self._pause(_HANDLER_PAUSE_MAX)
         return False
@@ -275,7 +262,7 @@ class PartReader:
         self._running = None
         return error, batch.interrupted
 
-    async def _pass_failure(self, attempt: Attempt, error: BaseException, *, timed_out: bool, stepped: bool) -> bool:
+    async def _pass_failure(self, attempt: Attempt, error: BaseException, *, timed_out: bool) -> bool:
         """Decides what follows a failed attempt, and returns whether the part may go past its event."""
         self._worker.turns.release(self.changed)  # a bad event must not hold up the other parts
         if not self._wanted():
@@ -286,7 +273,7 @@ class PartReader:
         wish = wish_of(error)
         verdict = self._sizer.failed(len(attempt.events), (first.stream, first.id), timed_out, wish)
         if verdict is Verdict.BAD_EVENT:
-            return await self._pass_bad_event(attempt, error, self._sizer.failures, stepped=stepped)
+            return await self._pass_bad_event(attempt, error, self._sizer.failures)
         sequel = {
             Verdict.RETRY: "will come again",
             Verdict.HALVE: f"will come again in batches of {self._sizer.size}",
@@ -320,7 +307,7 @@ class PartReader:
         self.progress.note_stall(attempt.stall(reason) | {"error": text})
         self._report(f"{attempt} has failed (attempt {self.progress.failures()}), and {sequel}: {text}", error)
 
-    async def _pass_bad_event(self, attempt: Attempt, failure: BaseException, attempts: int, *, stepped: bool) -> bool:
+    async def _pass_bad_event(self, attempt: Attempt, failure: BaseException, attempts: int) -> bool:
         """Dead-letters an event that has used up its attempts, and returns whether the part may go past it."""
         stream = self._options.dead_letter
         event = attempt.events[0]
@@ -329,15 +316,12 @@ class PartReader:
             self._note_stall(attempt, "bad_event", sequel, failure)
             return False
         group = self._options.group
-        error: BaseException | None = DunlinError("dead letters need all nodes at release 0.5: finish the upgrade")
-        if stepped:
-            fields = letters.fields_of(group, self.part, attempts, failure, event)
-            work = parking.park(self._worker, self.progress, stream, fields, event)
-            error = await self._supervise(work, _LETTER_SECONDS)
+        fields = letters.fields_of(group, self.part, attempts, failure, event)
+        work = parking.park(self._worker, self.progress, stream, fields, event)
+        error = await self._supervise(work, _LETTER_SECONDS)
         if isinstance(error, parking.BudgetSpent):
-            remedy = f'run "dunlin group resume {group}"' if self._worker.tracked else "raise dead_letter_limit"
             sequel = "will come again, since the part has spent its budget of dead letters"
-            sequel += f" (repair the handler, or {remedy})"
+            sequel += f' (repair the handler, or run "dunlin group resume {group}")'
             self._note_stall(attempt, "dead_letter_limit", sequel, failure)
             return False
         if error:

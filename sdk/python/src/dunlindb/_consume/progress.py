@@ -75,25 +75,23 @@ class Progress:
         self._sent_letters: Letters | None = None
         self._sent_recovered: str | None = None
 
-    def next_commit(self, *, reports: bool, release: bool) -> dict[str, Any]:
+    def next_commit(self, *, release: bool) -> dict[str, Any]:
         self._sent = self._made
         self._sent_letters = self.letters
         self._sent_recovered = self._recovered
         commit = {"part": self.grant["part"], "token": self.grant["token"], "after": self.after, "release": release}
-        if not reports:
-            return commit
         letters = self.letters.encode() if self.letters else None
         optional = {"stall": self.stall, "dead_letters": letters, "recovered": self._recovered, "trial": self.trial}
         return commit | {name: value for name, value in optional.items() if value}
 
-    def confirm(self, grant: dict[str, Any], *, tracked: bool) -> None:
-        """Takes the response to the last commit. `tracked` says that this response's node keeps budgets."""
+    def confirm(self, grant: dict[str, Any]) -> None:
+        """Takes the response to the last commit."""
         self.grant = grant
         self._confirmed = self._sent
         # A refused letter must not be sent again: the next budget would pay for an event that has not failed again.
-        if tracked and self.letters is self._sent_letters:
+        if self.letters is self._sent_letters:
             self.letters = self.stored_letters()
-        if tracked and self._recovered == self._sent_recovered:
+        if self._recovered == self._sent_recovered:
             self._recovered = None
         self._changed.notify()
 

@@ -83,7 +83,7 @@ class Replay:
             try:
                 await self._session.call(group_request("POST", self._group, "/forget", {"keys": keys}))
             except NotFound as error:
-                if is_rejection(error):  # neither a dropped group nor a node of release 0.5 remembers letters
+                if is_rejection(error):  # a dropped group remembers no letters
                     return
                 raise
 

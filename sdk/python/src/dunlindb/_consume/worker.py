@@ -19,7 +19,6 @@ from .options import Handler, Options
 from .part import ABORTED, REVOKED, PartReader
 from .turns import Turns
 
-_PROTOCOL_REPORTS = 2  # from this protocol on, nodes take stalls, dead letters and the tail's parameter batch
 _STOP_POLL_SECONDS = 0.1
 _ABORT_SECONDS = 3.0  # how long the last commit waits for interrupted handlers
 _LEAVE_SECONDS = 10.0
@@ -33,8 +32,6 @@ class Worker:
         self.options = options
         self.handler = handler
         self.turns = Turns(options.parallel)
-        self.reports = False  # the nodes speak _PROTOCOL_REPORTS
-        self.tracked = False  # the nodes keep budgets and count crashes
         self.interrupted = False  # a reader was ended between a batch and its watermark
 
         self._should_stop = should_stop
@@ -44,7 +41,6 @@ class Worker:
         self._sync_timeout = session.config.timeout
         self._valid_seconds: float | None = None
         self._warnings: list[str] = []
-        self._names_stream = False  # the nodes count dead letters
         self._readers: dict[int, PartReader] = {}
         self._reader_tasks: set[asyncio.Task[None]] = set()
         self._crash: BaseException | None = None  # of a reader
@@ -167,13 +163,12 @@ class Worker:
         """Returns the group's response, and when its request was sent. The lease counts from that time."""
         self._seq += 1
         body = {"worker": self._id, "seq": self._seq, "parts": commits, "stopping": self._stopping, "leave": leave}
-        if self._valid_seconds:
-            body["valid_seconds"] = self._valid_seconds
         options = self.options
-        if self.tracked and options.dead_letter:
-            body["budget"] = {"letters": options.dead_letter_limit, "period_seconds": options.dead_letter_period}
-        if self._names_stream:
-            body["dead_letter"] = options.dead_letter or ""
+        # The first request has only what every release accepts, so that an older cluster reaches the check below.
+        if self._valid_seconds:
+            body |= {"valid_seconds": self._valid_seconds, "dead_letter": options.dead_letter or ""}
+            if options.dead_letter:
+                body["budget"] = {"letters": options.dead_letter_limit, "period_seconds": options.dead_letter_period}
         request = group_request("POST", options.group, "/sync", body)
         request.outlasts_gateways = self._seq > 1  # a wrong address should fail at once
         request.timeout = self._sync_timeout
@@ -182,16 +177,13 @@ class Worker:
         group = _codec.loads(response.body)
         if not {"of", "valid_seconds", "sync_seconds"} <= group.keys():
             raise malformed("it has no lease")
+        if not group.get("counts_dead_letters"):
+            advice = "upgrade all nodes before the clients"
+            raise DunlinError(f"the cluster is older than 0.7, or has not finished its upgrade: {advice}")
         return group, response.sent
 
     def _apply(self, sent: list[dict[str, Any]], group: dict[str, Any], valid_until: float) -> None:
-        # The protocol never goes back, although one node may learn of the feature level after another.
-        self.reports = self.reports or group.get("protocol", 0) >= _PROTOCOL_REPORTS
-        tracked = group.get("tracks_failures", False)
-        self.tracked = self.tracked or tracked
-        self._names_stream = self._names_stream or group.get("counts_dead_letters", False)
-        if self.reports:
-            self._valid_seconds = group["valid_seconds"]
+        self._valid_seconds = group["valid_seconds"]
         # A node that hangs must leave time to renew the lease at another node.
         self._sync_timeout = min(self.session.config.timeout, group["valid_seconds"] / 3)
         warnings = group.get("warnings", [])
@@ -211,7 +203,7 @@ class Worker:
                 reader.lose(REVOKED)
             else:
                 reader.renew(grant, valid_until)
-                reader.progress.confirm(grant, tracked=tracked)
+                reader.progress.confirm(grant)
         for part, grant in grants.items():
             if part not in self._readers and not self.is_stopping():
                 self._start_reader(PartReader(self, group, grant), grant, valid_until)
