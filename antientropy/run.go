@@ -30,6 +30,7 @@ func (a *AntiEntropy) Run(ctx context.Context) error {
 	var view *schema.View
 	plan := schedule{cfg: &a.cfg, alive: a.env.Alive, abstains: a.env.Abstains, farness: a.farness, open: map[token.RangeID]struct{}{}}
 	results := make(chan func(now time.Time))
+	checked := time.Now() // for overdue ranges
 	for {
 		if v := a.env.Replica.View(); v != nil && v != view {
 			view = v
@@ -38,6 +39,10 @@ func (a *AntiEntropy) Run(ctx context.Context) error {
 		}
 		if view != nil {
 			a.takeUp(&plan, view)
+		}
+		if time.Since(checked) >= a.cfg.overdueAfter()/2 {
+			checked = time.Now()
+			a.logOverdue(&plan, view)
 		}
 		for t, ok := plan.next(time.Now()); ok; t, ok = plan.next(time.Now()) {
 			v := view

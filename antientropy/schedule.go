@@ -53,6 +53,7 @@ type peer struct {
 	queue      []shared        // that want a session
 	wasShared  map[shared]bool // during meet: the requested ranges of the earlier view
 	deferred   map[shared]int
+	lastError  map[shared]error // of the last session, if that has failed
 	urgent     map[shared]struct{}
 	full       map[shared]struct{} // of those: Scope.Full
 	requests   int                 // counts additions to full
@@ -64,7 +65,10 @@ type peer struct {
 }
 
 func newPeer(id ring.NodeID) *peer {
-	return &peer{id: id, deferred: map[shared]int{}, urgent: map[shared]struct{}{}, full: map[shared]struct{}{}, hinted: map[shared]time.Time{}}
+	return &peer{
+		id: id, deferred: map[shared]int{}, lastError: map[shared]error{},
+		urgent: map[shared]struct{}{}, full: map[shared]struct{}{}, hinted: map[shared]time.Time{},
+	}
 }
 
 // task is something to do with a peer: compare the roots of all ranges, or make one equal.
@@ -169,6 +173,7 @@ func (p *peer) forget(self ring.NodeID) {
 	gone := func(r shared) bool { _, ok := still[r]; return !ok }
 	p.queue = slices.DeleteFunc(p.queue, gone)
 	maps.DeleteFunc(p.deferred, func(r shared, _ int) bool { return gone(r) })
+	maps.DeleteFunc(p.lastError, func(r shared, _ error) bool { return gone(r) })
 	maps.DeleteFunc(p.hinted, func(r shared, _ time.Time) bool { return gone(r) })
 	for r := range p.urgent {
 		if gone(r) {
@@ -365,6 +370,7 @@ func (s *schedule) retry(now time.Time, p *peer) {
 // equal notes that a range is.
 func (s *schedule) equal(p *peer, r shared) {
 	delete(p.deferred, r)
+	delete(p.lastError, r)
 	delete(p.urgent, r)
 	delete(p.full, r)
 	delete(s.sources, r)
@@ -387,6 +393,8 @@ func (s *schedule) ended(now time.Time, t task, err error) {
 	}
 	if err == nil {
 		t.peer.failures = 0
+	} else {
+		t.peer.lastError[t.of] = err
 	}
 	// What was asked for during a session that reads less has to wait for the next.
 	_, urgent := t.peer.urgent[t.of]

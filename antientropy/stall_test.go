@@ -1,7 +1,11 @@
 package antientropy
 
 import (
+	"bytes"
 	"context"
+	"fmt"
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -85,7 +89,8 @@ func TestRestartBetweenTwoHorizons(t *testing.T) {
 func TestBusySessionKeepsItsTurn(t *testing.T) {
 	cfg, now := DefaultConfig(), time.Now()
 	r := shared{id: 7}
-	p := &peer{deferred: map[shared]int{r: cfg.Deferrals}}
+	p := newPeer(kit.Node(2))
+	p.deferred[r] = cfg.Deferrals
 	s := schedule{cfg: &cfg, open: map[token.RangeID]struct{}{}}
 	for attempt := range 2 {
 		s.compared(now, p, []shared{r}, []message.Likeness{message.Unsettled})
@@ -137,6 +142,30 @@ func TestSessionsInStepDoNotRefuseEachOtherForEver(t *testing.T) {
 		c.until(t, 2*time.Minute, func() bool { return a.verified(id, 1).After(repeated) && b.verified(id, 0).After(repeated) })
 		if a.counter(a.ae.metrics.refused.WithLabelValues(reasonBusy)) == 0 {
 			t.Error("the sessions have not met")
+		}
+	})
+}
+
+// TestOverdueRangeIsLogged: a peer refuses every session as busy, which is no failure.
+func TestOverdueRangeIsLogged(t *testing.T) {
+	bubble(t, func(cfg *Config) { cfg.Deferrals = 2 }, func(t *testing.T, c *cluster, a, b *node) {
+		var log bytes.Buffer
+		a.ae.env.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		if c.run(t, 3*time.Minute); log.Len() > 0 {
+			t.Fatalf("equal replicas log %s", &log)
+		}
+		c.intercept = func(_, _ int, kind string, _ []byte) error {
+			if kind == message.Leaves {
+				return refusal(reasonBusy, "there is no room")
+			}
+			return nil
+		}
+		a.apply(t, kit.Rows.Entry("p", 1, 1, "value"))
+		c.run(t, 3*time.Minute)
+		for _, want := range []string{fmt.Sprintf("peer=%s ranges=1 oldest_range=%d ", b.id, rangeOf("p")), "there is no room"} {
+			if !strings.Contains(log.String(), want) {
+				t.Errorf("the log lacks %q: %s", want, &log)
+			}
 		}
 	})
 }

@@ -121,6 +121,14 @@ func (l *Ledger) Verified(v *schema.View, placement string, id token.RangeID, pe
 	return l.start.Add(at), ok && !l.view.Newer(v)
 }
 
+// Age is how long ago a range was last verified with a peer, or else became due.
+func (l *Ledger) Age(v *schema.View, placement string, id token.RangeID, peer ring.NodeID) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.meet(v)
+	return time.Since(l.start) - max(l.last[partner{placement, peer}][id], l.used[placement], l.moved[id])
+}
+
 // Count is how far the ranges of a placement are, each counted once for every peer.
 type Count struct {
 	Ranges, Never int           // all, and those that were never verified
