@@ -16,7 +16,8 @@ const (
 	ErasureRunning = "running"
 	// ErasureErased says that no member's files have the events or a copy.
 	ErasureErased = "erased"
-	// ErasureIncomplete says that the search of an erasure by a query could not see some place. Repeat it.
+	// ErasureIncomplete says that the search of an erasure by a query could not see some place,
+	// or that its deletes may have been lost since. Repeat it.
 	ErasureIncomplete = "incomplete"
 )
 

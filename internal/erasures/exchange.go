@@ -44,7 +44,7 @@ func (f *Finisher) Respond(ctx context.Context, body []byte) ([]byte, error) {
 		records, _ := f.journal.list(func(r *Record) bool { return r.At == *q.List || (*q.List == 0 && r.At != noteAt) })
 		return json.Marshal(response{Records: records})
 	}
-	merged := f.journal.merge(q.Records...)
+	merged := f.mergeDoubting(q.Records)
 	return json.Marshal(response{Records: merged, Stored: f.journal.sync(ctx) == nil})
 }
 
@@ -66,7 +66,7 @@ func (f *Finisher) ask(ctx context.Context, q request) (members.Replies[response
 			return members.Decode[response](f.Respond(ctx, body))
 		}
 		// No deadline ends a write to this node's disk, which may hang. So the next Step stores the records.
-		return response{Records: f.journal.merge(q.Records...)}, nil
+		return response{Records: f.mergeDoubting(q.Records)}, nil
 	}), nil
 }
 

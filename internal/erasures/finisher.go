@@ -41,6 +41,10 @@ type Env struct {
 	Groups      Groups
 	Coordinator rows.Coordinator
 	MaxSkew     time.Duration
+	// Completeness returns the catalog's record of losses in the table of events.
+	Completeness func() schema.Completeness
+	// Crashed says that the node did not stop cleanly before this start.
+	Crashed bool
 	// Ask calls a member's Respond, at most until ctx ends.
 	Ask    func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error)
 	Panics *panics.Guard
@@ -48,8 +52,9 @@ type Env struct {
 
 // Finisher records erasures, and finishes them. It is safe for concurrent use.
 type Finisher struct {
-	env     Env
-	journal *journal
+	env       Env
+	journal   *journal
+	restarted time.Time // after a crash; zero: there was none
 
 	// Only Step uses these.
 	progress    map[key]*progress
@@ -65,7 +70,11 @@ func New(env Env) (*Finisher, error) {
 	if err != nil {
 		return nil, fmt.Errorf("erasures: read the records: %w", err)
 	}
-	return &Finisher{env: env, journal: j, progress: map[key]*progress{}, searches: map[key]*copySearch{}}, nil
+	f := &Finisher{env: env, journal: j, progress: map[key]*progress{}, searches: map[key]*copySearch{}}
+	if env.Crashed && env.View() != nil { // a new directory has no mark of a clean stop either
+		f.restarted = time.Now()
+	}
+	return f, nil
 }
 
 // The errors of an erasure that is not accepted.

@@ -41,7 +41,8 @@ type Record struct {
 	Submitted hlc.Timestamp `json:"submitted"`
 	// Deleted is not before At, or before the last delete of a match or a copy. Tombstone GC must pass it.
 	Deleted hlc.Timestamp `json:"deleted"`
-	// Unsearched says that the query's search could not see some place, such as a hint.
+	// Unsearched says that the query's search could not see some place, such as a hint, or that
+	// the deletes may have been lost since: see lost.go.
 	Unsearched bool `json:"unsearched,omitempty"`
 	// Checked says that all members have run the query again, which makes up for that.
 	Checked bool `json:"checked,omitempty"`

@@ -576,7 +576,7 @@ paths:
                       user: {type: string, description: who has begun an erasure by a query}
                       tenant: {type: string, description: of an erasure by a query}
                       at: {type: integer, description: "the timestamp of the deletes; for a query, `began`"}
-                      state: {enum: [running, erased, incomplete], description: "`incomplete`: the search could not see some place, so repeat the erasure"}
+                      state: {enum: [running, erased, incomplete], description: "`incomplete`: the search could not see some place, or the deletes may have been lost since, so repeat the erasure"}
                       ended: {type: string}
                       unsearched: {type: boolean, description: "the erasure ends as `incomplete`, unless `/v1/erasure/check` confirms it"}
                       waiting:

@@ -23,7 +23,8 @@ erasures that you could have begun. The list never has a query.
               its files. The list says what it waits for.
   erased      No member's files hold the events, or a copy that names their stream.
   incomplete  The search of "event erase" could not see some place, and the command was
-              interrupted before it could check that place. Repeat the command.
+              interrupted before it could check that place. Or its deletes may have been
+              lost meanwhile, as in a crash of the only replica. Repeat the command.
 
 With --at, the exit code is 0 only if that erasure is in the state erased.`
 
