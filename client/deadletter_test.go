@@ -3,7 +3,6 @@ package client
 import (
 	"testing"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/internal/test/vectors"
 )
 
@@ -33,7 +32,7 @@ func pickedLetters(_ *testing.T, given struct {
 	letters, done := p.pick()
 	var ids [][]string
 	for _, l := range letters {
-		ids = append(ids, append(apitypes.OlderLetters(&l), l.ID))
+		ids = append(ids, append(l.older, l.ID))
 	}
 	return map[string]any{"letters": ids, "done": done}
 }

@@ -12,6 +12,8 @@
 // the machine's. It carries the last one that it was answered with (Dunlin-Clock) from
 // answer to request, so that what it writes later is later.
 //
+// The files api_*.go have the JSON types and the constants that nodes use too.
+//
 // A Client is safe for concurrent use, and concurrent calls of Append may share requests (see
 // Batching). Each shared request has a goroutine, which ends with the response, or when the last
 // of its callers has given up. Load waits for its goroutines; the one that calls its source ends

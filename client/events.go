@@ -10,7 +10,6 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/event"
 )
 
@@ -109,7 +108,7 @@ func (c *Client) AppendBatch(ctx context.Context, events []Event, level string) 
 	case err == nil:
 		var s summary
 		return len(events), answer.decode(&s)
-	case errors.As(err, &p) && apitypes.BodyOf(p) != nil:
+	case errors.As(err, &p) && p.body != nil:
 		return readSummary(p, err)
 	}
 	return 0, err
@@ -118,7 +117,7 @@ func (c *Client) AppendBatch(ctx context.Context, events []Event, level string) 
 // readSummary reads the summary of a batch that was not accepted whole.
 func readSummary(p *Problem, err error) (int, error) {
 	var s summary
-	if json.Unmarshal(apitypes.BodyOf(p), &s) != nil {
+	if json.Unmarshal(p.body, &s) != nil {
 		return 0, err
 	}
 	withDoubt := func(cause *Problem) *Problem {

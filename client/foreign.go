@@ -5,8 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"strings"
-
-	"github.com/dunlindb/dunlin/client/apitypes"
 )
 
 // problemPrefix begins the type of every problem of the HTTP API.
@@ -18,7 +16,7 @@ var errForeignSuccess = errors.New("client: the response is not from a Dunlin no
 // Its status says nothing about what the cluster would do with the request.
 func foreign(err error) bool {
 	p, ok := errors.AsType[*Problem](err)
-	return ok && !strings.HasPrefix(p.Type, problemPrefix) && !isSummary(apitypes.BodyOf(p))
+	return ok && !strings.HasPrefix(p.Type, problemPrefix) && !isSummary(p.body)
 }
 
 func isSummary(body []byte) bool {

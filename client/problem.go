@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/client/nodehttp"
 )
 
@@ -17,7 +16,7 @@ import (
 func newProblem(status int, h http.Header, body []byte) *Problem {
 	p := &Problem{}
 	if text, ok := nodehttp.DecodeProblem(h, body, p); !ok {
-		p = apitypes.ForeignProblem(text, body)
+		p = &Problem{Detail: text, body: body}
 	}
 	p.Status = status
 	if p.Title == "" {

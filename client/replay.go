@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/client/groupsync"
 	"github.com/dunlindb/dunlin/event"
 )
@@ -204,7 +203,7 @@ func (r *Replay) parkAgain(ctx context.Context, picked *DeadLetter, letter whole
 
 // idsOf returns the ids of a letter and of the older letters of its event.
 func idsOf(picked *DeadLetter) []string {
-	return slices.Concat(apitypes.OlderLetters(picked), []string{picked.ID})
+	return slices.Concat(picked.older, []string{picked.ID})
 }
 
 // streamOf also serves a letter that the caller has added to Letters.

@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/client/groupsync"
 )
 
@@ -123,7 +123,7 @@ func (p *letterPicker) pick() (letters []DeadLetter, done int) {
 		case p.replayed[letter.ID] && !p.options.Again:
 			done++
 		case seen && letter.Stream != "":
-			apitypes.Supersede(&letter, &letters[place])
+			letter.older = slices.Concat(letters[place].older, []string{letters[place].ID})
 			letters[place] = letter
 		default:
 			places[key] = len(letters)

@@ -6,8 +6,6 @@ import (
 	"math"
 	"net/http"
 	"strconv"
-
-	"github.com/dunlindb/dunlin/client/apitypes"
 )
 
 // A node never raises a client's timestamp, because the request may be a delayed attempt of a call that
@@ -52,7 +50,7 @@ func (c *Client) do(ctx context.Context, r *request) (*answer, error) {
 // acknowledgesAny reports whether a call would tell of stored writes. A batch can fail in part.
 func acknowledgesAny(err error) bool {
 	p, ok := errors.AsType[*Problem](err)
-	return err == nil || (ok && isSummary(apitypes.BodyOf(p)))
+	return err == nil || (ok && isSummary(p.body))
 }
 
 // rewriteAbove turns r into the second write of its call.

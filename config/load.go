@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/spf13/viper"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/literal"
 	"github.com/dunlindb/dunlin/internal/node"
 )
@@ -181,7 +181,7 @@ var ofKubernetes = regexp.MustCompile(`^[A-Z0-9_]+_(SERVICE_(HOST|PORT(_[A-Z0-9_
 // unknownEnvironment refuses DUNLIN_ variables that no setting has: a
 // misspelt one would otherwise be ignored in silence.
 func unknownEnvironment(environ []string) error {
-	known := map[string]bool{apitypes.UserVariable: true, apitypes.PasswordVariable: true, apitypes.CAVariable: true, apitypes.NodeVariable: true}
+	known := map[string]bool{client.UserVariable: true, client.PasswordVariable: true, client.CAVariable: true, client.NodeVariable: true}
 	for _, s := range settings() {
 		known[s.environment()] = true
 	}

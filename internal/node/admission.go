@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/catalog"
 	"github.com/dunlindb/dunlin/internal/cluster/copyguard"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
@@ -89,7 +89,7 @@ const kindRecovered = "recovered"
 
 func givenUp(err error) bool {
 	gone, ok := errors.AsType[*document.GoneError](err)
-	return ok && gone.Kind == apitypes.KindRecover
+	return ok && gone.Kind == client.KindRecover
 }
 
 func olderDirectory(err error) bool {

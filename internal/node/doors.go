@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/cluster/certs"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
@@ -110,12 +110,12 @@ func (n *Node) openHTTP(cfg httpapi.Config) (*httpapi.API, error) {
 			Permits: n.replica.QueryPermits(), MemoryBudget: n.cfg.Storage.MemoryBudget,
 		},
 		Running: &n.Reporter.Running, Unready: n.Readiness.Unready, Rejects: n.rejects, Rejections: n.Reporter,
-		Cluster: func() apitypes.Cluster {
+		Cluster: func() client.Cluster {
 			doc := n.catalog.Document()
 			if doc == nil {
-				return apitypes.Cluster{}
+				return client.Cluster{}
 			}
-			return apitypes.Cluster{Name: doc.Name, ID: doc.Cluster.String()}
+			return client.Cluster{Name: doc.Name, ID: doc.Cluster.String()}
 		},
 	})
 }

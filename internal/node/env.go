@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/node/credentials"
 	"github.com/dunlindb/dunlin/internal/peer/transport"
@@ -46,7 +46,7 @@ type Env struct {
 	// nil: nobody reads them.
 	Publish func(path, text string) error
 	// Founded hears how others join, once this node has founded a cluster; nil: nobody reads it.
-	Founded func(apitypes.Invitation)
+	Founded func(client.Invitation)
 	// SkipDelay is closed to end Config.ShutdownDelay early; nil: never.
 	SkipDelay <-chan struct{}
 	// Fatal hears that a store must not go on, or that a stop has exceeded its limit: it ends the

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/antientropy"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -96,15 +96,15 @@ func (n *Node) purgeBlocked() (all []survey.Waiting) {
 }
 
 // HeaviestStreams lists streams that are written most, or of which most is stored, first.
-func (n *Node) HeaviestStreams(ctx context.Context, written bool, most int) ([]apitypes.HeavyStream, error) {
+func (n *Node) HeaviestStreams(ctx context.Context, written bool, most int) ([]client.HeavyStream, error) {
 	t, err := rows.Table(n.View(), schema.EventsTable)
 	if err != nil {
 		return nil, err
 	}
 	found, err := n.survey.Heaviest(ctx, survey.Heavy{Table: t.ID, Written: written, Most: most})
-	all := make([]apitypes.HeavyStream, len(found))
+	all := make([]client.HeavyStream, len(found))
 	for i, w := range found {
-		all[i] = apitypes.HeavyStream{Name: string(w.Partition), Events: w.Rows, Bytes: w.Bytes}
+		all[i] = client.HeavyStream{Name: string(w.Partition), Events: w.Rows, Bytes: w.Bytes}
 	}
 	return all, err
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/catalog"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/process/metric"
@@ -20,7 +20,7 @@ type BackupLog struct {
 }
 
 // RecordBackup records in the catalog that a backup of the whole cluster has just finished.
-func (l BackupLog) RecordBackup(ctx context.Context, r apitypes.BackupReport) error {
+func (l BackupLog) RecordBackup(ctx context.Context, r client.BackupReport) error {
 	// A time in the future would silence the alert on old backups.
 	if err := l.unfit(); err != nil {
 		return document.Conflictf("report the backup to another node: %v", err)
@@ -35,16 +35,16 @@ func (l BackupLog) RecordBackup(ctx context.Context, r apitypes.BackupReport) er
 }
 
 // LastBackup is the last backup of the whole cluster, or nil if none was recorded.
-func (l BackupLog) LastBackup() *apitypes.LastBackup {
+func (l BackupLog) LastBackup() *client.LastBackup {
 	doc := l.catalog.Document()
 	if doc == nil || doc.LastBackup == nil {
 		return nil
 	}
-	return new(apitypes.LastBackup(*doc.LastBackup))
+	return new(client.LastBackup(*doc.LastBackup))
 }
 
 func (l BackupLog) export(registry prometheus.Registerer) {
-	seconds := func(of func(*apitypes.LastBackup) time.Time) func() float64 {
+	seconds := func(of func(*client.LastBackup) time.Time) func() float64 {
 		return func() float64 {
 			last := l.LastBackup()
 			if last == nil || of(last).IsZero() {
@@ -56,8 +56,8 @@ func (l BackupLog) export(registry prometheus.Registerer) {
 	set := metric.MustSet(registry, "dunlin_backup_")
 	set.GaugeFunc("last_success_seconds",
 		"Unix time at which the last backup of the whole cluster finished; 0 if there has been none. It is the same on all nodes.",
-		seconds(func(b *apitypes.LastBackup) time.Time { return b.Finished }))
+		seconds(func(b *client.LastBackup) time.Time { return b.Finished }))
 	set.GaugeFunc("last_damage_seconds",
 		"Unix time at which a backup of the whole cluster last found damage in earlier backups that it could not repair; 0 if none has.",
-		seconds(func(b *apitypes.LastBackup) time.Time { return b.DamageFound }))
+		seconds(func(b *client.LastBackup) time.Time { return b.DamageFound }))
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/model/record"
@@ -19,8 +19,8 @@ import (
 
 // PlanTable works out what SetTable would delete, and changes nothing. It refuses the settings
 // that SetTable would.
-func (n *Node) PlanTable(ctx context.Context, table string, change schema.Settings) (apitypes.TablePlan, error) {
-	plan := apitypes.TablePlan{Table: table}
+func (n *Node) PlanTable(ctx context.Context, table string, change schema.Settings) (client.TablePlan, error) {
+	plan := client.TablePlan{Table: table}
 	if n.catalog.Document() == nil {
 		return plan, coordinator.ErrNoCatalog
 	}
@@ -50,18 +50,18 @@ func (n *Node) PlanTable(ctx context.Context, table string, change schema.Settin
 		return plan, err
 	}
 	shape := record.Shape{Window: after.Window.Duration()}
-	plan.Deletes = &apitypes.RetentionLoss{
+	plan.Deletes = &client.RetentionLoss{
 		PreviousSeconds:  int64(before.Retention.Duration() / time.Second),
 		RetentionSeconds: int64(after.Retention.Duration() / time.Second),
 		Before:           shape.WindowStart(floor).UTC(),
-		Windows:          []apitypes.LostWindow{},
+		Windows:          []client.LostWindow{},
 		MembersMissing:   missing,
 	}
 	if events := n.View().Builtin(schema.EventsTable); events != nil && events.ID == after.ID {
 		plan.Deletes.GroupsAtRisk = n.consumers.Store.AtRisk(ctx, "", plan.Deletes.Before, nil)
 	}
 	for _, w := range slices.Sorted(maps.Keys(sizes)) {
-		lost := apitypes.LostWindow{Start: shape.WindowStart(w).UTC(), End: shape.WindowStart(w + 1).UTC(), Bytes: sizes[w]}
+		lost := client.LostWindow{Start: shape.WindowStart(w).UTC(), End: shape.WindowStart(w + 1).UTC(), Bytes: sizes[w]}
 		plan.Deletes.Windows = append(plan.Deletes.Windows, lost)
 		plan.Deletes.Bytes += lost.Bytes
 	}

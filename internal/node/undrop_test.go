@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
@@ -19,7 +19,7 @@ func TestUndropExplainsMistakes(test *testing.T) {
 	t.must(err)
 	refuses := func(name, want string) {
 		t.Helper()
-		_, err := t.node.Undo.Undrop(t.Context(), name, apitypes.UndropOptions{})
+		_, err := t.node.Undo.Undrop(t.Context(), name, client.UndropOptions{})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("undrop %s: %v, want %q", name, err, want)
 		}
@@ -29,7 +29,7 @@ func TestUndropExplainsMistakes(test *testing.T) {
 	refuses("Dunlin", "there is dunlin;")
 	refuses("dunlin.other", "no table dunlin.other is kept")
 
-	_, err = t.node.Undo.Undrop(t.Context(), "dunlin.orders", apitypes.UndropOptions{})
+	_, err = t.node.Undo.Undrop(t.Context(), "dunlin.orders", client.UndropOptions{})
 	t.must(err)
 	refuses("dunlin.orders", "no rows to bring back")
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/conc"
@@ -74,7 +74,7 @@ func checkCluster(cur *decided, h wire.Hello) error {
 		}
 		if _, ok := cur.doc.Member(h.Node); ok {
 			if cur.doc.GaveUp(h.Node, h.Generation) {
-				return &document.GoneError{Kind: apitypes.KindRecover, Version: cur.doc.Number}
+				return &document.GoneError{Kind: client.KindRecover, Version: cur.doc.Number}
 			}
 			return nil // a survivor that has to hear of the recovery yet
 		}

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/model/types"
@@ -176,7 +176,7 @@ func TestDefineReplication(t *testing.T) {
 			}
 		}
 		n.defines(tables(1).Then(schema.CreateKeyspace("greedy", placed(9, 0))))
-		if err := c.Change(t.Context(), &apitypes.ChangeRequest{Kind: apitypes.KindReplication, Keyspace: "ks", Factors: map[string]int{"datacenter1": 1}}, nil); err != nil {
+		if err := c.Change(t.Context(), &client.ChangeRequest{Kind: client.KindReplication, Keyspace: "ks", Factors: map[string]int{"datacenter1": 1}}, nil); err != nil {
 			t.Fatal(err)
 		}
 		becomes("SimpleStrategy 1")

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 )
@@ -55,7 +55,7 @@ func asControlError(err error) error {
 	case errors.As(err, &typed):
 		return err
 	case errors.As(err, &gone):
-		if kind = kindGone; gone.Kind == apitypes.KindRecover {
+		if kind = kindGone; gone.Kind == client.KindRecover {
 			kind = kindGivenUp
 		}
 	case errors.As(err, &refused) && (refused.Reason == "unknown" || refused.Reason == "generation"):

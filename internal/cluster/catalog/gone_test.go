@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
@@ -28,7 +28,7 @@ func TestGoneWithoutTheLastDocument(t *testing.T) {
 		defer cancel()
 		stays, leaves := nodes[0], nodes[3]
 		id := leaves.catalog.Self()
-		if err := stays.catalog.Change(ctx, &apitypes.ChangeRequest{Kind: apitypes.KindDecommission, Node: id.String()}, nobody); err != nil {
+		if err := stays.catalog.Change(ctx, &client.ChangeRequest{Kind: client.KindDecommission, Node: id.String()}, nobody); err != nil {
 			t.Fatal(err)
 		}
 		change := stays.catalog.Document().Layout.Change.ID
@@ -63,7 +63,7 @@ func TestGivenUpWhileLeaving(t *testing.T) {
 		nodes := f.cluster(4)
 		defer func() { stopAll(nodes) }()
 		stays, leaves := nodes[0], nodes[3]
-		request := &apitypes.ChangeRequest{Kind: apitypes.KindDecommission, Node: leaves.catalog.Self().String()}
+		request := &client.ChangeRequest{Kind: client.KindDecommission, Node: leaves.catalog.Self().String()}
 		if err := stays.catalog.Change(within(t, time.Minute), request, nobody); err != nil {
 			t.Fatal(err)
 		}
@@ -81,7 +81,7 @@ func TestGivenUpWhileLeaving(t *testing.T) {
 		}
 		leaves.crash()
 		_, err := leaves.open()
-		if gone, ok := errors.AsType[*document.GoneError](err); !ok || gone.Kind != apitypes.KindRecover {
+		if gone, ok := errors.AsType[*document.GoneError](err); !ok || gone.Kind != client.KindRecover {
 			t.Errorf("a node that was given up starts again: %v", err)
 		}
 	})
@@ -95,7 +95,7 @@ func TestTheGossipKeyIsNotLeftToWhoGoes(t *testing.T) {
 		nodes := f.cluster(4)
 		defer func() { stopAll(nodes) }()
 		stays, leaves := nodes[0], nodes[3]
-		if err := stays.catalog.Change(within(t, time.Minute), &apitypes.ChangeRequest{Kind: apitypes.KindDecommission, Node: leaves.catalog.Self().String()}, nobody); err != nil {
+		if err := stays.catalog.Change(within(t, time.Minute), &client.ChangeRequest{Kind: client.KindDecommission, Node: leaves.catalog.Self().String()}, nobody); err != nil {
 			t.Fatal(err)
 		}
 		change := stays.catalog.Document().Layout.Change.ID

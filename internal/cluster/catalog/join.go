@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/cluster/invite"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -252,7 +252,7 @@ func (j *Joiner) requestJoin(ctx context.Context, seed string, request func(thei
 		case kind == kindGone:
 			return j.local.recordRemoval(j.local.unconfirmed.doc, "removed")
 		case kind == kindGivenUp:
-			return j.local.recordRemoval(j.local.unconfirmed.doc, apitypes.KindRecover)
+			return j.local.recordRemoval(j.local.unconfirmed.doc, client.KindRecover)
 		}
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/cluster/invite"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
@@ -128,7 +128,7 @@ func checkReturning(cur *decided, req *joinRequest) (bool, error) {
 		return false, fmt.Errorf("catalog: this member does not have version %s yet", was)
 	}
 	if was != nil && cur.doc.GaveUp(id, was.Generation) { // it had become a full member
-		return false, &document.GoneError{Kind: apitypes.KindRecover, Version: cur.doc.Number}
+		return false, &document.GoneError{Kind: client.KindRecover, Version: cur.doc.Number}
 	}
 	if m, ok := cur.doc.Member(id); ok {
 		if m.Key != req.Member.Key {

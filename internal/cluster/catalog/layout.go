@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/ring"
@@ -12,8 +12,8 @@ import (
 
 // Change begins a change of the layout that somebody asks for, or finds that it was begun
 // or is done. alive tells whether a member is.
-func (c *Catalog) Change(ctx context.Context, r *apitypes.ChangeRequest, alive func(ring.NodeID) bool) error {
-	if r.Kind == apitypes.KindReplace || r.Kind == apitypes.KindRemove {
+func (c *Catalog) Change(ctx context.Context, r *client.ChangeRequest, alive func(ring.NodeID) bool) error {
+	if r.Kind == client.KindReplace || r.Kind == client.KindRemove {
 		// One version cannot both end a change and announce another.
 		err := c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) { return d.MakeWay(r, alive) })
 		if err != nil {
@@ -57,9 +57,9 @@ func (c *Catalog) Abort(ctx context.Context, change uint64) error {
 }
 
 // AbortPending drops what document.Document.AbortPending drops, and returns that.
-func (c *Catalog) AbortPending(ctx context.Context) (apitypes.Aborted, error) {
-	var dropped atomic.Pointer[apitypes.Aborted] // another proposal of this node may call the change
-	dropped.Store(&apitypes.Aborted{})
+func (c *Catalog) AbortPending(ctx context.Context) (client.Aborted, error) {
+	var dropped atomic.Pointer[client.Aborted] // another proposal of this node may call the change
+	dropped.Store(&client.Aborted{})
 	err := c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
 		next, aborted, err := d.AbortPending()
 		if err == nil { // else an earlier try may have been decided: what it dropped is returned

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
@@ -241,7 +241,7 @@ func (l *Learner) pull(ctx context.Context, m ring.Member) (err error) {
 	defer cancel()
 	text, err := control(call, l.caller, m, callPull, body)
 	if wire.RefusalKind(err) == kindGivenUp { // an operator has said so, to one survivor at first
-		l.local.reportGone(l.local.recordRemoval(cur.doc, apitypes.KindRecover))
+		l.local.reportGone(l.local.recordRemoval(cur.doc, client.KindRecover))
 	}
 	if err != nil {
 		return fmt.Errorf("catalog: pull from node %s: %w", m.ID, err)

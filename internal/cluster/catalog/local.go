@@ -9,7 +9,7 @@ import (
 	"log/slog"
 	"sync/atomic"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
@@ -194,7 +194,7 @@ func (l *localCopy) installRemoval(next *decided) error {
 	if r, ok := next.doc.WasRemoved(l.self); ok {
 		gone.Kind, key, why = r.Kind, goneKey, r.Kind
 	} else if _, ok := next.doc.Member(l.self); ok {
-		gone.Kind, key, why = apitypes.KindRecover, goneKey, apitypes.KindRecover
+		gone.Kind, key, why = client.KindRecover, goneKey, client.KindRecover
 	}
 	// On disk, so that it does not serve by an old document after a restart; with why, since
 	// the new one alone may not say.
@@ -209,8 +209,8 @@ func (l *localCopy) installRemoval(next *decided) error {
 func (l *localCopy) recordRemoval(d *document.Document, kind string) *document.GoneError {
 	gone := &document.GoneError{Kind: kind, Version: d.Number}
 	// A recovery gives up a leaving node only before the cutover, when it still holds its ranges.
-	if me, _ := d.Member(l.self); me.State == ring.Leaving && kind != apitypes.KindRecover {
-		gone.Kind = apitypes.KindDecommission // it missed only that it is over
+	if me, _ := d.Member(l.self); me.State == ring.Leaving && kind != client.KindRecover {
+		gone.Kind = client.KindDecommission // it missed only that it is over
 	}
 	// On disk, so that it does not serve by its old document after a restart.
 	if err := l.meta.Set(goneKey, []byte(gone.Kind)); err != nil {

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -121,7 +121,7 @@ func TestJoinerMissesItsLife(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		nodes[0].carry()
-		if err := nodes[0].catalog.Change(ctx, &apitypes.ChangeRequest{Kind: apitypes.KindRemove, Node: id.String()}, nobody); err != nil {
+		if err := nodes[0].catalog.Change(ctx, &client.ChangeRequest{Kind: client.KindRemove, Node: id.String()}, nobody); err != nil {
 			t.Fatal(err)
 		}
 		nodes[0].carry()

@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 // TestReplacedNodeIsBack: a node that was to be replaced while it was down, or cut off,
@@ -27,7 +27,7 @@ func TestReplacedNodeIsBack(t *testing.T) {
 				} else {
 					f.cut(nodes[:3])
 				}
-				if err := stays.Change(within(t, time.Hour), &apitypes.ChangeRequest{Kind: apitypes.KindReplace, Node: id.String()}, nobody); err != nil {
+				if err := stays.Change(within(t, time.Hour), &client.ChangeRequest{Kind: client.KindReplace, Node: id.String()}, nobody); err != nil {
 					t.Fatal(err)
 				}
 				f.settle(nodes[:3])

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
@@ -109,10 +109,10 @@ func TestBatchLeavesOutWhoCannotJoin(t *testing.T) {
 
 // TestReplacementJoinsAlone: the order to replace a node is for one joiner.
 func TestReplacementJoinsAlone(t *testing.T) {
-	d := begun(t, loaded(t, 9, 3), ask(apitypes.KindReplace, 9))
+	d := begun(t, loaded(t, 9, 3), ask(client.KindReplace, 9))
 	waiting := joiners(10, 13, 1)
 	next, err := WithMembers(d, waiting[0], 1, waiting)
-	if err != nil || len(next.Layout.Members) != 10 || next.Layout.Change.Kind != apitypes.KindReplace {
+	if err != nil || len(next.Layout.Members) != 10 || next.Layout.Change.Kind != client.KindReplace {
 		t.Errorf("%d members, change %+v: %v", len(next.Layout.Members), next.Layout.Change, err)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -31,7 +31,7 @@ func WithMember(d Document, joiner ring.Member, together int) (Document, error) 
 	if err != nil || next.Layout.Expects() > 0 {
 		return next, err
 	}
-	if next.Layout.Change.Kind == apitypes.KindJoin {
+	if next.Layout.Change.Kind == client.KindJoin {
 		switch err := next.checkNewZone(joiner); {
 		case err != nil && late: // more nodes of its zone may be waiting by the end of this change
 			return d, ring.ErrChanging
@@ -60,7 +60,7 @@ func (d Document) withJoiner(joiner ring.Member, together int) (Document, error)
 		d.Layout, err = d.Layout.JoinToo(joiner)
 		return d, err
 	}
-	p := ring.Plan{Kind: apitypes.KindJoin, Join: []ring.Member{joiner}}
+	p := ring.Plan{Kind: client.KindJoin, Join: []ring.Member{joiner}}
 	if together > 1 {
 		p.Expect = together
 	}
@@ -76,7 +76,7 @@ func (d Document) withJoiner(joiner ring.Member, together int) (Document, error)
 		if err := d.checkAcceptedLoss(); err != nil {
 			return d, err
 		}
-		p.Kind, p.Dead, p.Replaces = apitypes.KindReplace, []ring.NodeID{dead.ID}, map[ring.NodeID]ring.NodeID{joiner.ID: dead.ID}
+		p.Kind, p.Dead, p.Replaces = client.KindReplace, []ring.NodeID{dead.ID}, map[ring.NodeID]ring.NodeID{joiner.ID: dead.ID}
 		p.Expect = 0
 		d.EndReplacing()
 	}
@@ -246,7 +246,7 @@ func (d Document) Recovered(r Recovery, alive func(ring.NodeID) bool) (Document,
 		return d, err
 	}
 	placements := d.Schema.Placements()
-	if d.Layout, err = d.Layout.Recover(d.Number+1, apitypes.KindRecover, r.Survivors, placements); err != nil {
+	if d.Layout, err = d.Layout.Recover(d.Number+1, client.KindRecover, r.Survivors, placements); err != nil {
 		return d, conflict(err)
 	}
 	d.requeue()

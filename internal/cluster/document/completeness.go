@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -56,11 +56,11 @@ func (d *Document) givesUpEvents(next *Document) bool {
 		return false
 	}
 	whole, err := d.Losses(dead...)
-	if err != nil || slices.ContainsFunc(whole, func(l apitypes.Loss) bool { return l.Keyspace == schema.BuiltinKeyspace }) {
+	if err != nil || slices.ContainsFunc(whole, func(l client.Loss) bool { return l.Keyspace == schema.BuiltinKeyspace }) {
 		return true
 	}
 	quorums, _, err := d.QuorumLosses(dead...)
-	return err != nil || slices.ContainsFunc(quorums, func(l apitypes.QuorumLoss) bool { return l.Keyspace == schema.BuiltinKeyspace })
+	return err != nil || slices.ContainsFunc(quorums, func(l client.QuorumLoss) bool { return l.Keyspace == schema.BuiltinKeyspace })
 }
 
 func (d *Document) deadMembers() (ids []ring.NodeID) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
@@ -35,8 +35,8 @@ func TestWhatCountsAsALossOfEvents(t *testing.T) {
 		"that of another table":    {truncated("kv"), false},
 		"a recovery":               {recovered, true},
 		"damaged rows":             {reported, true},
-		"the removal of a replica": {begun(t, d, ask(apitypes.KindRemove, 4)), false},
-		"the removal of a quorum":  {begun(t, d, ask(apitypes.KindRemove, 3, 4)), true},
+		"the removal of a replica": {begun(t, d, ask(client.KindRemove, 4)), false},
+		"the removal of a quorum":  {begun(t, d, ask(client.KindRemove, 3, 4)), true},
 	} {
 		next := tracked(d, c.next, lossTime)
 		if next.Events.Since.Equal(lossTime) != c.lost || (next.Events.LostIn == next.Version) != c.lost {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
@@ -125,7 +125,7 @@ func TestUnplacedReplicasAreReportedAndPlaced(t *testing.T) {
 	if got := d.Shortages(false); len(got) != 1 || got[0] != (Shortage{Keyspace: "k", Datacenter: "dc2", Factor: 2, Unplaced: true}) {
 		t.Errorf("the shortages are %v", got)
 	}
-	again := &apitypes.ChangeRequest{Kind: apitypes.KindReplication, Keyspace: "k", Factors: inBoth.Factors}
+	again := &client.ChangeRequest{Kind: client.KindReplication, Keyspace: "k", Factors: inBoth.Factors}
 	d = begun(t, d, again)
 	if err := refused(d, again); !errors.Is(err, ErrUnderway) {
 		t.Errorf("repeated during the change: %v", err)

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -117,7 +117,7 @@ func (d *Document) stage(keyspace int) error {
 		return ring.ErrChanging
 	case whole:
 		return nil
-	case c != nil && (c.Kind != apitypes.KindReplication || len(part.Factors) == 0):
+	case c != nil && (c.Kind != client.KindReplication || len(part.Factors) == 0):
 		return ring.ErrChanging
 	case len(part.Factors) == 0: // its first rows would have to be stored in a datacenter that it does not name
 		return Conflictf("keyspace %s names only datacenters that hold no data yet: create it with replicas in a datacenter that does too, "+

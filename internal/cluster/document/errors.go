@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -139,7 +139,7 @@ func (e *GoneError) Error() string {
 
 // Wanted reports whether the node was taken out in good order, or not taken in: then
 // its end is no failure.
-func (e *GoneError) Wanted() bool { return e.Kind == "" || e.Kind == apitypes.KindDecommission }
+func (e *GoneError) Wanted() bool { return e.Kind == "" || e.Kind == client.KindDecommission }
 
 // ForeignError: a document, node or data directory belongs to another cluster.
 type ForeignError struct{ What, Theirs, Ours string }

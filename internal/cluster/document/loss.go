@@ -5,27 +5,27 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // Losses lists the keyspaces with ranges whose replicas are all on the given nodes.
-func (d *Document) Losses(ids ...ring.NodeID) (losses []apitypes.Loss, err error) {
+func (d *Document) Losses(ids ...ring.NodeID) (losses []client.Loss, err error) {
 	losses, _, err = d.lostRanges(ids)
 	return losses, err
 }
 
 // lostRanges is Losses, with the ranges that are lost in any keyspace.
-func (d *Document) lostRanges(ids []ring.NodeID) (losses []apitypes.Loss, all token.Set, err error) {
+func (d *Document) lostRanges(ids []ring.NodeID) (losses []client.Loss, all token.Set, err error) {
 	r, err := ring.New(&d.Layout, d.Number, d.Schema.Placements())
 	if err != nil {
 		return nil, all, err
 	}
 	survives := func(m uint16) bool { return !slices.Contains(ids, r.Member(m).ID) }
 	for i, k := range d.Schema.Keyspaces {
-		loss := apitypes.Loss{Keyspace: nameInLoss(&k), Tables: []string{}}
+		loss := client.Loss{Keyspace: nameInLoss(&k), Tables: []string{}}
 		for id := range token.RangeID(token.Ranges) {
 			// A keyspace whose datacenter has no nodes has no replicas, and nothing to lose.
 			if replicas := r.Current(r.PlacementOf(i), id); len(replicas) > 0 && !slices.ContainsFunc(replicas, survives) {
@@ -60,7 +60,7 @@ func nameInLoss(k *schema.Keyspace) string {
 
 // QuorumLosses lists the keyspaces with ranges of which the given nodes hold a quorum or a local quorum,
 // and counts the ranges that are in any of them. A range whose replicas are all lost is left to Losses.
-func (d *Document) QuorumLosses(ids ...ring.NodeID) (losses []apitypes.QuorumLoss, ranges int, err error) {
+func (d *Document) QuorumLosses(ids ...ring.NodeID) (losses []client.QuorumLoss, ranges int, err error) {
 	r, err := ring.New(&d.Layout, d.Number, d.Schema.Placements())
 	if err != nil {
 		return nil, 0, err
@@ -71,7 +71,7 @@ func (d *Document) QuorumLosses(ids ...ring.NodeID) (losses []apitypes.QuorumLos
 	for i, k := range d.Schema.Keyspaces {
 		placement := r.PlacementOf(i)
 		for _, q := range ring.QuorumsHeld(r, placement, lost) {
-			loss := apitypes.QuorumLoss{Keyspace: nameInLoss(&k), Datacenter: q.Datacenter}
+			loss := client.QuorumLoss{Keyspace: nameInLoss(&k), Datacenter: q.Datacenter}
 			for id := range q.Ranges.All() {
 				if slices.ContainsFunc(r.Current(placement, id), survives) {
 					loss.Ranges++
@@ -96,7 +96,7 @@ func (d *Document) checkAcceptedLoss() error {
 	if err != nil {
 		return err
 	}
-	losses = slices.DeleteFunc(losses, func(l apitypes.Loss) bool { return slices.Contains(d.ReplacingLoses, l.Keyspace) })
+	losses = slices.DeleteFunc(losses, func(l client.Loss) bool { return slices.Contains(d.ReplacingLoses, l.Keyspace) })
 	if len(losses) == 0 {
 		return nil
 	}
@@ -106,14 +106,14 @@ func (d *Document) checkAcceptedLoss() error {
 }
 
 // errLoss refuses to give up nodes without an acceptance of the loss.
-func errLoss(ids []ring.NodeID, losses []apitypes.Loss) error {
+func errLoss(ids []ring.NodeID, losses []client.Loss) error {
 	return Conflictf("with %s the cluster would lose the last replicas of:\n%s"+
 		"Restart it if its disk can be read. If it is permanently lost, add --accept-data-loss: those ranges start again empty, and all others keep their rows",
 		names(ids), describe(losses))
 }
 
 // describe lists losses for an error, a line each, shortened to a size that can be read.
-func describe(losses []apitypes.Loss) string {
+func describe(losses []client.Loss) string {
 	const most = 16
 	var b strings.Builder
 	for _, l := range losses[:min(len(losses), most)] {

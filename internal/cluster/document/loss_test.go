@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
@@ -20,7 +20,7 @@ func withSingle(d Document, name string) Document {
 	return d
 }
 
-func accepting(r *apitypes.ChangeRequest) *apitypes.ChangeRequest {
+func accepting(r *client.ChangeRequest) *client.ChangeRequest {
 	r.AcceptDataLoss = true
 	return r
 }
@@ -30,15 +30,15 @@ func accepting(r *apitypes.ChangeRequest) *apitypes.ChangeRequest {
 func TestAcceptanceIsForWhatWasShown(t *testing.T) {
 	d := withSingle(loaded(t, 4, 3), "shown")
 	d.Format = NewestFormat()
-	d = withSingle(begun(t, d, accepting(ask(apitypes.KindReplace, 4))), "later")
+	d = withSingle(begun(t, d, accepting(ask(client.KindReplace, 4))), "later")
 	_, err := WithMember(d.Clone(), kit.Member(10), 1)
 	if err == nil || !strings.Contains(err.Error(), "keyspace later") || strings.Contains(err.Error(), "keyspace shown") {
 		t.Fatalf("the join: %v", err)
 	}
-	if err := refused(d, ask(apitypes.KindReplace, 4)); err == nil || errors.Is(err, ErrPrepared) {
+	if err := refused(d, ask(client.KindReplace, 4)); err == nil || errors.Is(err, ErrPrepared) {
 		t.Errorf("ordered again without the acceptance: %v", err)
 	}
-	next, err := WithMember(begun(t, d, accepting(ask(apitypes.KindReplace, 4))), kit.Member(10), 1)
+	next, err := WithMember(begun(t, d, accepting(ask(client.KindReplace, 4))), kit.Member(10), 1)
 	if err != nil || next.Replacing != nil || next.ReplacingLoses != nil {
 		t.Errorf("after the acceptance: replacing %v, losing %v: %v", next.Replacing, next.ReplacingLoses, err)
 	}
@@ -49,8 +49,8 @@ func TestAcceptanceIsForWhatWasShown(t *testing.T) {
 func TestLostNodeIsReplacedAtAnyFeatureLevel(t *testing.T) {
 	d := withSingle(loaded(t, 3, 3), "single")
 	d.Format = FormatOf(schema.OldestFeatureLevel)
-	next, err := WithMember(begun(t, d, accepting(ask(apitypes.KindReplace, 3))), kit.Member(10), 1)
-	if err != nil || next.Layout.Change.Kind != apitypes.KindReplace {
+	next, err := WithMember(begun(t, d, accepting(ask(client.KindReplace, 3))), kit.Member(10), 1)
+	if err != nil || next.Layout.Change.Kind != client.KindReplace {
 		t.Fatalf("the join: %v", err)
 	}
 }
@@ -58,14 +58,14 @@ func TestLostNodeIsReplacedAtAnyFeatureLevel(t *testing.T) {
 func TestAcceptanceLiftsNoOtherRefusal(t *testing.T) {
 	d := withSingle(loaded(t, 4, 3), "single")
 	for want, err := range map[string]error{
-		"is alive": refused(d, accepting(ask(apitypes.KindRemove, 4)), 4),
-		"too few":  refused(d, accepting(ask(apitypes.KindRemove, 3, 4))),
+		"is alive": refused(d, accepting(ask(client.KindRemove, 4)), 4),
+		"too few":  refused(d, accepting(ask(client.KindRemove, 3, 4))),
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
 	}
-	if left := carried(t, begun(t, d, accepting(ask(apitypes.KindRemove, 4))), "").Layout.Members; len(left) != 3 {
+	if left := carried(t, begun(t, d, accepting(ask(client.KindRemove, 4))), "").Layout.Members; len(left) != 3 {
 		t.Errorf("%d members are left", len(left))
 	}
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/ring"
 )
 
@@ -14,29 +14,29 @@ import (
 // and proposals are made of it alike. The error is ErrUnderway if the change is on its way,
 // ErrPrepared if it waits for a node that joins, and ErrUnchanged if it is done. alive tells
 // whether a member is.
-func (d Document) Begin(r *apitypes.ChangeRequest, alive func(ring.NodeID) bool) (Document, error) {
+func (d Document) Begin(r *client.ChangeRequest, alive func(ring.NodeID) bool) (Document, error) {
 	ids, err := nodeIDs(r)
 	if err != nil {
 		return d, err
 	}
 	d = d.Clone()
 	switch r.Kind {
-	case apitypes.KindDecommission:
+	case client.KindDecommission:
 		return d.decommission(ids[0])
-	case apitypes.KindRemove:
+	case client.KindRemove:
 		return d.remove(ids, alive, r.AcceptDataLoss)
-	case apitypes.KindReplace:
+	case client.KindReplace:
 		return d.replace(ids[0], alive, r.AcceptDataLoss)
-	case apitypes.KindZone:
+	case client.KindZone:
 		return d.moveZone(ids[0], r.Zone)
-	case apitypes.KindReplication:
+	case client.KindReplication:
 		return d.replicate(r)
 	}
 	return d, Invalidf("cannot start a topology change of kind %q", r.Kind)
 }
 
 // nodeIDs reads the nodes of a request, the first one first: the zero id if there is none.
-func nodeIDs(r *apitypes.ChangeRequest) (ids []ring.NodeID, err error) {
+func nodeIDs(r *client.ChangeRequest) (ids []ring.NodeID, err error) {
 	for _, s := range append([]string{r.Node}, r.Nodes...) {
 		var id ring.NodeID
 		if s != "" {
@@ -64,16 +64,16 @@ func (d Document) begin(p ring.Plan) (Document, error) {
 
 // decommission takes a node out that is alive.
 func (d Document) decommission(id ring.NodeID) (Document, error) {
-	if m, ok := d.Member(id); ok && d.underway(apitypes.KindDecommission, m, ring.Leaving) {
+	if m, ok := d.Member(id); ok && d.underway(client.KindDecommission, m, ring.Leaving) {
 		return d, ErrUnderway
 	}
 	if _, gone := d.WasRemoved(id); gone {
 		return d, ErrUnchanged
 	}
-	if err := d.canLeave(apitypes.KindDecommission, id); err != nil {
+	if err := d.canLeave(client.KindDecommission, id); err != nil {
 		return d, err
 	}
-	return d.begin(ring.Plan{Kind: apitypes.KindDecommission, Leave: []ring.NodeID{id}})
+	return d.begin(ring.Plan{Kind: client.KindDecommission, Leave: []ring.NodeID{id}})
 }
 
 // remove gives up nodes that are dead: the others fill up what they held. Those that are
@@ -91,7 +91,7 @@ func (d Document) remove(ids []ring.NodeID, alive func(ring.NodeID) bool, accept
 		}
 		left = append(left, id)
 		m, ok := d.Member(id)
-		underway = underway && ok && d.underway(apitypes.KindRemove, m, ring.Dead)
+		underway = underway && ok && d.underway(client.KindRemove, m, ring.Dead)
 	}
 	switch {
 	case len(left) == 0:
@@ -99,7 +99,7 @@ func (d Document) remove(ids []ring.NodeID, alive func(ring.NodeID) bool, accept
 	case underway:
 		return d, ErrUnderway
 	}
-	if err := d.canLeave(apitypes.KindRemove, left...); err != nil {
+	if err := d.canLeave(client.KindRemove, left...); err != nil {
 		return d, err
 	}
 	for _, id := range left {
@@ -114,7 +114,7 @@ func (d Document) remove(ids []ring.NodeID, alive func(ring.NodeID) bool, accept
 	if len(losses) > 0 && !acceptLoss {
 		return d, errLoss(left, losses)
 	}
-	return d.begin(ring.Plan{Kind: apitypes.KindRemove, Dead: left})
+	return d.begin(ring.Plan{Kind: client.KindRemove, Dead: left})
 }
 
 // giveUp has the change on its way, if it cannot be aborted any more, go on without nodes
@@ -149,13 +149,13 @@ func (d Document) replace(id ring.NodeID, alive func(ring.NodeID) bool, acceptLo
 	m, ok := d.Member(id)
 	was, gone := d.WasRemoved(id)
 	switch {
-	case gone && was.Kind == apitypes.KindReplace:
+	case gone && was.Kind == client.KindReplace:
 		return d, ErrUnchanged
 	case gone:
 		return d, Conflictf("node %s was already removed (%s), so it has no ranges for a replacement to take: add a new node with --join", id, was.Kind)
 	case !ok:
 		return d, Conflictf("node %s is not a member", id)
-	case d.underway(apitypes.KindReplace, m, ring.Dead):
+	case d.underway(client.KindReplace, m, ring.Dead):
 		return d, ErrUnderway
 	case d.Layout.Change != nil:
 		return d, conflict(ring.ErrChanging)
@@ -194,11 +194,11 @@ func (d Document) moveZone(id ring.NodeID, zone string) (Document, error) {
 	case m.Zone == zone && (d.Layout.Change == nil || d.Layout.Change.Zones[id] == ""):
 		return d, ErrUnchanged
 	}
-	return d.begin(ring.Plan{Kind: apitypes.KindZone, Zones: map[ring.NodeID]string{id: zone}})
+	return d.begin(ring.Plan{Kind: client.KindZone, Zones: map[ring.NodeID]string{id: zone}})
 }
 
 // replicate changes a keyspace's replication factors, by datacenter.
-func (d Document) replicate(r *apitypes.ChangeRequest) (Document, error) {
+func (d Document) replicate(r *client.ChangeRequest) (Document, error) {
 	k := d.Schema.Keyspace(r.Keyspace)
 	if k == nil {
 		return d, Conflictf("there is no keyspace %q", r.Keyspace)
@@ -232,10 +232,10 @@ func (d Document) placeMissing(p ring.Placement) (Document, error) {
 	if _, whole := d.Layout.Placeable(p); whole {
 		return d, ErrUnchanged
 	}
-	if c := d.Layout.Change; c != nil && c.Kind == apitypes.KindReplication {
+	if c := d.Layout.Change; c != nil && c.Kind == client.KindReplication {
 		return d, ErrUnderway
 	}
-	return d.begin(ring.Plan{Kind: apitypes.KindReplication})
+	return d.begin(ring.Plan{Kind: client.KindReplication})
 }
 
 // underway reports whether a change of a kind has a member in a state.
@@ -257,7 +257,7 @@ func (d *Document) canLeave(kind string, ids ...ring.NodeID) error {
 		return conflict(ring.ErrChanging)
 	}
 	few := after.tooFewNodes(false)
-	if kind == apitypes.KindRemove { // live nodes stay until the queue has copied their rows
+	if kind == client.KindRemove { // live nodes stay until the queue has copied their rows
 		few = slices.DeleteFunc(few, d.endsByQueue)
 	}
 	if len(few) > 0 {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
@@ -33,8 +33,8 @@ func alive(ids ...int) func(ring.NodeID) bool {
 }
 
 // ask is a request for a change about some nodes.
-func ask(kind string, ids ...int) *apitypes.ChangeRequest {
-	r := &apitypes.ChangeRequest{Kind: kind}
+func ask(kind string, ids ...int) *client.ChangeRequest {
+	r := &client.ChangeRequest{Kind: kind}
 	for i, id := range ids {
 		if i == 0 {
 			r.Node = kit.Node(id).String()
@@ -46,24 +46,24 @@ func ask(kind string, ids ...int) *apitypes.ChangeRequest {
 }
 
 // zone asks for a node's zone to change, replicas for the replicas of the built-in keyspace to.
-func zone(id int, zone string) *apitypes.ChangeRequest {
-	r := ask(apitypes.KindZone, id)
+func zone(id int, zone string) *client.ChangeRequest {
+	r := ask(client.KindZone, id)
 	r.Zone = zone
 	return r
 }
 
-func replicas(factor int) *apitypes.ChangeRequest {
-	return &apitypes.ChangeRequest{Kind: apitypes.KindReplication, Keyspace: schema.BuiltinKeyspace, Factors: map[string]int{"dc1": factor}}
+func replicas(factor int) *client.ChangeRequest {
+	return &client.ChangeRequest{Kind: client.KindReplication, Keyspace: schema.BuiltinKeyspace, Factors: map[string]int{"dc1": factor}}
 }
 
 // refused is what keeps a change from being begun; up are alive.
-func refused(d Document, r *apitypes.ChangeRequest, up ...int) error {
+func refused(d Document, r *client.ChangeRequest, up ...int) error {
 	_, err := d.Begin(r, alive(up...))
 	return err
 }
 
 // begun has a change begun.
-func begun(t *testing.T, d Document, r *apitypes.ChangeRequest) Document {
+func begun(t *testing.T, d Document, r *client.ChangeRequest) Document {
 	t.Helper()
 	next, err := d.Begin(r, alive())
 	if err != nil {
@@ -105,8 +105,8 @@ func carried(t *testing.T, d Document, to ring.Phase) Document {
 // TestRefusals: what makes no sense in a cluster's state is a conflict, with the reason.
 func TestRefusals(t *testing.T) {
 	four, single, few := loaded(t, 4, 3), loaded(t, 4, 1), loaded(t, 3, 3)
-	changing := begun(t, four, ask(apitypes.KindDecommission, 4))
-	ordered := begun(t, four, ask(apitypes.KindReplace, 3))
+	changing := begun(t, four, ask(client.KindDecommission, 4))
+	ordered := begun(t, four, ask(client.KindReplace, 3))
 	shrunk := carried(t, changing, "")
 	denser, moving := begun(t, loaded(t, 4, 2), replicas(3)), begun(t, four, zone(4, "z2"))
 	for _, tc := range []struct {
@@ -114,20 +114,20 @@ func TestRefusals(t *testing.T) {
 		err  error
 		want string
 	}{
-		{"removing a live node", refused(four, ask(apitypes.KindRemove, 4), 1, 4), "is alive"},
-		{"removing one of two that is alive", refused(loaded(t, 6, 3), ask(apitypes.KindRemove, 4, 5), 5), "is alive"},
-		{"removing below the replicas", refused(few, ask(apitypes.KindRemove, 3), 1, 2), "too few"},
-		{"removing the last replica", refused(single, ask(apitypes.KindRemove, 4)), "last replicas of"},
-		{"removing all three of some ranges", refused(loaded(t, 7, 3), ask(apitypes.KindRemove, 5, 6, 7), 1, 2, 3, 4), "last replicas of"},
-		{"removing a stranger", refused(four, ask(apitypes.KindRemove, 10)), "not a member"},
-		{"removing during a change", refused(changing, ask(apitypes.KindRemove, 3)), "another topology change"},
-		{"decommission below the replicas", refused(few, ask(apitypes.KindDecommission, 3)), "too few"},
-		{"a second decommission", refused(changing, ask(apitypes.KindDecommission, 3)), "another topology change"},
-		{"replacing a live node", refused(four, ask(apitypes.KindReplace, 4), 4), "is alive"},
-		{"replacing the last replica", refused(single, ask(apitypes.KindReplace, 4), 1), "last replicas of"},
-		{"replacing during a change", refused(changing, ask(apitypes.KindReplace, 3)), "another topology change"},
-		{"replacing before another is replaced", refused(ordered, ask(apitypes.KindReplace, 4)), "is waiting for its replacement"},
-		{"replacing one that has left", refused(shrunk, ask(apitypes.KindReplace, 4)), "already removed (decommission)"},
+		{"removing a live node", refused(four, ask(client.KindRemove, 4), 1, 4), "is alive"},
+		{"removing one of two that is alive", refused(loaded(t, 6, 3), ask(client.KindRemove, 4, 5), 5), "is alive"},
+		{"removing below the replicas", refused(few, ask(client.KindRemove, 3), 1, 2), "too few"},
+		{"removing the last replica", refused(single, ask(client.KindRemove, 4)), "last replicas of"},
+		{"removing all three of some ranges", refused(loaded(t, 7, 3), ask(client.KindRemove, 5, 6, 7), 1, 2, 3, 4), "last replicas of"},
+		{"removing a stranger", refused(four, ask(client.KindRemove, 10)), "not a member"},
+		{"removing during a change", refused(changing, ask(client.KindRemove, 3)), "another topology change"},
+		{"decommission below the replicas", refused(few, ask(client.KindDecommission, 3)), "too few"},
+		{"a second decommission", refused(changing, ask(client.KindDecommission, 3)), "another topology change"},
+		{"replacing a live node", refused(four, ask(client.KindReplace, 4), 4), "is alive"},
+		{"replacing the last replica", refused(single, ask(client.KindReplace, 4), 1), "last replicas of"},
+		{"replacing during a change", refused(changing, ask(client.KindReplace, 3)), "another topology change"},
+		{"replacing before another is replaced", refused(ordered, ask(client.KindReplace, 4)), "is waiting for its replacement"},
+		{"replacing one that has left", refused(shrunk, ask(client.KindReplace, 4)), "already removed (decommission)"},
 		{"back to the old zone before the move is done", refused(moving, zone(4, "z1")), "another topology change"},
 		{"back to the old factor before the change is done", refused(denser, replicas(2)), "another topology change"},
 	} {
@@ -180,7 +180,7 @@ func TestKeyspacesMeanwhile(t *testing.T) {
 // TestRepeated: what is on its way, or done, may be asked for again.
 func TestRepeated(t *testing.T) {
 	d := loaded(t, 6, 3)
-	both := ask(apitypes.KindRemove, 5, 6)
+	both := ask(client.KindRemove, 5, 6)
 	d = begun(t, d, both)
 	if err := refused(d, both); !errors.Is(err, ErrUnderway) {
 		t.Errorf("on its way: %v", err)
@@ -190,7 +190,7 @@ func TestRepeated(t *testing.T) {
 	if err := refused(d, both); !done(err) {
 		t.Errorf("done: %v", err)
 	}
-	leave := ask(apitypes.KindDecommission, 4)
+	leave := ask(client.KindDecommission, 4)
 	d = begun(t, d, leave)
 	if err := refused(d, leave); !errors.Is(err, ErrUnderway) {
 		t.Errorf("leaving: %v", err)
@@ -213,7 +213,7 @@ func TestRepeated(t *testing.T) {
 // TestGiveUp: a change that has flipped goes on without dead nodes, and no other does.
 func TestGiveUp(t *testing.T) {
 	d := loaded(t, 4, 3)
-	leave, remove := ask(apitypes.KindDecommission, 4), ask(apitypes.KindRemove, 4)
+	leave, remove := ask(client.KindDecommission, 4), ask(client.KindRemove, 4)
 	d = carried(t, begun(t, d, leave), ring.Streaming)
 	if err := refused(d, remove); !errors.Is(err, ring.ErrChanging) {
 		t.Errorf("a change that can be aborted goes on without a node: %v", err)
@@ -253,15 +253,15 @@ func TestReplaceTakesTheAddress(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c := next.Layout.Change; c == nil || c.Kind != apitypes.KindReplace || c.Replaces[joiner.ID] != dead || next.Replacing != nil {
+	if c := next.Layout.Change; c == nil || c.Kind != client.KindReplace || c.Replaces[joiner.ID] != dead || next.Replacing != nil {
 		t.Errorf("%+v", c)
 	}
 	next.Number++
-	if err := refused(next, ask(apitypes.KindReplace, 4)); !errors.Is(err, ErrUnderway) {
+	if err := refused(next, ask(client.KindReplace, 4)); !errors.Is(err, ErrUnderway) {
 		t.Errorf("on its way: %v", err)
 	}
 	next = carried(t, next, "")
-	if err := refused(next, ask(apitypes.KindReplace, 4)); !errors.Is(err, ErrUnchanged) || errors.Is(err, ErrUnderway) {
+	if err := refused(next, ask(client.KindReplace, 4)); !errors.Is(err, ErrUnchanged) || errors.Is(err, ErrUnderway) {
 		t.Errorf("done: %v", err)
 	}
 }
@@ -270,9 +270,9 @@ func TestReplaceTakesTheAddress(t *testing.T) {
 func TestRemovedInsteadOfReplaced(t *testing.T) {
 	d, dead := loaded(t, 4, 3), kit.Node(4)
 	d.Replacing = &dead
-	d = carried(t, begun(t, d, ask(apitypes.KindRemove, 4)), "")
+	d = carried(t, begun(t, d, ask(client.KindRemove, 4)), "")
 	var err error
-	if d, err = WithMember(d, kit.Member(10), 1); err != nil || d.Layout.Change.Kind != apitypes.KindJoin {
+	if d, err = WithMember(d, kit.Member(10), 1); err != nil || d.Layout.Change.Kind != client.KindJoin {
 		t.Errorf("%+v %v", d.Layout.Change, err)
 	}
 }
@@ -342,8 +342,8 @@ func TestFirstNodesOfAZone(t *testing.T) {
 func TestReplaceOrderIsOld(t *testing.T) {
 	d := loaded(t, 4, 2)
 	back := kit.Node(4)
-	d = begun(t, d, ask(apitypes.KindReplace, 4))
-	if err := refused(d, ask(apitypes.KindReplace, 4)); !errors.Is(err, ErrPrepared) {
+	d = begun(t, d, ask(client.KindReplace, 4))
+	if err := refused(d, ask(client.KindReplace, 4)); !errors.Is(err, ErrPrepared) {
 		t.Errorf("ordered again: %v", err)
 	}
 	d = carried(t, begun(t, d, replicas(1)), "")
@@ -357,7 +357,7 @@ func TestReplaceOrderIsOld(t *testing.T) {
 // join all the same.
 func TestReplaceOrderOfARemovedNode(t *testing.T) {
 	d := loaded(t, 5, 3)
-	d = carried(t, begun(t, begun(t, d, ask(apitypes.KindReplace, 5)), ask(apitypes.KindRemove, 5)), "")
+	d = carried(t, begun(t, begun(t, d, ask(client.KindReplace, 5)), ask(client.KindRemove, 5)), "")
 	if _, err := WithMember(d, kit.Member(10), 1); err != nil {
 		t.Errorf("nobody can join any more: %v", err)
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -92,7 +92,7 @@ func (d Document) beginStep(keyspace string) (Document, error) {
 // beginReplication begins the topology change that gives keyspaces their next replication. If one
 // of them cannot get there in one step, the error names the steps.
 func (d Document) beginReplication() (Document, error) {
-	next, err := d.Layout.Announce(d.Number+1, ring.Plan{Kind: apitypes.KindReplication})
+	next, err := d.Layout.Announce(d.Number+1, ring.Plan{Kind: client.KindReplication})
 	if err == nil {
 		next, err = next.Plan(d.Schema.Placements())
 	}
@@ -227,10 +227,10 @@ func (d *Document) requeue() {
 // MakeWay returns a step of replication to the queue, if that lets a dead node be replaced or
 // removed: the step may be waiting for that node, or take hours. The error is ErrUnchanged if no
 // such step is in the way, and otherwise what would refuse the request all the same.
-func (d Document) MakeWay(r *apitypes.ChangeRequest, alive func(ring.NodeID) bool) (Document, error) {
+func (d Document) MakeWay(r *client.ChangeRequest, alive func(ring.NodeID) bool) (Document, error) {
 	c := d.Layout.Change
-	urgent := r.Kind == apitypes.KindReplace || r.Kind == apitypes.KindRemove
-	if !urgent || c == nil || c.Kind != apitypes.KindReplication || c.Phase == ring.Flipped {
+	urgent := r.Kind == client.KindReplace || r.Kind == client.KindRemove
+	if !urgent || c == nil || c.Kind != client.KindReplication || c.Phase == ring.Flipped {
 		return d, ErrUnchanged
 	}
 	d.requeue()
@@ -265,25 +265,25 @@ func (d *Document) endsByQueue(s Shortage) bool {
 //   - all changes of replication: the queue, and the step in progress if it has not cut over.
 //
 // The error is ErrUnchanged if there is nothing to drop.
-func (d Document) AbortPending() (next Document, aborted apitypes.Aborted, err error) {
+func (d Document) AbortPending() (next Document, aborted client.Aborted, err error) {
 	c, queue := d.Layout.Change, d.queue()
 	switch {
-	case c != nil && c.Kind != apitypes.KindReplication:
+	case c != nil && c.Kind != client.KindReplication:
 		next, err = d.Abort()
-		return next, apitypes.Aborted{Kind: c.Kind, Change: c.ID}, err
+		return next, client.Aborted{Kind: c.Kind, Change: c.ID}, err
 	case c == nil && d.Replacing != nil:
 		d.EndReplacing()
-		return d, apitypes.Aborted{Kind: apitypes.KindReplace}, nil
+		return d, client.Aborted{Kind: client.KindReplace}, nil
 	case c == nil && len(queue) == 0:
 		return d, aborted, ErrUnchanged
 	}
-	aborted.Kind = apitypes.KindReplication
-	aborted.Replication = &apitypes.AbortedReplication{Changes: d.ReplicationChanges(Everybody)}
+	aborted.Kind = client.KindReplication
+	aborted.Replication = &client.AbortedReplication{Changes: d.ReplicationChanges(Everybody)}
 	for _, k := range queue {
 		d.editKeyspace(k.Name).Queued = nil
 	}
 	if c == nil || c.Phase == ring.Flipped && len(queue) > 0 {
-		aborted.Replication.Changes = slices.DeleteFunc(aborted.Replication.Changes, apitypes.ReplicationChange.InLastStep)
+		aborted.Replication.Changes = slices.DeleteFunc(aborted.Replication.Changes, client.ReplicationChange.InLastStep)
 		return d, aborted, nil
 	}
 	aborted.Change = c.ID
@@ -293,15 +293,15 @@ func (d Document) AbortPending() (next Document, aborted apitypes.Aborted, err e
 
 // ReplicationChanges lists the changes of replication that are not complete: those that are
 // copying, and then the queue in its order. alive tells whether a member is.
-func (d *Document) ReplicationChanges(alive func(ring.NodeID) bool) (all []apitypes.ReplicationChange) {
-	describe := func(k *schema.Keyspace, state string) apitypes.ReplicationChange {
-		return apitypes.ReplicationChange{Keyspace: k.Name, State: state, From: Shown(k.Replication), To: Shown(k.Target())}
+func (d *Document) ReplicationChanges(alive func(ring.NodeID) bool) (all []client.ReplicationChange) {
+	describe := func(k *schema.Keyspace, state string) client.ReplicationChange {
+		return client.ReplicationChange{Keyspace: k.Name, State: state, From: Shown(k.Replication), To: Shown(k.Target())}
 	}
 	for _, k := range d.Schema.Keyspaces {
 		if k.Replication.Next == nil || k.Offline() {
 			continue
 		}
-		c := describe(&k, apitypes.ReplicationCopying)
+		c := describe(&k, client.ReplicationCopying)
 		if k.Queued != nil {
 			c.Step = new(Shown(*k.Replication.Next))
 		}
@@ -311,10 +311,10 @@ func (d *Document) ReplicationChanges(alive func(ring.NodeID) bool) (all []apity
 		if k.Replication.Next != nil {
 			continue
 		}
-		c := describe(&k, apitypes.ReplicationQueued)
+		c := describe(&k, client.ReplicationQueued)
 		c.Detail = d.queueWaitsFor(k.Name, alive)
 		if k.Queued.Blocked != "" {
-			c.State, c.Detail = apitypes.ReplicationBlocked, k.Queued.Blocked
+			c.State, c.Detail = client.ReplicationBlocked, k.Queued.Blocked
 		}
 		all = append(all, c)
 	}
@@ -322,8 +322,8 @@ func (d *Document) ReplicationChanges(alive func(ring.NodeID) bool) (all []apity
 }
 
 // Shown is a placement as clients are shown it, without its Next.
-func Shown(p ring.Placement) apitypes.Replication {
-	return apitypes.Replication{Strategy: p.Strategy, Factors: p.Factors}
+func Shown(p ring.Placement) client.Replication {
+	return client.Replication{Strategy: p.Strategy, Factors: p.Factors}
 }
 
 func withoutNext(p ring.Placement) ring.Placement {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
@@ -110,7 +110,7 @@ func (s *queueStory) step(out *strings.Builder, words []string) (Document, error
 		return d.Define(schema.AlterKeyspace(words[1], schema.KeyspaceSettings{Replication: new(placementOf(s.t, words[2]))}))
 	case "request", "request-unqueued": // KEYSPACE REPLICATION
 		p := placementOf(s.t, words[2])
-		r := apitypes.ChangeRequest{Kind: apitypes.KindReplication, Keyspace: words[1], Strategy: p.Strategy, Factors: p.Factors, Queue: words[0] == "request"}
+		r := client.ChangeRequest{Kind: client.KindReplication, Keyspace: words[1], Strategy: p.Strategy, Factors: p.Factors, Queue: words[0] == "request"}
 		return d.Begin(&r, s.alive)
 	case "create": // KEYSPACE REPLICATION, without tables
 		return d.Define(schema.CreateKeyspace(words[1], placementOf(s.t, words[2])))
@@ -122,7 +122,7 @@ func (s *queueStory) step(out *strings.Builder, words []string) (Document, error
 	case "up":
 		s.down = nil
 		return d, nil
-	case apitypes.KindReplace, apitypes.KindRemove, apitypes.KindDecommission: // NODE...
+	case client.KindReplace, client.KindRemove, client.KindDecommission: // NODE...
 		var nodes []int
 		for _, word := range words[1:] {
 			node, _ := strconv.Atoi(word)
@@ -157,7 +157,7 @@ func (s *queueStory) step(out *strings.Builder, words []string) (Document, error
 }
 
 // change does what catalog.Catalog.Change does.
-func (s *queueStory) change(r *apitypes.ChangeRequest) (Document, error) {
+func (s *queueStory) change(r *client.ChangeRequest) (Document, error) {
 	switch next, err := s.d.Clone().MakeWay(r, s.alive); {
 	case err == nil:
 		s.agree(next)
@@ -202,7 +202,7 @@ func (s *queueStory) print(out *strings.Builder) {
 	for _, c := range changes {
 		fmt.Fprintln(out, c)
 	}
-	settled := map[string]apitypes.Replication{}
+	settled := map[string]client.Replication{}
 	for _, k := range s.d.Schema.Keyspaces[1:] {
 		settled[k.Name] = Shown(k.Replication)
 	}

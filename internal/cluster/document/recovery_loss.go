@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 )
@@ -14,7 +14,7 @@ import (
 type RecoveryLoss struct {
 	At        time.Time `json:"at"` // of the last recovery that lost ranges
 	Ranges    token.Set `json:"ranges"`
-	Keyspaces []string  `json:"keyspaces"` // sorted, and named as in a apitypes.Loss
+	Keyspaces []string  `json:"keyspaces"` // sorted, and named as in a client.Loss
 }
 
 // recordLoss adds the ranges that a recovery loses to the record. A recovery that is repeated without
@@ -38,7 +38,7 @@ func (d *Document) recordLoss(r Recovery) error {
 }
 
 // PlanRecovery counts what a recovery with some survivors would lose. It fills in only the losses.
-func (d Document) PlanRecovery(survivors []ring.NodeID) (plan apitypes.RecoveryPlan, err error) {
+func (d Document) PlanRecovery(survivors []ring.NodeID) (plan client.RecoveryPlan, err error) {
 	if c := d.Layout.Change; c != nil && c.Phase == ring.Flipped { // as in Recovered, the new replicas count
 		d = d.Clone()
 		if err := d.Finish(); err != nil {

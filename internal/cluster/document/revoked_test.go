@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
@@ -86,11 +86,11 @@ func TestDroppedKeyspaceKeepsItsDatacenter(t *testing.T) {
 		return schema.CreateKeyspace("ks", ring.Placement{Strategy: ring.NetworkTopologyStrategy, Factors: map[string]int{datacenter: factor}})
 	}
 	near := defined(t, d, place(d.Layout.Members[0].Datacenter, 4), createRows, anHour.DropKeyspace("ks"))
-	if err := near.canLeave(apitypes.KindDecommission, d.Layout.Members[3].ID); err != nil {
+	if err := near.canLeave(client.KindDecommission, d.Layout.Members[3].ID); err != nil {
 		t.Error(err)
 	}
 	far := defined(t, d, place("far", 1), createRows, anHour.DropKeyspace("ks"))
-	if err := refused(far, ask(apitypes.KindDecommission, 4), 4); err == nil || !strings.Contains(err.Error(), `"dunlin table forget ks"`) {
+	if err := refused(far, ask(client.KindDecommission, 4), 4); err == nil || !strings.Contains(err.Error(), `"dunlin table forget ks"`) {
 		t.Errorf("the last node of its datacenter: %v", err)
 	}
 }

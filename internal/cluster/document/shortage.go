@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -51,7 +51,7 @@ func (s Shortage) remedy() string {
 // serve for dead nodes: a join and a change of replication both wait for them, and so does the
 // replacement of one of several. Only a change that is queued lets their removal go first.
 func (d *Document) wayToLeave(kind string, nodes int, few []Shortage) string {
-	if kind != apitypes.KindRemove {
+	if kind != client.KindRemove {
 		return few[0].remedy()
 	}
 	way := "replace the node (dunlin node replace)"

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
@@ -18,7 +18,7 @@ func TestRefusedRemovalAdvisesWhatWorks(t *testing.T) {
 	}
 	d := defined(t, loaded(t, 5, 3), create("a", 5), create("b", 4))
 	alive := func(id ring.NodeID) bool { return id != kit.Node(4) && id != kit.Node(5) }
-	removal := ask(apitypes.KindRemove, 4, 5)
+	removal := ask(client.KindRemove, 4, 5)
 
 	if _, err := d.Begin(removal, alive); err == nil || !strings.Contains(err.Error(), "lower the replication of a, b (") || strings.Contains(err.Error(), "--join") {
 		t.Errorf("with the queue: %v", err)
@@ -26,7 +26,7 @@ func TestRefusedRemovalAdvisesWhatWorks(t *testing.T) {
 
 	var err error
 	for _, keyspace := range []string{"a", "b"} {
-		d, err = d.Begin(&apitypes.ChangeRequest{Kind: apitypes.KindReplication, Keyspace: keyspace, Factors: simple(3), Queue: true}, alive)
+		d, err = d.Begin(&client.ChangeRequest{Kind: client.KindReplication, Keyspace: keyspace, Factors: simple(3), Queue: true}, alive)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/cluster/rebalance"
 	"github.com/dunlindb/dunlin/ring"
@@ -30,15 +30,15 @@ type Plan struct {
 // Outline works out what a change would move, and the document that it is begun by. The
 // error is document.ErrUnderway if that change is on its way, and document.ErrUnchanged if it
 // is done already.
-func (p Plan) Outline(r *apitypes.ChangeRequest) (next document.Document, o rebalance.Outline, err error) {
-	if r.Kind == apitypes.KindJoin {
+func (p Plan) Outline(r *client.ChangeRequest) (next document.Document, o rebalance.Outline, err error) {
+	if r.Kind == client.KindJoin {
 		return p.joins(r.Add, r.Remove)
 	}
 	next, err = p.Document.Begin(r, p.Alive)
 	if errors.Is(err, document.ErrPrepared) {
 		err = nil
 	}
-	if err == nil && r.Kind == apitypes.KindReplace {
+	if err == nil && r.Kind == client.KindReplace {
 		next, err = replaced(next)
 	}
 	if err != nil {
@@ -81,7 +81,7 @@ func (p Plan) joins(add, remove []string) (d document.Document, all rebalance.Ou
 		}
 	}
 	for _, id := range remove {
-		if d, err = d.Begin(&apitypes.ChangeRequest{Kind: apitypes.KindDecommission, Node: id}, p.Alive); err != nil {
+		if d, err = d.Begin(&client.ChangeRequest{Kind: client.KindDecommission, Node: id}, p.Alive); err != nil {
 			return d, all, err
 		}
 		if d, err = carryOut(d, &all); err != nil {

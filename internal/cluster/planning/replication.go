@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/cluster/rebalance"
 )
@@ -14,7 +14,7 @@ import (
 // Forecast is what a change of replication that may be queued is expected to do.
 type Forecast struct {
 	rebalance.Outline // of all its steps
-	Steps             []apitypes.Replication
+	Steps             []client.Replication
 	Queued            bool // it, or a later step of it, waits in the queue
 	Known             bool // it was asked for before
 	Warnings          []string
@@ -22,7 +22,7 @@ type Forecast struct {
 
 // Replication forecasts a request of that kind. The error is document.ErrUnchanged if the keyspace
 // has the replication. Other keyspaces in the queue are left out: they hardly change what moves.
-func (p Plan) Replication(r *apitypes.ChangeRequest) (f Forecast, err error) {
+func (p Plan) Replication(r *client.ChangeRequest) (f Forecast, err error) {
 	d, err := p.Document.Begin(r, p.Alive)
 	f.Known = errors.Is(err, document.ErrQueued) || errors.Is(err, document.ErrUnderway)
 	switch {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/members"
 	"github.com/dunlindb/dunlin/ring"
@@ -229,7 +229,7 @@ func (d *Driver) blocked(v *schema.View, m *ring.Member, err error, ranges int) 
 		way = fmt.Sprintf("restart it; if it is permanently lost, run dunlin node remove %s to continue the change without it", m.ID)
 	case v.Ring.Recovers():
 		way = "restart it; if it is permanently lost too, recover again without it (dunlin recover)"
-	case v.Ring.Change().Kind == apitypes.KindReplication:
+	case v.Ring.Change().Kind == client.KindReplication:
 		way += fmt.Sprintf("; if it is permanently lost, replace or remove it (dunlin node replace %s), and this change begins again afterwards", m.ID)
 	case m.State == ring.Normal || m.State == ring.Leaving:
 		way += fmt.Sprintf("; if it is permanently lost, abort and then remove it, together with all other lost nodes (dunlin node remove %s …)", m.ID)

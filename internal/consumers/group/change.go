@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 // AdmitChange returns why a user who may use the group, and is no administrator, may not change or drop it.
@@ -17,7 +17,7 @@ func (s *State) AdmitChange(user *access.Role) error {
 }
 
 // Set changes the users, the lease and the dead-letter streams. After an error, the state is unchanged.
-func (s *State) Set(change apitypes.GroupChange, at Stamp) error {
+func (s *State) Set(change client.GroupChange, at Stamp) error {
 	if change.Users == nil && change.LeaseSeconds == 0 && change.DeadLetterStreams == nil {
 		return invalid("body", "changes nothing: give users, dead_letter_streams, or a lease_seconds of %d to %d", leaseSecondsMin, leaseSecondsMax)
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/client/groupsync"
 )
 
@@ -18,7 +18,7 @@ const GroupsMax = 256
 const groupsPerUserMax = 32
 
 // CheckRoom refuses one more group. user is its creator, or empty for an administrator.
-func CheckRoom(existing []apitypes.Group, user string) error {
+func CheckRoom(existing []client.Group, user string) error {
 	if len(existing) >= GroupsMax {
 		return Errorf(Conflict, "the cluster has %d consumer groups, which is the limit: drop one first", len(existing))
 	}
@@ -60,7 +60,7 @@ func CheckName(name string) error {
 
 // Normalize fills in the defaults of a configuration, and checks it. It drops From, which only the
 // first cursors keep.
-func Normalize(c apitypes.GroupConfig) (apitypes.GroupConfig, error) {
+func Normalize(c client.GroupConfig) (client.GroupConfig, error) {
 	c.From = ""
 	c.Parts = cmp.Or(c.Parts, partsDefault)
 	c.Level = cmp.Or(strings.ToLower(c.Level), levels[0])
@@ -69,7 +69,7 @@ func Normalize(c apitypes.GroupConfig) (apitypes.GroupConfig, error) {
 	return c, checkConfig(&c)
 }
 
-func checkConfig(c *apitypes.GroupConfig) error {
+func checkConfig(c *client.GroupConfig) error {
 	switch {
 	case c.Parts < 1 || c.Parts > partsMax:
 		return invalid("parts", "is %d: use 1 to %d", c.Parts, partsMax)
@@ -96,7 +96,7 @@ func checkText(field, text string) error {
 }
 
 // CheckSame refuses a normalized configuration that differs from the group's.
-func (s *State) CheckSame(c apitypes.GroupConfig) error {
+func (s *State) CheckSame(c client.GroupConfig) error {
 	const recreate = "choose another name, or drop the group first"
 	const set = `choose another name, or change the group with "dunlin group set"`
 	for _, setting := range []struct {

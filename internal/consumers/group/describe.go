@@ -4,17 +4,17 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 // Describe returns the group as users see it. Only a sync removes dead workers from the state, so
 // Describe applies the leases itself.
-func (s *State) Describe(name string, now time.Time) apitypes.Group {
-	g := apitypes.Group{Name: name, GroupConfig: s.Config, Creator: s.Creator, Overtaken: s.describeLoss(now)}
+func (s *State) Describe(name string, now time.Time) client.Group {
+	g := client.Group{Name: name, GroupConfig: s.Config, Creator: s.Creator, Overtaken: s.describeLoss(now)}
 	g.Workers = s.LiveWorkers(now)
 	g.Pause = s.describePause(now)
 	for i, p := range s.Parts {
-		position := apitypes.GroupPosition{Part: i + 1, After: p.After, GroupProgress: p.progress(now)}
+		position := client.GroupPosition{Part: i + 1, After: p.After, GroupProgress: p.progress(now)}
 		if s.alive(p.Owner, now) {
 			position.Worker = p.Owner
 		} else {
@@ -35,14 +35,14 @@ func (s *State) Describe(name string, now time.Time) apitypes.Group {
 	return g
 }
 
-func (p *Part) progress(now time.Time) apitypes.GroupProgress {
+func (p *Part) progress(now time.Time) client.GroupProgress {
 	age := func(t time.Time) float64 { return float64(max(now.Sub(t), 0).Milliseconds()) / 1000 }
 	complete := p.complete()
 	lag := age(complete)
 	if complete.Unix() <= 0 { // a group at the start is not decades behind
 		lag = age(p.Reset)
 	}
-	return apitypes.GroupProgress{Complete: complete, LagSeconds: lag, ProgressAgeSeconds: age(p.Moved)}
+	return client.GroupProgress{Complete: complete, LagSeconds: lag, ProgressAgeSeconds: age(p.Moved)}
 }
 
 // LiveWorkers counts the workers whose leases have not ended.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/client/groupsync"
 )
 
@@ -51,7 +51,7 @@ func TestRelease(t *testing.T) {
 			c.erasure = Erasure{Stream: "shop/ada", Patient: true}
 		}
 		c.erasure.Deleted = deleted
-		s := State{Config: apitypes.GroupConfig{Prefix: "shop/", LeaseSeconds: 30}, Parts: []Part{part}, Workers: map[string]Worker{"w": {Renewed: at.Now}}}
+		s := State{Config: client.GroupConfig{Prefix: "shop/", LeaseSeconds: 30}, Parts: []Part{part}, Workers: map[string]Worker{"w": {Renewed: at.Now}}}
 		got := s.Release(c.erasure, at)
 		if regranted := s.Parts[0].Token == at.Token && s.Parts[0].Stall == nil; got != c.want || regranted != got.Changed {
 			t.Errorf("%s: %+v, want %+v, and the part is %+v", name, got, c.want, s.Parts[0])

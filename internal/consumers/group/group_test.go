@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 	"pgregory.net/rapid"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/client/groupsync"
 )
 
@@ -32,9 +32,9 @@ func (s *stored) must(err error) {
 	}
 }
 
-func (s *stored) create(parts int) { s.createWith(apitypes.GroupConfig{Parts: parts}) }
+func (s *stored) create(parts int) { s.createWith(client.GroupConfig{Parts: parts}) }
 
-func (s *stored) createWith(given apitypes.GroupConfig) {
+func (s *stored) createWith(given client.GroupConfig) {
 	config, err := Normalize(given)
 	s.must(err)
 	s.at = Stamp{Now: time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)}
@@ -69,7 +69,7 @@ func (s *stored) seek(part int, to string) {
 	s.must(s.update(func(state *State) error { return state.Seek(part, position+to, s.at) }))
 }
 
-func (s *stored) set(change apitypes.GroupChange) error {
+func (s *stored) set(change client.GroupChange) error {
 	return s.update(func(state *State) error { return state.Set(change, s.at) })
 }
 
@@ -153,7 +153,7 @@ func (s *stored) syncStory(t *testing.T, d *datadriven.TestData) string {
 }
 
 func (s *stored) setStory(t *testing.T, d *datadriven.TestData) string {
-	var change apitypes.GroupChange
+	var change client.GroupChange
 	d.MaybeScanArgs(t, "lease", &change.LeaseSeconds)
 	if users, given := d.Arg("users"); given {
 		change.Users = append([]string{}, users.Vals...)
@@ -328,7 +328,7 @@ func TestInvariants(t *testing.T) {
 			case "seek":
 				s.seek(rapid.IntRange(0, parts).Draw(t, "part"), "sought")
 			case "set":
-				s.must(s.set(apitypes.GroupChange{LeaseSeconds: rapid.IntRange(15, 60).Draw(t, "lease")}))
+				s.must(s.set(client.GroupChange{LeaseSeconds: rapid.IntRange(15, 60).Draw(t, "lease")}))
 			default:
 				r := w.request()
 				r.Leave = step == "leave"
@@ -385,7 +385,7 @@ func fillFailures(state *State, at Stamp) {
 // TestTheLargestStateFitsARow fills every field with the character that JSON makes longest.
 func TestTheLargestStateFitsARow(t *testing.T) {
 	long := func(bytes, i int) string { return strings.Repeat("<", bytes-3) + fmt.Sprintf("%03d", i) }
-	config := apitypes.GroupConfig{Prefix: long(1<<10, 0), Type: long(1<<10, 0), Parts: partsMax}
+	config := client.GroupConfig{Prefix: long(1<<10, 0), Type: long(1<<10, 0), Parts: partsMax}
 	for i := range usersMax {
 		config.Users = append(config.Users, long(textMax, i))
 	}
@@ -408,7 +408,7 @@ func TestTheLargestStateFitsARow(t *testing.T) {
 		_, err := state.Sync(&groupsync.Request{Worker: long(textMax, i), Seq: 1 << 62}, s.at)
 		s.must(err)
 	}
-	s.must(state.Set(apitypes.GroupChange{LeaseSeconds: leaseSecondsMax}, s.at))
+	s.must(state.Set(client.GroupChange{LeaseSeconds: leaseSecondsMax}, s.at))
 
 	text := long(64<<10, 0)
 	stall := &groupsync.Stall{Reason: text, Attempts: 1 << 62, Error: text, Stream: text, ID: text, Events: 1 << 62}

@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/client/groupsync"
 )
 
@@ -16,7 +16,7 @@ func TestNoPartHasTwoWorkersUnderClockSkew(t *testing.T) {
 	const skew = 5 * time.Second // the default of clock.max_skew
 	for _, lease := range []int{15, 30, 600} {
 		s := &stored{t: t}
-		s.createWith(apitypes.GroupConfig{Parts: 1, LeaseSeconds: lease})
+		s.createWith(client.GroupConfig{Parts: 1, LeaseSeconds: lease})
 		renewed := s.at.Now
 		owner, err := s.sync(groupsync.Request{Worker: "owner", Seq: 1})
 		s.must(err)
@@ -46,7 +46,7 @@ func TestNoPartHasTwoWorkersWhileTheLeaseChanges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		leases := rapid.SampledFrom([]int{15, 600})
 		s := &stored{t: t}
-		s.createWith(apitypes.GroupConfig{Parts: 1, LeaseSeconds: leases.Draw(t, "lease")})
+		s.createWith(client.GroupConfig{Parts: 1, LeaseSeconds: leases.Draw(t, "lease")})
 		workers := []*modelWorker{{id: "a"}, {id: "b"}}
 		handles := func(w *modelWorker) bool { return len(w.grants) > 0 && s.at.Now.Sub(w.heard).Seconds() < w.valid }
 		var sent []groupsync.Request
@@ -54,7 +54,7 @@ func TestNoPartHasTwoWorkersWhileTheLeaseChanges(t *testing.T) {
 			w := rapid.SampledFrom(workers).Draw(t, "worker")
 			switch step := rapid.SampledFrom([]string{"sync", "unanswered", "lost", "late", "set", "wait"}).Draw(t, "step"); {
 			case step == "set":
-				s.must(s.set(apitypes.GroupChange{LeaseSeconds: leases.Draw(t, "lease")}))
+				s.must(s.set(client.GroupChange{LeaseSeconds: leases.Draw(t, "lease")}))
 			case step == "wait":
 				s.at.Now = s.at.Now.Add(rapid.SampledFrom([]time.Duration{20, 5, 600}).Draw(t, "seconds") * time.Second)
 			case step == "late" && len(sent) > 0:

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 // overtakenFor is how long a loss is shown. A group that has caught up looks healthy, so the notice
 // must outlast a weekend.
 const overtakenFor = 7 * 24 * time.Hour
 
-// Overtaken is the stored form of a apitypes.GroupOvertaken.
+// Overtaken is the stored form of a client.GroupOvertaken.
 type Overtaken struct {
 	At        time.Time `json:"at"`
 	Before    time.Time `json:"before"`
@@ -50,7 +50,7 @@ func (s *State) soughtAfter(t time.Time) bool {
 	return !slices.ContainsFunc(s.Parts, func(p Part) bool { return !p.Reset.After(t) })
 }
 
-func (s *State) describeLoss(now time.Time) *apitypes.GroupOvertaken {
+func (s *State) describeLoss(now time.Time) *client.GroupOvertaken {
 	o := s.shownLoss(now)
 	if o == nil {
 		return nil
@@ -60,7 +60,7 @@ func (s *State) describeLoss(now time.Time) *apitypes.GroupOvertaken {
 		format = "The group may have lost events: at %s, those from before %s expired while it was behind."
 	}
 	message := fmt.Sprintf(format, o.At.UTC().Format(time.RFC3339), o.Before.UTC().Format(time.RFC3339))
-	return &apitypes.GroupOvertaken{At: o.At, Before: o.Before, Confirmed: o.Confirmed, Message: message}
+	return &client.GroupOvertaken{At: o.At, Before: o.Before, Confirmed: o.Confirmed, Message: message}
 }
 
 // lossWarnings are for the response to a sync.

@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/client/groupsync"
 )
 
 func TestLagAfterASeek(t *testing.T) {
 	at := Stamp{Now: time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)}
 	for after, want := range map[string]float64{"1970-01-01T00:00:00Z": 60, "1970-01-01T00:00:00Z~half": 60, "2026-01-01T00:00:00Z": 86460} {
-		if got := New(apitypes.GroupConfig{Parts: 1}, "", after, at).Describe("g", at.Now.Add(time.Minute)).LagSeconds; got != want {
+		if got := New(client.GroupConfig{Parts: 1}, "", after, at).Describe("g", at.Now.Add(time.Minute)).LagSeconds; got != want {
 			t.Errorf("%s: the lag is %v, want %v", after, got, want)
 		}
 	}

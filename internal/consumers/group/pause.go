@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 // During a pause, each worker's share of the parts is zero. The workers therefore hand their parts over as
@@ -13,7 +13,7 @@ import (
 // pauseSecondsMax limits a pause with an end, so that its duration cannot overflow.
 const pauseSecondsMax = 365 * 24 * 3600
 
-// Pause is the stored form of apitypes.GroupPause.
+// Pause is the stored form of client.GroupPause.
 type Pause struct {
 	Since time.Time `json:"since"`
 	// Seconds count from Since; 0: the pause lasts until Unpause.
@@ -52,11 +52,11 @@ func (s *State) expirePause(now time.Time) {
 	}
 }
 
-func (s *State) describePause(now time.Time) *apitypes.GroupPause {
+func (s *State) describePause(now time.Time) *client.GroupPause {
 	if !s.Pause.holds(now) {
 		return nil
 	}
-	pause := &apitypes.GroupPause{Since: s.Pause.Since}
+	pause := &client.GroupPause{Since: s.Pause.Since}
 	if s.Pause.Seconds != 0 {
 		pause.Until = s.Pause.Since.Add(s.Pause.duration())
 	}
@@ -65,7 +65,7 @@ func (s *State) describePause(now time.Time) *apitypes.GroupPause {
 
 // PauseWarning says when retention reaches the events that wait for a paused group. It is empty if the
 // pause ends within half of the retention period, which leaves the workers time to catch up.
-func PauseWarning(g *apitypes.Group, now time.Time) string {
+func PauseWarning(g *client.Group, now time.Time) string {
 	kept := time.Duration(g.RetentionSeconds) * time.Second
 	if g.Pause == nil || kept == 0 {
 		return ""

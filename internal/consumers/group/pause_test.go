@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 func TestPauseWarnsBeforeRetentionCostsEvents(t *testing.T) {
@@ -20,7 +20,7 @@ func TestPauseWarnsBeforeRetentionCostsEvents(t *testing.T) {
 		{48 * time.Hour, 0, 0, "from 2026-01-04T00:00:00Z"},
 		{48 * time.Hour, 49 * time.Hour, time.Minute, "at any time"},
 	} {
-		g := apitypes.Group{RetentionSeconds: int64(c.kept.Seconds()), Pause: new(apitypes.GroupPause)}
+		g := client.Group{RetentionSeconds: int64(c.kept.Seconds()), Pause: new(client.GroupPause)}
 		g.Complete = now.Add(-c.lag)
 		if c.pause != 0 {
 			g.Pause.Until = now.Add(c.pause)

@@ -3,7 +3,7 @@ package group
 import (
 	"fmt"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/client/groupsync"
 )
 
@@ -27,7 +27,7 @@ const limitAdvice = " The part has spent its budget of dead letters, and writes 
 	`If the events are at fault, give the part a new budget with "dunlin group resume %s --part %d", or raise --dead-letter-limit.`
 
 // describeStall adds the advice. A stall outlives its worker, because the same batch awaits the next owner.
-func (p *Part) describeStall(group string, number int, owned bool) *apitypes.GroupStall {
+func (p *Part) describeStall(group string, number int, owned bool) *client.GroupStall {
 	s := p.Stall
 	advice, known := stallAdvice[s.Reason]
 	switch {
@@ -39,7 +39,7 @@ func (p *Part) describeStall(group string, number int, owned bool) *apitypes.Gro
 	if p.atLimit() {
 		advice += fmt.Sprintf(limitAdvice, group, number)
 	}
-	return &apitypes.GroupStall{
+	return &client.GroupStall{
 		Reason: s.Reason, Since: s.Since, Attempts: s.Attempts, Error: s.Error,
 		Stream: s.Stream, ID: s.ID, Events: s.Events, Advice: advice,
 	}

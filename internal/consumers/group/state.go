@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/consumers/cursor"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -25,7 +25,7 @@ type State struct {
 	Format int
 	// Table identifies the cluster and the table in which the state was written.
 	Table   string
-	Config  apitypes.GroupConfig
+	Config  client.GroupConfig
 	Creator string
 	Parts   []Part
 	Workers map[string]Worker
@@ -74,7 +74,7 @@ type Stamp struct {
 }
 
 // New returns a group with a normalized configuration, whose parts begin after a cursor.
-func New(config apitypes.GroupConfig, creator, after string, at Stamp) *State {
+func New(config client.GroupConfig, creator, after string, at Stamp) *State {
 	s := &State{Format: format, Config: config, Creator: creator, Parts: make([]Part, config.Parts), Workers: map[string]Worker{}}
 	for i := range s.Parts {
 		s.Parts[i].seek(after, at)

@@ -1,6 +1,6 @@
 package group
 
-import "github.com/dunlindb/dunlin/client/apitypes"
+import "github.com/dunlindb/dunlin/client"
 
 // storedState is the JSON in a group's row. It has no type of the client, which may gain fields at any
 // time. A new field here needs a feature level, because older nodes would drop it.
@@ -40,7 +40,7 @@ func toStored(s *State) storedState {
 
 func (s *storedState) state() *State {
 	c := &s.Config
-	config := apitypes.GroupConfig{Prefix: c.Prefix, Type: c.Type, Parts: c.Parts, Level: c.Level, LeaseSeconds: c.LeaseSeconds, Users: c.Users}
+	config := client.GroupConfig{Prefix: c.Prefix, Type: c.Type, Parts: c.Parts, Level: c.Level, LeaseSeconds: c.LeaseSeconds, Users: c.Users}
 	return &State{
 		Format: s.Format, Table: s.Table, Config: config, Creator: s.Creator,
 		Parts: s.Parts, Workers: s.Workers, Left: s.Left, Overtaken: s.Overtaken, Recent: s.Recent,

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 func TestPrefixWarnings(t *testing.T) {
@@ -30,7 +30,7 @@ func TestUserWarningsNameOnlyUnknownUsers(t *testing.T) {
 func TestRefusalsAdviseTheGroupsPrefix(t *testing.T) {
 	member := access.NewPolicy(access.Users{{Name: "shop"}}, true).Role("shop")
 	for prefix, want := range map[string]string{"shop/": "grant shop --read 'shop/*'", "": "grant shop --read '*'"} {
-		s := State{Config: apitypes.GroupConfig{Prefix: prefix, Users: []string{"shop"}}}
+		s := State{Config: client.GroupConfig{Prefix: prefix, Users: []string{"shop"}}}
 		if err := s.Admit(member); err == nil || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%q: got %v, want %s", prefix, err, want)
 		}

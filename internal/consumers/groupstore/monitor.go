@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/peer/quorum"
@@ -40,7 +40,7 @@ type Monitor struct {
 
 // monitored is a group as a list or a step has read it.
 type monitored struct {
-	apitypes.Group
+	client.Group
 	situation     situation
 	seekAge       time.Duration
 	letterStreams *group.LetterStreams
@@ -127,4 +127,4 @@ func (m *Monitor) monitored() []monitored {
 }
 
 // Groups returns the result of the last step.
-func (m *Monitor) Groups() []apitypes.Group { return described(m.monitored()) }
+func (m *Monitor) Groups() []client.Group { return described(m.monitored()) }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 func TestWhichGroupsAreCounted(t *testing.T) {
@@ -15,8 +15,8 @@ func TestWhichGroupsAreCounted(t *testing.T) {
 	m := &Monitor{Store: &Store{}}
 	var before, groups []monitored
 	add := func(name string, was, is situation, countedAgo, took time.Duration) {
-		before = append(before, monitored{Group: apitypes.Group{Name: name}, situation: was})
-		groups = append(groups, monitored{Group: apitypes.Group{Name: name}, situation: is})
+		before = append(before, monitored{Group: client.Group{Name: name}, situation: was})
+		groups = append(groups, monitored{Group: client.Group{Name: name}, situation: is})
 		if countedAgo > 0 {
 			m.Store.counts.put(name, count{of: was, ended: now.Add(-countedAgo), took: took})
 		}

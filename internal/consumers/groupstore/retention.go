@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
@@ -34,7 +34,7 @@ const (
 
 // risk says that an expiry deletes events that a group has yet to handle, or may do so.
 type risk struct {
-	apitypes.GroupAtRisk
+	client.GroupAtRisk
 	expiry backlog.Expiry
 	// overdue: a cursor is older than the cutoff. Otherwise the group can only lose events that were
 	// written long after their own time.
@@ -44,13 +44,13 @@ type risk struct {
 // AtRisk lists the groups that would lose events to a cutoff for the streams with a prefix, except for
 // the streams that have a longer prefix among the rules. The table's cutoff has no prefix and no rules.
 // The list has every team's groups, so it is only for administrators.
-func (s *Store) AtRisk(ctx context.Context, prefix string, before time.Time, rules schema.StreamRules) apitypes.GroupsAtRisk {
+func (s *Store) AtRisk(ctx context.Context, prefix string, before time.Time, rules schema.StreamRules) client.GroupsAtRisk {
 	risks, err := s.risks(ctx, []backlog.Expiry{backlog.RuleExpiry(prefix, before, rules)})
-	list := apitypes.GroupsAtRisk{GroupsUnread: err != nil}
+	list := client.GroupsAtRisk{GroupsUnread: err != nil}
 	for _, r := range risks {
 		list.Groups = append(list.Groups, r.GroupAtRisk)
 	}
-	slices.SortFunc(list.Groups, func(a, b apitypes.GroupAtRisk) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(list.Groups, func(a, b client.GroupAtRisk) int { return strings.Compare(a.Name, b.Name) })
 	return list
 }
 
@@ -91,7 +91,7 @@ func (s *Store) suspects(ctx context.Context, expiries []backlog.Expiry) ([]risk
 		complete := row.Describe(s.Now()).Complete
 		for _, e := range expiries {
 			if e.Touches(row.State.Config.Prefix) {
-				suspects = append(suspects, risk{GroupAtRisk: apitypes.GroupAtRisk{Name: row.Name}, expiry: e, overdue: complete.Before(e.Before)})
+				suspects = append(suspects, risk{GroupAtRisk: client.GroupAtRisk{Name: row.Name}, expiry: e, overdue: complete.Before(e.Before)})
 			}
 		}
 	})

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore/deadletters"
@@ -46,15 +46,15 @@ type Row struct {
 }
 
 // Describe returns the group as users see it.
-func (r *Row) Describe(now time.Time) apitypes.Group {
+func (r *Row) Describe(now time.Time) client.Group {
 	if r.Unreadable != nil {
-		return apitypes.Group{Name: r.Name, Unreadable: r.Unreadable.Error()}
+		return client.Group{Name: r.Name, Unreadable: r.Unreadable.Error()}
 	}
 	return r.State.Describe(r.Name, now)
 }
 
 // Describe returns a group as users see it, with what its retention means for a pause. It reads no events.
-func (s *Store) Describe(row *Row, now time.Time) apitypes.Group {
+func (s *Store) Describe(row *Row, now time.Time) client.Group {
 	g := row.Describe(now)
 	if events := s.events(); events != nil && row.Unreadable == nil {
 		g.RetentionSeconds = int64(group.Retention(events, g.Prefix, now).Seconds())
@@ -153,7 +153,7 @@ func (s *Store) Get(ctx context.Context, name string, timeout time.Duration) (*R
 }
 
 // List reads the groups at a quorum, and describes the visible ones by name, without their positions.
-func (s *Store) List(ctx context.Context, timeout time.Duration, visible func(*Row) bool) ([]apitypes.Group, error) {
+func (s *Store) List(ctx context.Context, timeout time.Duration, visible func(*Row) bool) ([]client.Group, error) {
 	groups, err := s.list(ctx, timeout, visible)
 	if err != nil {
 		return nil, err
@@ -186,8 +186,8 @@ func (s *Store) summarizeAll(ctx context.Context, t *table, options coordinator.
 }
 
 // described never returns nil.
-func described(groups []monitored) []apitypes.Group {
-	all := make([]apitypes.Group, len(groups))
+func described(groups []monitored) []client.Group {
+	all := make([]client.Group, len(groups))
 	for i := range groups {
 		all[i] = groups[i].Group
 	}

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore/backlog"
@@ -26,7 +26,7 @@ const (
 
 // count is the outcome of counting one group's waiting events.
 type count struct {
-	waiting *apitypes.GroupWaiting // nil: unknown
+	waiting *client.GroupWaiting // nil: unknown
 	of      situation
 	ended   time.Time
 	took    time.Duration
@@ -115,13 +115,13 @@ func (s *Store) summarize(row *Row) monitored {
 	last, _ := s.counts.get(row.Name, g.situation)
 	g.Waiting = last.waiting
 	if !g.situation.behind {
-		g.Waiting = &apitypes.GroupWaiting{Accuracy: apitypes.WaitingEstimated, CountedAt: now.UTC()}
+		g.Waiting = &client.GroupWaiting{Accuracy: client.WaitingEstimated, CountedAt: now.UTC()}
 	}
 	return g
 }
 
 // Show describes a readable group with its dead letters and waiting events, which it counts unless this node just has.
-func (s *Store) Show(ctx context.Context, row *Row) apitypes.Group {
+func (s *Store) Show(ctx context.Context, row *Row) client.Group {
 	g := s.Describe(row, s.Now())
 	streams := row.State.LetterStreams
 	g.DeadLetters = deadletters.Describe(row.Name, streams, s.countLetters(ctx, row.Name, streams, true), s.Now())

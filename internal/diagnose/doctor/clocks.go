@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 )
@@ -101,18 +101,18 @@ func (e *exam) checkClock(c clocks, m *Member) {
 	if offset == 0 && clock.Fault == "" {
 		return
 	}
-	f := apitypes.Finding{
-		Check: "clock-skew", Severity: apitypes.SeverityWarning, Nodes: ids([]*Member{m}),
+	f := client.Finding{
+		Check: "clock-skew", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
 		Summary: fmt.Sprintf("Node %s does not trust its clock", m.name()),
 		Detail:  fmt.Sprintf("Clocks must agree within clock.max_skew (%s), and timestamps decide which write wins.", about(clock.MaxSkew)),
-		Fixes:   []apitypes.Fix{onMachine(m, "Synchronize its clock, for example with systemd", syncCommand)},
+		Fixes:   []client.Fix{onMachine(m, "Synchronize its clock, for example with systemd", syncCommand)},
 	}
 	if offset != 0 {
 		f.Summary = fmt.Sprintf("The clock of node %s is %s the others", m.name(), aheadOrBehind(offset))
 	}
 	switch {
 	case clock.Fault != "":
-		f.Severity = apitypes.SeverityCritical
+		f.Severity = client.SeverityCritical
 		f.Detail = fmt.Sprintf("It says: %s.", clock.Fault)
 	case (c.right - c.time).Abs() > clock.MaxSkew:
 		f.Detail = "The cluster follows this clock, because most machines have its time, but another machine agrees with the cluster's uptime. " +
@@ -138,13 +138,13 @@ func (e *exam) checkIgnoredLeap(c clocks) (leapt []*Member) {
 	if len(leapt) == 0 {
 		return nil
 	}
-	e.add(apitypes.Finding{
-		Check: "clock-leap", Severity: apitypes.SeverityCritical, Nodes: ids(leapt),
+	e.add(client.Finding{
+		Check: "clock-leap", Severity: client.SeverityCritical, Nodes: ids(leapt),
 		Summary: fmt.Sprintf("The clocks of %s have leapt, and are %s the cluster's time",
 			units.Count(len(leapt), "machine", "machines"), aheadOrBehind(leapt[0].Offset-c.time)),
 		Detail: "The cluster ignores the leap, and goes on from its own time. If the machines are right, as after a long pause of all of them, " +
 			"events get wrong times, and current ones may be refused.",
-		Fixes: []apitypes.Fix{
+		Fixes: []client.Fix{
 			onMachine(leapt[0], "If the machines are wrong, correct their time server, and synchronize each", syncCommand),
 			e.anywhere("If they are right, see what their time deletes, and accept it", confirmCommand),
 		},
@@ -171,21 +171,21 @@ func (e *exam) checkLag() {
 	if len(members) == 0 {
 		return
 	}
-	f := apitypes.Finding{
-		Check: "clock-lag", Severity: apitypes.SeverityNote, Nodes: ids(members),
+	f := client.Finding{
+		Check: "clock-lag", Severity: client.SeverityNote, Nodes: ids(members),
 		Summary: fmt.Sprintf("Deletion lags %s behind the clocks", about(worst.Lag)),
 		Detail: fmt.Sprintf("All nodes were off for that long, or the clocks have leapt. Retention, the ends of undo windows, TTL cleanup, tombstone GC and erasures wait. "+
 			"They catch up by themselves within %s, so correct a wrong clock within a day.", about(worst.LagEndsIn)),
-		Fixes: []apitypes.Fix{
+		Fixes: []client.Fix{
 			onMachine(members[0], "Check the time, and correct the time server if it is wrong", "timedatectl status"),
 			e.anywhere("If the time is right and deletion cannot wait, see what that time deletes, and accept it", confirmCommand),
 		},
 	}
 	switch {
 	case worst.Lag > hlc.Day:
-		f.Severity = apitypes.SeverityCritical
+		f.Severity = client.SeverityCritical
 	case worst.Lag >= lagWarning:
-		f.Severity = apitypes.SeverityWarning
+		f.Severity = client.SeverityWarning
 	}
 	e.add(f)
 }
@@ -196,22 +196,22 @@ func (e *exam) checkLead() {
 	if len(members) == 0 {
 		return
 	}
-	f := apitypes.Finding{
-		Check: "clock-lead", Severity: apitypes.SeverityNote, Nodes: ids(members),
+	f := client.Finding{
+		Check: "clock-lead", Severity: client.SeverityNote, Nodes: ids(members),
 		Summary: fmt.Sprintf("Write timestamps are %s ahead of the clocks", about(worst.Lead)),
 		Detail: fmt.Sprintf("The clocks were set back. Writes and tails go on, and the lead ends by itself within %s. Meanwhile tombstone GC and erasures wait for it, "+
 			"and a write with a client's timestamp can lose to an earlier one.", about(hlc.LeadEndsIn(worst.Lead))),
-		Fixes: []apitypes.Fix{onMachine(members[0], "Check that the clocks are right now", "timedatectl status")},
+		Fixes: []client.Fix{onMachine(members[0], "Check that the clocks are right now", "timedatectl status")},
 	}
 	if len(e.where(func(m *Member) bool { return m.Timed && (m.Report == nil || !m.Report.Clock.Votes) })) > 0 {
 		f.Detail += " That holds only once all members run release 0.7. Until then tails stall, and writes can be refused or lost."
 	}
 	switch {
 	case worst.Lead > hlc.Day+time.Hour:
-		f.Severity = apitypes.SeverityCritical
+		f.Severity = client.SeverityCritical
 		f.Detail += " That is too long to wait for. If the clocks are right, move the data to a new cluster: see docs/reference/wrong-clocks.md."
 	case worst.Lead >= NoticeableLag:
-		f.Severity = apitypes.SeverityWarning
+		f.Severity = client.SeverityWarning
 	}
 	e.add(f)
 }
@@ -221,25 +221,25 @@ func (e *exam) checkFence() {
 	if len(members) == 0 {
 		return
 	}
-	f := apitypes.Finding{
-		Check: "clock-fence", Severity: apitypes.SeverityWarning, Nodes: ids(members),
+	f := client.Finding{
+		Check: "clock-fence", Severity: client.SeverityWarning, Nodes: ids(members),
 		Summary: fmt.Sprintf("The write fence of %s is %s in the future", units.Count(len(members), "node", "nodes"), about(worst.FenceAhead)),
 		Detail: "The clocks are behind now, or were ahead for so long that deletion followed them. Writes pass the fence by the lead of their timestamps, " +
 			"and TTLs follow that lead.",
-		Fixes: []apitypes.Fix{onMachine(members[0], "Check that the clocks are right now. If so, the time catches up with the fence", "timedatectl status")},
+		Fixes: []client.Fix{onMachine(members[0], "Check that the clocks are right now. If so, the time catches up with the fence", "timedatectl status")},
 	}
 	e.add(f)
 }
 
 // Clocks describes the cluster's time for "dunlin clock", with the findings about it.
-func Clocks(s *Snapshot, o Options) apitypes.Clocks {
-	e := &exam{Snapshot: s, Options: o, findings: []apitypes.Finding{}}
+func Clocks(s *Snapshot, o Options) client.Clocks {
+	e := &exam{Snapshot: s, Options: o, findings: []client.Finding{}}
 	e.checkClocks()
 	c, own := e.compareClocks(), e.member(e.Self).Report.Clock
-	out := apitypes.Clocks{Time: own.Machine.Add(c.time).UTC(), Nodes: []apitypes.NodeClock{}, Findings: e.findings}
+	out := client.Clocks{Time: own.Machine.Add(c.time).UTC(), Nodes: []client.NodeClock{}, Findings: e.findings}
 	for i := range e.Members {
 		m := &e.Members[i]
-		node := apitypes.NodeClock{ID: m.ID.String(), Address: m.host(), Error: m.Err}
+		node := client.NodeClock{ID: m.ID.String(), Address: m.host(), Error: m.Err}
 		if m.Timed {
 			clock := e.clockOf(m)
 			node.Machine = own.Machine.Add(m.Offset).UTC()

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/process/panics"
 )
@@ -34,9 +34,9 @@ type Panics struct {
 
 func bugSeverity(age time.Duration) string {
 	if age < bugWarningFor {
-		return apitypes.SeverityWarning
+		return client.SeverityWarning
 	}
-	return apitypes.SeverityNote
+	return client.SeverityNote
 }
 
 func (e *exam) checkCrashes() {
@@ -45,11 +45,11 @@ func (e *exam) checkCrashes() {
 		if c == nil || c.Age >= bugNoteFor {
 			continue
 		}
-		e.add(apitypes.Finding{
+		e.add(client.Finding{
 			Check: "crash", Severity: bugSeverity(c.Age), Nodes: ids([]*Member{m}),
 			Summary: fmt.Sprintf("Node %s crashed %s ago", m.name(), about(c.Age)),
 			Detail:  fmt.Sprintf("The trace begins with %q. Unless somebody sent the node SIGQUIT or SIGABRT, this is a bug in Dunlin.", c.Cause),
-			Fixes: []apitypes.Fix{
+			Fixes: []client.Fix{
 				onMachine(m, "Please report it, with the trace", "cat "+Quote(c.File)),
 				onMachine(m, "Then remove the trace, which ends this finding", "rm "+Quote(c.File)),
 			},
@@ -63,12 +63,12 @@ func (e *exam) checkPanics() {
 		if p == nil || p.Age >= bugNoteFor {
 			continue
 		}
-		e.add(apitypes.Finding{
+		e.add(client.Finding{
 			Check: "panic", Severity: bugSeverity(p.Age), Nodes: ids([]*Member{m}),
 			Summary: fmt.Sprintf("A request hit a bug on node %s %s ago", m.name(), about(p.Age)),
 			Detail: fmt.Sprintf("The node has recovered from %s since it started, and keeps serving. The last was %q at %s. Its log has the trace, in the line %q.",
 				units.Count(p.Count, "panic", "panics"), p.Cause, p.Place, panics.LogMessage),
-			Fixes: []apitypes.Fix{onMachine(m, "Please report it, with the trace. Under systemd, this prints it", "journalctl -u dunlin --grep "+Quote(panics.LogMessage))},
+			Fixes: []client.Fix{onMachine(m, "Please report it, with the trace. Under systemd, this prints it", "journalctl -u dunlin --grep "+Quote(panics.LogMessage))},
 		})
 	}
 }

@@ -7,23 +7,23 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 func (e *exam) checkLostData() {
 	for _, m := range e.reporting() {
-		f := apitypes.Finding{
+		f := client.Finding{
 			Check: "data-lost", Nodes: ids([]*Member{m}),
-			Fixes: []apitypes.Fix{{Description: "Find a backup to restore the rows from", Command: "dunlin backup list " + e.backupDestination()}},
+			Fixes: []client.Fix{{Description: "Find a backup to restore the rows from", Command: "dunlin backup list " + e.backupDestination()}},
 		}
 		switch r := m.Report.Repair; {
 		case r.LostRanges > 0:
-			f.Severity = apitypes.SeverityCritical
+			f.Severity = client.SeverityCritical
 			f.Summary = fmt.Sprintf("Node %s has lost data in %s", m.name(), units.Count(r.LostRanges, "range", "ranges"))
 			f.Detail = `Blocks were damaged, and no other replica had their rows. Its log has the details, under "damaged data is lost". This is shown until the node restarts.`
 		case r.PossiblyLostRanges > 0:
-			f.Severity = apitypes.SeverityWarning
+			f.Severity = client.SeverityWarning
 			f.Summary = fmt.Sprintf("Node %s may have lost data in %s", m.name(), units.Count(r.PossiblyLostRanges, "range", "ranges"))
 			f.Detail = `A row that was damaged on all replicas is gone. After a damaged log, deleted rows may be back. The node's log says "all replicas are damaged among the same keys" or "no healthy replica can check". This is shown until the node restarts.`
 		default:
@@ -41,11 +41,11 @@ func (e *exam) checkDamage() {
 			e.checkCorruptReads(m)
 			continue
 		}
-		f := apitypes.Finding{
-			Check: "damaged-blocks", Severity: apitypes.SeverityWarning, Nodes: ids([]*Member{m}),
+		f := client.Finding{
+			Check: "damaged-blocks", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
 			Summary: fmt.Sprintf("Node %s cannot read parts of %s", m.name(), units.Count(len(r.Quarantined), "range", "ranges")),
 			Detail:  "Its disk may be failing. Other replicas serve the damaged keys, and the node copies them back once all replicas are up.",
-			Fixes: []apitypes.Fix{
+			Fixes: []client.Fix{
 				e.at(m, "See what the repair is waiting for", "dunlin repair status"),
 				e.leaveDisk(m),
 			},
@@ -59,10 +59,10 @@ func (e *exam) checkDamage() {
 			f.Fixes = f.Fixes[:1]
 		}
 		if r.Unreadable > 0 {
-			f.Severity = apitypes.SeverityCritical
+			f.Severity = client.SeverityCritical
 			f.Detail = "Its disk may be failing, and no replica can read the damaged rows. Reads of the rows that are in doubt fail until you accept the loss. " +
 				"If you have moved files such as rows/*.log out of its data directory, stop the node and put them back instead."
-			f.Fixes = []apitypes.Fix{e.at(m, "Give up the damaged rows; deleted or older rows may reappear", "dunlin repair accept-loss")}
+			f.Fixes = []client.Fix{e.at(m, "Give up the damaged rows; deleted or older rows may reappear", "dunlin repair accept-loss")}
 		}
 		if r.Unreadable > 0 && len(r.UnreadableFiles) > 0 {
 			f.Detail = "No replica can read the rows now, and reads of the rows that are in doubt fail. The disk's read errors may pass, " +
@@ -73,7 +73,7 @@ func (e *exam) checkDamage() {
 }
 
 // leaveDisk is the fix for a disk that keeps failing. The only node of a cluster cannot be replaced.
-func (e *exam) leaveDisk(m *Member) apitypes.Fix {
+func (e *exam) leaveDisk(m *Member) client.Fix {
 	if e.alone() {
 		return e.anywhere("If damage recurs, take a backup, and restore it on another disk", "dunlin backup create "+e.backupDestination())
 	}
@@ -90,11 +90,11 @@ func (e *exam) checkCorruptReads(m *Member) {
 	if len(r.ReplacedFiles) > 0 {
 		files = fmt.Sprintf("It has replaced unreadable parts of %s.", fileList(r.ReplacedFiles))
 	}
-	e.add(apitypes.Finding{
-		Check: "disk-errors", Severity: apitypes.SeverityNote, Nodes: ids([]*Member{m}),
+	e.add(client.Finding{
+		Check: "disk-errors", Severity: client.SeverityNote, Nodes: ids([]*Member{m}),
 		Summary: fmt.Sprintf("Node %s has read damaged blocks since it started", m.name()),
 		Detail:  "No rows are in quarantine now, but its disk may be failing. " + files + " This finding stays until the node restarts.",
-		Fixes:   []apitypes.Fix{e.leaveDisk(m)},
+		Fixes:   []client.Fix{e.leaveDisk(m)},
 	})
 }
 
@@ -105,8 +105,8 @@ func (e *exam) checkVoting() {
 		if len(r.Nonvoting) == 0 || len(r.Quarantined) > 0 {
 			continue
 		}
-		e.add(apitypes.Finding{
-			Check: "nonvoting", Severity: apitypes.SeverityWarning, Nodes: ids([]*Member{m}),
+		e.add(client.Finding{
+			Check: "nonvoting", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
 			Summary: fmt.Sprintf("Node %s takes no part in conditional writes in %s", m.name(), units.Count(len(r.Nonvoting), "range", "ranges")),
 			Detail:  "It has lost data to a damaged block or log: check its disk. It votes again once all other replicas are up and have verified those ranges.",
 			Fixes:   append(e.reviveAll(e.where(e.down)), e.at(m, "Compare the replicas now", "dunlin repair now")),
@@ -122,11 +122,11 @@ func (e *exam) checkHints() {
 			if h.Age <= hintAgeMax || target == nil || !target.responded() {
 				continue
 			}
-			f := apitypes.Finding{
-				Check: "old-hints", Severity: apitypes.SeverityWarning, Nodes: ids([]*Member{holder, target}),
+			f := client.Finding{
+				Check: "old-hints", Severity: client.SeverityWarning, Nodes: ids([]*Member{holder, target}),
 				Summary: fmt.Sprintf("Node %s holds %s for node %s, which is up", holder.name(), units.Count(h.Count, "hint", "hints"), target.name()),
 				Detail:  fmt.Sprintf("The oldest is %s old. Reads at consistency level ONE may miss those writes.", about(h.Age)),
-				Fixes:   []apitypes.Fix{e.at(holder, "Replay them now", "dunlin hints drain --wait")},
+				Fixes:   []client.Fix{e.at(holder, "Replay them now", "dunlin hints drain --wait")},
 			}
 			if h.LastError != "" {
 				f.Detail += fmt.Sprintf(" The last replay failed: %s.", h.LastError)
@@ -139,11 +139,11 @@ func (e *exam) checkHints() {
 // checkRepair makes one finding for all members that lag, since one bad node makes all its peers lag.
 func (e *exam) checkRepair() {
 	if off := e.where(func(m *Member) bool { return m.Report != nil && m.Report.Repair.Off }); len(off) > 0 {
-		e.add(apitypes.Finding{
-			Check: "repair-off", Severity: apitypes.SeverityWarning, Nodes: ids(off),
+		e.add(client.Finding{
+			Check: "repair-off", Severity: client.SeverityWarning, Nodes: ids(off),
 			Summary: "Anti-entropy is turned off on " + names(off),
 			Detail:  "Replicas that missed writes stay behind, tombstones are never removed, and the topology cannot change.",
-			Fixes:   []apitypes.Fix{onMachine(off[0], "Set antientropy.enabled to true, and restart the node, for example with systemd", "sudo systemctl restart dunlin")},
+			Fixes:   []client.Fix{onMachine(off[0], "Set antientropy.enabled to true, and restart the node, for example with systemd", "sudo systemctl restart dunlin")},
 		})
 	}
 	lagging := e.where(func(m *Member) bool { return m.Report != nil && m.Report.Repair.Unverified > unverifiedMax })
@@ -152,8 +152,8 @@ func (e *exam) checkRepair() {
 	}
 	slices.SortStableFunc(lagging, func(a, b *Member) int { return cmp.Compare(b.Report.Repair.Unverified, a.Report.Repair.Unverified) })
 	worst := lagging[0]
-	f := apitypes.Finding{
-		Check: "repair-lag", Severity: apitypes.SeverityWarning, Nodes: ids(lagging),
+	f := client.Finding{
+		Check: "repair-lag", Severity: client.SeverityWarning, Nodes: ids(lagging),
 		Summary: "Repair lags on " + names(lagging),
 		Detail: fmt.Sprintf("Some ranges have not been compared with another replica for %s. If no node is down, raise antientropy.cpu_percent.",
 			about(worst.Report.Repair.Unverified)),
@@ -181,23 +181,23 @@ func (e *exam) checkTombstoneGC() {
 		return
 	}
 	m := e.member(worst.Node)
-	f := apitypes.Finding{
-		Check: "tombstone-gc", Severity: apitypes.SeverityNote, Nodes: ids(blockers),
+	f := client.Finding{
+		Check: "tombstone-gc", Severity: client.SeverityNote, Nodes: ids(blockers),
 		Summary: "Tombstone GC has been blocked for " + about(worst.Age),
 		Detail:  fmt.Sprintf("Node %s %s. Until that ends, deleted and expired data keeps its space on all nodes.", m.name(), worst.Reason),
 	}
 	if slices.ContainsFunc(e.GCBlockers, func(b GCBlocker) bool { return b.Age > gcBlockedMax }) {
-		f.Severity = apitypes.SeverityWarning
+		f.Severity = client.SeverityWarning
 	}
 	switch {
 	case e.down(m):
-		f.Fixes = []apitypes.Fix{e.revive(m)}
+		f.Fixes = []client.Fix{e.revive(m)}
 	case slices.ContainsFunc(e.reporting(), isDamaged):
 		e.blameDamage(&f)
 	case m.Report != nil:
-		f.Fixes = []apitypes.Fix{e.at(m, "Replay its hints", "dunlin hints drain"), e.at(m, "Compare its replicas now", "dunlin repair now")}
+		f.Fixes = []client.Fix{e.at(m, "Replay its hints", "dunlin hints drain"), e.at(m, "Compare its replicas now", "dunlin repair now")}
 	default:
-		f.Fixes = []apitypes.Fix{e.anywhere("See all that it waits for", "dunlin repair status")}
+		f.Fixes = []client.Fix{e.anywhere("See all that it waits for", "dunlin repair status")}
 	}
 	e.add(f)
 }
@@ -215,9 +215,9 @@ func (e *exam) checkBackup() {
 	if e.BackupMaxAge != nil {
 		limit = *e.BackupMaxAge
 	}
-	f := apitypes.Finding{
-		Check: "backup", Severity: apitypes.SeverityWarning,
-		Fixes: []apitypes.Fix{e.anywhere("Back up now, and check the schedule", "dunlin backup create "+e.backupDestination())},
+	f := client.Finding{
+		Check: "backup", Severity: client.SeverityWarning,
+		Fixes: []client.Fix{e.anywhere("Back up now, and check the schedule", "dunlin backup create "+e.backupDestination())},
 	}
 	switch last := e.LastBackup; {
 	case limit == 0:

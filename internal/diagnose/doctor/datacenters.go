@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
@@ -73,13 +73,13 @@ func (e *exam) nodesByDatacenter() map[string]int {
 }
 
 // dependence says what a datacenter loses with the other datacenters.
-func dependence(keyspace, datacenter string, share Share, quorum int) apitypes.Finding {
+func dependence(keyspace, datacenter string, share Share, quorum int) client.Finding {
 	lack := fmt.Sprintf("Keyspace %s has no replicas in datacenter %s", keyspace, datacenter)
 	if share.Max > 0 {
 		lack = fmt.Sprintf("Keyspace %s uses SimpleStrategy, and datacenter %s holds no quorum of some ranges", keyspace, datacenter)
 	}
-	f := apitypes.Finding{
-		Check: "datacenter-replicas", Severity: apitypes.SeverityWarning, Keyspace: keyspace,
+	f := client.Finding{
+		Check: "datacenter-replicas", Severity: client.SeverityWarning, Keyspace: keyspace,
 		Summary: lack,
 		Detail: fmt.Sprintf("Requests at local_quorum there depend on another datacenter, and fail if that is lost. "+
 			"If this is intended, pass --ignore-keyspace %s.", Quote(keyspace)),
@@ -95,10 +95,10 @@ func dependence(keyspace, datacenter string, share Share, quorum int) apitypes.F
 
 // replicateTo is the fix that gives a keyspace replicas in every datacenter. A datacenter without a
 // factor gets the keyspace's largest factor, as far as it has nodes.
-func (e *exam) replicateTo(keyspace, lacking string, present ring.Factors, nodes map[string]int) []apitypes.Fix {
+func (e *exam) replicateTo(keyspace, lacking string, present ring.Factors, nodes map[string]int) []client.Fix {
 	factors := e.finalFactors(keyspace, present)
 	if factors[lacking] > 0 {
-		return []apitypes.Fix{e.anywhere("Wait for the change of replication that adds the replicas", "dunlin layout status --watch")}
+		return []client.Fix{e.anywhere("Wait for the change of replication that adds the replicas", "dunlin layout status --watch")}
 	}
 	largest := 0
 	for _, factor := range factors {
@@ -113,14 +113,14 @@ func (e *exam) replicateTo(keyspace, lacking string, present ring.Factors, nodes
 		terms = append(terms, fmt.Sprintf("%s=%d", datacenter, factor))
 	}
 	command := fmt.Sprintf("dunlin keyspace replication %s %s --wait", Quote(keyspace), Quote(strings.Join(terms, ",")))
-	return []apitypes.Fix{e.anywhere("Copy the keyspace to every datacenter", command)}
+	return []client.Fix{e.anywhere("Copy the keyspace to every datacenter", command)}
 }
 
 // finalFactors are a keyspace's factors once its queued or running change is complete. The present
 // ones may be those of an intermediate step, which a fix must not make permanent.
 func (e *exam) finalFactors(keyspace string, present ring.Factors) map[string]int {
 	for _, c := range e.Replication {
-		if c.Keyspace == keyspace && c.State != apitypes.ReplicationBlocked {
+		if c.Keyspace == keyspace && c.State != client.ReplicationBlocked {
 			return c.To.Factors
 		}
 	}

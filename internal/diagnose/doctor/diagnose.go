@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 // The limits are those of the alert rules.
@@ -22,7 +22,7 @@ const (
 
 // Options adapt a diagnosis to the caller.
 type Options struct {
-	apitypes.DiagnoseOptions
+	client.DiagnoseOptions
 	// LoggedIn says that the caller has credentials, so commands can reach any node from where the
 	// caller is. Otherwise they must run on a node's machine, and use its admin.key.
 	LoggedIn bool
@@ -32,12 +32,12 @@ type Options struct {
 type exam struct {
 	*Snapshot
 	Options
-	findings []apitypes.Finding
+	findings []client.Finding
 }
 
 // Diagnose lists what is wrong, worst first.
-func Diagnose(s *Snapshot, o Options) apitypes.Diagnosis {
-	e := &exam{Snapshot: s, Options: o, findings: []apitypes.Finding{}}
+func Diagnose(s *Snapshot, o Options) client.Diagnosis {
+	e := &exam{Snapshot: s, Options: o, findings: []client.Finding{}}
 	// Findings of equal severity keep this order, which puts causes before their effects.
 	e.checkLostData()
 	e.checkRecoveryLoss()
@@ -75,33 +75,33 @@ func Diagnose(s *Snapshot, o Options) apitypes.Diagnosis {
 	e.checkEventsWindow()
 	e.checkInsecure()
 
-	order := []string{apitypes.SeverityCritical, apitypes.SeverityWarning, apitypes.SeverityNote}
-	slices.SortStableFunc(e.findings, func(a, b apitypes.Finding) int {
+	order := []string{client.SeverityCritical, client.SeverityWarning, client.SeverityNote}
+	slices.SortStableFunc(e.findings, func(a, b client.Finding) int {
 		return cmp.Compare(slices.Index(order, a.Severity), slices.Index(order, b.Severity))
 	})
-	return apitypes.Diagnosis{
-		Healthy:  len(e.findings) == 0 || e.findings[0].Severity == apitypes.SeverityNote,
+	return client.Diagnosis{
+		Healthy:  len(e.findings) == 0 || e.findings[0].Severity == client.SeverityNote,
 		Members:  len(s.Members),
 		Findings: e.findings,
 	}
 }
 
-func (e *exam) add(f apitypes.Finding) { e.findings = append(e.findings, f) }
+func (e *exam) add(f client.Finding) { e.findings = append(e.findings, f) }
 
 // at is a dunlin command that addresses the admin port of m, which has sent a report.
-func (e *exam) at(m *Member, description, command string) apitypes.Fix {
+func (e *exam) at(m *Member, description, command string) client.Fix {
 	if e.LoggedIn {
-		return apitypes.Fix{Description: description, Command: command + " --node " + Quote(m.Admin)}
+		return client.Fix{Description: description, Command: command + " --node " + Quote(m.Admin)}
 	}
 	return onMachine(m, description, command+" --data-dir "+Quote(m.Report.DataDir))
 }
 
 // anywhere is a dunlin command that any member can serve. It goes to the one that was asked.
-func (e *exam) anywhere(description, command string) apitypes.Fix {
+func (e *exam) anywhere(description, command string) client.Fix {
 	return e.at(e.member(e.Self), description, command)
 }
 
 // onMachine is a command for the machine of m.
-func onMachine(m *Member, description, command string) apitypes.Fix {
-	return apitypes.Fix{Description: description, Command: command, Host: m.host()}
+func onMachine(m *Member, description, command string) client.Fix {
+	return client.Fix{Description: description, Command: command, Host: m.host()}
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
 	"github.com/dunlindb/dunlin/internal/diagnose/rejects"
@@ -151,16 +151,16 @@ func (f fact) applyToCluster(s *Snapshot) bool {
 	case "backup": // AGE DESTINATION
 		s.LastBackup = &Backup{ID: "b7", Age: f.duration(1), Destination: f.rest(2)}
 	case "group": // NAME WORKERS LAG PROGRESS-AGE
-		s.Groups = append(s.Groups, apitypes.Group{
-			Name: f.words[1], Workers: f.number(2), GroupConfig: apitypes.GroupConfig{Parts: 8},
-			GroupProgress: apitypes.GroupProgress{LagSeconds: f.duration(3).Seconds(), ProgressAgeSeconds: f.duration(4).Seconds()},
+		s.Groups = append(s.Groups, client.Group{
+			Name: f.words[1], Workers: f.number(2), GroupConfig: client.GroupConfig{Parts: 8},
+			GroupProgress: client.GroupProgress{LagSeconds: f.duration(3).Seconds(), ProgressAgeSeconds: f.duration(4).Seconds()},
 		})
 	case "group-stalled": // PARTS, of that group
 		s.Groups[len(s.Groups)-1].StalledParts = f.number(1)
 	case "group-paused": // that group
-		s.Groups[len(s.Groups)-1].Pause = new(apitypes.GroupPause)
+		s.Groups[len(s.Groups)-1].Pause = new(client.GroupPause)
 	case "group-letters": // WAITING AGE RETENTION, "unnamed" or "unread", of that group
-		letters := &apitypes.GroupDeadLetters{Unnamed: f.words[1] == "unnamed"}
+		letters := &client.GroupDeadLetters{Unnamed: f.words[1] == "unnamed"}
 		switch f.words[1] {
 		case "unnamed":
 			letters.Streams = []string{"old/failed"}
@@ -169,13 +169,13 @@ func (f fact) applyToCluster(s *Snapshot) bool {
 			letters.Streams = []string{"failed"}
 			letters.Advice = "This node has not been able to read the dead-letter streams lately."
 		default:
-			letters.Count = &apitypes.DeadLetterCount{Waiting: int64(f.number(1)), OldestAgeSeconds: f.duration(2).Seconds(), RetentionSeconds: int64(f.duration(3).Seconds())}
+			letters.Count = &client.DeadLetterCount{Waiting: int64(f.number(1)), OldestAgeSeconds: f.duration(2).Seconds(), RetentionSeconds: int64(f.duration(3).Seconds())}
 		}
 		s.Groups[len(s.Groups)-1].DeadLetters = letters
 	case "group-waiting": // EVENTS ACCURACY, of that group
-		s.Groups[len(s.Groups)-1].Waiting = &apitypes.GroupWaiting{Events: int64(f.number(1)), Accuracy: f.words[2]}
+		s.Groups[len(s.Groups)-1].Waiting = &client.GroupWaiting{Events: int64(f.number(1)), Accuracy: f.words[2]}
 	case "group-overtaken": // "confirmed" or "possibly", and MESSAGE, of that group
-		s.Groups[len(s.Groups)-1].Overtaken = &apitypes.GroupOvertaken{Confirmed: f.words[1] == "confirmed", Message: f.rest(2)}
+		s.Groups[len(s.Groups)-1].Overtaken = &client.GroupOvertaken{Confirmed: f.words[1] == "confirmed", Message: f.rest(2)}
 	case "events-retention":
 		events := s.View.Builtin(schema.EventsTable)
 		events.Table = new(*events.Table) // the catalog is shared
@@ -200,12 +200,12 @@ func (f fact) applyToCluster(s *Snapshot) bool {
 		s.LastBackup.Endpoint = f.words[1]
 	case "replication": // KEYSPACE STATE [DETAIL]
 		from, to := map[string]int{"dc1": 3}, map[string]int{"dc1": 3, "dc2": 3}
-		s.Replication = append(s.Replication, apitypes.ReplicationChange{
-			Keyspace: f.words[1], State: f.words[2], Detail: f.rest(3), From: apitypes.Replication{Factors: from}, To: apitypes.Replication{Factors: to},
+		s.Replication = append(s.Replication, client.ReplicationChange{
+			Keyspace: f.words[1], State: f.words[2], Detail: f.rest(3), From: client.Replication{Factors: from}, To: client.Replication{Factors: to},
 		})
 	case "change": // PHASE AGE [WHAT IT WAITS FOR]
 		s.Change = &Change{PhaseAge: f.duration(2)}
-		s.Change.ChangeProgress = apitypes.ChangeProgress{ID: 9, Kind: "join", Phase: f.words[1], Done: 100, Ranges: 768}
+		s.Change.ChangeProgress = client.ChangeProgress{ID: 9, Kind: "join", Phase: f.words[1], Done: 100, Ranges: 768}
 		if waiting := f.rest(3); waiting != "" {
 			s.Change.Waiting = []string{waiting}
 		}
@@ -369,7 +369,7 @@ func runDiagnose(t *testing.T, d *datadriven.TestData, s *Snapshot) string {
 }
 
 func runStop(t *testing.T, d *datadriven.TestData, s *Snapshot) string {
-	var r apitypes.StopRequest
+	var r client.StopRequest
 	d.MaybeScanArgs(t, "nodes", &r.Nodes)
 	d.MaybeScanArgs(t, "ignore", &r.IgnoreKeyspaces)
 	v, err := SafeToStop(s, r)
@@ -407,7 +407,7 @@ func TestSafeToStopAgreesWithCounting(t *testing.T) {
 					want = false
 				}
 			}
-			v, err := SafeToStop(s, apitypes.StopRequest{Nodes: []string{kit.Node(stop).String()}})
+			v, err := SafeToStop(s, client.StopRequest{Nodes: []string{kit.Node(stop).String()}})
 			if err != nil || v.Safe != want {
 				t.Errorf("node %d is down, and %d stops: safe is %v, want %v: %q, %v", down, stop, v.Safe, want, v.Reasons, err)
 			}
@@ -449,7 +449,7 @@ func BenchmarkSnapshots(b *testing.B) {
 		})
 		b.Run(fmt.Sprint("stop/", nodes), func(b *testing.B) {
 			for b.Loop() {
-				if _, err := SafeToStop(s, apitypes.StopRequest{Nodes: []string{apitypes.SelfNode}}); err != nil {
+				if _, err := SafeToStop(s, client.StopRequest{Nodes: []string{client.SelfNode}}); err != nil {
 					b.Fatal(err)
 				}
 			}

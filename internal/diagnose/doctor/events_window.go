@@ -3,7 +3,7 @@ package doctor
 import (
 	"fmt"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 )
@@ -25,8 +25,8 @@ func (e *exam) checkEventsWindow() {
 		return
 	}
 	width := units.FormatDuration(events.Window.Duration())
-	e.add(apitypes.Finding{
-		Check: "events-window", Severity: apitypes.SeverityNote,
+	e.add(client.Finding{
+		Check: "events-window", Severity: client.SeverityNote,
 		Summary: fmt.Sprintf("The events have time windows of %s, but events.window differs on %s", width, names(differing)),
 		Detail: fmt.Sprintf("The setting applies only at bootstrap, and all nodes use the cluster's width. Set events.window to %s, or remove the setting. "+
 			"To change the width, restore a backup into a new cluster (docs/plan.md).", width),

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -26,21 +26,21 @@ func (e *exam) checkGroups() {
 		retention := group.Retention(events.Table, g.Prefix, e.member(e.Self).Report.Clock.Machine)
 		lag := time.Duration(g.LagSeconds) * time.Second
 		stalled := time.Duration(g.ProgressAgeSeconds) * time.Second
-		idle := g.Waiting != nil && g.Waiting.Accuracy == apitypes.WaitingCounted && g.Waiting.Events == 0
+		idle := g.Waiting != nil && g.Waiting.Accuracy == client.WaitingCounted && g.Waiting.Events == 0
 		threatened := retention > 0 && lag > retention/2 && !idle
 		f := groupNote(g.Name)
 		switch {
 		case g.Unreadable != "":
 			f.Summary = fmt.Sprintf("Consumer group %.64q cannot be read", g.Name)
 			f.Detail = "Its row in dunlin.consumer_groups is not a valid group. A CQL statement may have changed it."
-			f.Fixes = []apitypes.Fix{{Description: "Drop it, and create it again", Command: "dunlin group drop " + Quote(g.Name)}}
+			f.Fixes = []client.Fix{{Description: "Drop it, and create it again", Command: "dunlin group drop " + Quote(g.Name)}}
 		case g.Pause != nil:
 			f.Summary = fmt.Sprintf("Consumer group %q is paused, and is %s behind", g.Name, about(lag))
 			f.Detail = "The pause has no end."
 			if !g.Pause.Until.IsZero() {
 				f.Detail = "The pause ends at " + g.Pause.Until.UTC().Format(time.RFC3339) + "."
 			}
-			f.Fixes = []apitypes.Fix{{Description: "End the pause now", Command: "dunlin group unpause " + Quote(g.Name)}}
+			f.Fixes = []client.Fix{{Description: "End the pause now", Command: "dunlin group unpause " + Quote(g.Name)}}
 		case g.Workers == 0 && (stalled > groupStalledMax || lag > groupLagMax):
 			f.Summary = fmt.Sprintf("Consumer group %q has no worker, and is %s behind", g.Name, about(lag))
 			f.Detail = "Start a worker, or drop the group if it is no longer needed."
@@ -57,7 +57,7 @@ func (e *exam) checkGroups() {
 			continue
 		}
 		if threatened {
-			f.Severity = apitypes.SeverityWarning
+			f.Severity = client.SeverityWarning
 			f.Detail += fmt.Sprintf(" Retention deletes events after %s, whether they were handled or not.", about(retention))
 		}
 		e.add(f)
@@ -66,7 +66,7 @@ func (e *exam) checkGroups() {
 
 // checkGroupLoss reports only a note, because waiting brings no event back. While more events are
 // threatened, checkGroups adds its warning.
-func (e *exam) checkGroupLoss(g *apitypes.Group) {
+func (e *exam) checkGroupLoss(g *client.Group) {
 	if g.Overtaken == nil {
 		return
 	}
@@ -80,7 +80,7 @@ func (e *exam) checkGroupLoss(g *apitypes.Group) {
 }
 
 // checkDeadLetters reports a note, which becomes a warning when retention threatens the waiting letters.
-func (e *exam) checkDeadLetters(g *apitypes.Group) {
+func (e *exam) checkDeadLetters(g *client.Group) {
 	letters := g.DeadLetters
 	if letters == nil {
 		return
@@ -95,7 +95,7 @@ func (e *exam) checkDeadLetters(g *apitypes.Group) {
 			for _, stream := range letters.Streams { // the command replaces the list
 				command += " --dead-letter " + Quote(stream)
 			}
-			f.Fixes = []apitypes.Fix{{Description: "Name the stream", Command: command + " --dead-letter STREAM"}}
+			f.Fixes = []client.Fix{{Description: "Name the stream", Command: command + " --dead-letter STREAM"}}
 		}
 		e.add(f)
 	}
@@ -104,7 +104,7 @@ func (e *exam) checkDeadLetters(g *apitypes.Group) {
 		return
 	}
 	waiting := units.Count(count.Waiting, "dead letter", "dead letters")
-	if count.Accuracy == apitypes.WaitingAtLeast {
+	if count.Accuracy == client.WaitingAtLeast {
 		waiting = "at least " + waiting
 	}
 	age := time.Duration(count.OldestAgeSeconds) * time.Second
@@ -112,19 +112,19 @@ func (e *exam) checkDeadLetters(g *apitypes.Group) {
 	f.Summary = fmt.Sprintf("Consumer group %q has %s waiting", g.Name, waiting)
 	f.Detail = fmt.Sprintf("No handler has taken these events. The oldest failed %s ago.", about(age))
 	if retention := time.Duration(count.RetentionSeconds) * time.Second; retention > 0 && age > retention/2 {
-		f.Severity = apitypes.SeverityWarning
+		f.Severity = client.SeverityWarning
 		f.Detail += fmt.Sprintf(" Retention deletes dead letters after %s.", about(retention))
 	}
-	f.Fixes = []apitypes.Fix{
+	f.Fixes = []client.Fix{
 		{Description: "List them with their errors", Command: "dunlin group replay " + name + " --dry-run"},
 		{Description: "If nobody will replay them", Command: "dunlin group dismiss " + name},
 	}
 	e.add(f)
 }
 
-func groupNote(name string) apitypes.Finding {
-	return apitypes.Finding{
-		Check: "group", Severity: apitypes.SeverityNote,
-		Fixes: []apitypes.Fix{{Description: "See its parts and workers", Command: "dunlin group show " + Quote(name)}},
+func groupNote(name string) client.Finding {
+	return client.Finding{
+		Check: "group", Severity: client.SeverityNote,
+		Fixes: []client.Fix{{Description: "See its parts and workers", Command: "dunlin group show " + Quote(name)}},
 	}
 }

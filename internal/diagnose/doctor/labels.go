@@ -3,7 +3,7 @@ package doctor
 import (
 	"fmt"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
@@ -25,14 +25,14 @@ func (e *exam) checkLabels() {
 	if l.Values < labelValuesNoted {
 		return
 	}
-	f := apitypes.Finding{
-		Check: "label-values", Severity: apitypes.SeverityNote,
+	f := client.Finding{
+		Check: "label-values", Severity: client.SeverityNote,
 		Summary: fmt.Sprintf("Label %.64q of tenant %.64q has at least %s", l.Name, l.Tenant, units.Count(l.Values, "value", "values")),
 		Detail: "No label has more among this node's recent streams. Each value makes a stream, and many streams slow queries and lists of labels. " +
 			"No line is dropped for that. If the values are ids of requests or users, have the shipper send them as structured metadata.",
 	}
 	if l.Values >= LabelValuesMax {
-		f.Severity = apitypes.SeverityWarning
+		f.Severity = client.SeverityWarning
 	}
 	e.add(f)
 }

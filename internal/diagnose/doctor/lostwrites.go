@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
@@ -23,12 +23,12 @@ func (e *exam) checkLostWrites() {
 		if lost == nil || lost.Age >= lostWritesNoteFor {
 			continue
 		}
-		e.add(apitypes.Finding{
+		e.add(client.Finding{
 			Check: "lost-synced-writes", Severity: bugSeverity(lost.Age), Nodes: ids([]*Member{m}),
 			Summary: fmt.Sprintf("Node %s came back %s ago without synced writes that it had acknowledged", m.name(), about(lost.Age)),
 			Detail: fmt.Sprintf("That has happened %s. Unless its directory was copied or damaged, its disk, controller or hypervisor reports syncs from a volatile cache. "+
 				"Anti-entropy restores what another replica has, but a power cut of several such nodes loses acknowledged writes.", units.Count(lost.Count, "time", "times")),
-			Fixes: []apitypes.Fix{onMachine(m, "Find the disk, and turn its write cache off or replace it", "df "+Quote(m.Report.DataDir))},
+			Fixes: []client.Fix{onMachine(m, "Find the disk, and turn its write cache off or replace it", "df "+Quote(m.Report.DataDir))},
 		})
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 )
@@ -12,8 +12,8 @@ import (
 func (e *exam) checkDisks() {
 	for _, m := range e.reporting() {
 		d := m.Report.Disk
-		f := apitypes.Finding{
-			Check: "disk-filling", Severity: apitypes.SeverityWarning, Nodes: ids([]*Member{m}),
+		f := client.Finding{
+			Check: "disk-filling", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
 			Detail: fmt.Sprintf("%s of %s are free, and the node stores %s. It refuses writes while less than %s are free.",
 				units.Bytes(d.Free), units.Bytes(d.Total), units.Bytes(d.Stored), units.Bytes(d.Reserve)),
 		}
@@ -22,7 +22,7 @@ func (e *exam) checkDisks() {
 			continue
 		case d.Full:
 			f.Check = "disk-full"
-			f.Severity = apitypes.SeverityCritical
+			f.Severity = client.SeverityCritical
 			f.Summary = fmt.Sprintf("The disk of node %s is full", m.name())
 		case d.FullIn > 0:
 			f.Summary = fmt.Sprintf("The disk of node %s will be full in about %s", m.name(), about(d.FullIn))
@@ -31,7 +31,7 @@ func (e *exam) checkDisks() {
 		default:
 			continue
 		}
-		f.Fixes = []apitypes.Fix{
+		f.Fixes = []client.Fix{
 			onMachine(m, "Grow this volume, or delete other files from it", "df -h "+Quote(m.Report.DataDir)),
 			e.at(m, "Or find the largest tables, and drop what is not needed", "dunlin status"),
 		}
@@ -49,7 +49,7 @@ func (e *exam) checkDisks() {
 
 // shortenRetention is the fix that previews a shorter retention of events: 30 days, or else half of
 // the present period. There is none if the period is one window, which is the minimum.
-func (e *exam) shortenRetention() []apitypes.Fix {
+func (e *exam) shortenRetention() []client.Fix {
 	const day = 24 * time.Hour
 	events := e.View.Builtin(schema.EventsTable)
 	if events == nil || events.Retention == events.Window {
@@ -64,7 +64,7 @@ func (e *exam) shortenRetention() []apitypes.Fix {
 		description += "; a single node drops windows a day late, and none in its first day"
 	}
 	command := fmt.Sprintf("dunlin table set dunlin.events --retention %s --dry-run", units.FormatDuration(shorter))
-	return []apitypes.Fix{e.anywhere(description, command)}
+	return []client.Fix{e.anywhere(description, command)}
 }
 
 // low reports whether little room is left. The last tenth of a volume is not little while it is more
@@ -80,16 +80,16 @@ func (e *exam) checkCertificates() {
 		if c == nil || c.Left >= certificateMin {
 			continue
 		}
-		f := apitypes.Finding{
-			Check: "certificate", Severity: apitypes.SeverityWarning, Nodes: ids([]*Member{m}),
+		f := client.Finding{
+			Check: "certificate", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
 			Summary: fmt.Sprintf("The TLS certificate of node %s expires in %s", m.name(), about(c.Left)),
 			Detail:  "Clients refuse an expired certificate. The node loads new files within a second, without a restart.",
-			Fixes: []apitypes.Fix{
+			Fixes: []client.Fix{
 				onMachine(m, "Renew tls.cert_file and tls.key_file, and check the new date", "openssl x509 -noout -enddate -in "+Quote(c.File)),
 			},
 		}
 		if c.Left <= 0 {
-			f.Severity = apitypes.SeverityCritical
+			f.Severity = client.SeverityCritical
 			f.Summary = fmt.Sprintf("The TLS certificate of node %s expired %s ago", m.name(), about(c.Left))
 		}
 		e.add(f)
@@ -102,13 +102,13 @@ func (e *exam) checkInsecure() {
 	if len(insecure) == 0 {
 		return
 	}
-	f := apitypes.Finding{
-		Check: "insecure", Severity: apitypes.SeverityNote, Nodes: ids(insecure),
+	f := client.Finding{
+		Check: "insecure", Severity: client.SeverityNote, Nodes: ids(insecure),
 		Summary: "The flag --insecure is set on " + names(insecure),
 		Detail:  insecure[0].Report.Insecure + ".",
 	}
 	if !e.Protected {
-		f.Fixes = []apitypes.Fix{e.anywhere("Turn on authentication and TLS; clients then need credentials", "dunlin auth on")}
+		f.Fixes = []client.Fix{e.anywhere("Turn on authentication and TLS; clients then need credentials", "dunlin auth on")}
 	}
 	e.add(f)
 }

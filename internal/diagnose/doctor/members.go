@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -20,13 +20,13 @@ import (
 // StartCommand starts a node that was installed from a package.
 const StartCommand = "sudo systemctl start dunlin"
 
-func start(m *Member) apitypes.Fix {
+func start(m *Member) client.Fix {
 	return onMachine(m, "Start node "+m.shortID()+", for example with systemd", StartCommand)
 }
 
 // revive is the fix for a member that is down. Starting a member that is marked for replacement
 // cancels the replacement, and a member that is being removed cannot return.
-func (e *exam) revive(m *Member) apitypes.Fix {
+func (e *exam) revive(m *Member) client.Fix {
 	switch {
 	case m.State == ring.Dead:
 		return e.anywhere(fmt.Sprintf("Node %s is being removed: see the progress", m.shortID()), "dunlin layout status")
@@ -39,8 +39,8 @@ func (e *exam) revive(m *Member) apitypes.Fix {
 }
 
 // reviveAll is revive for the first few of some members.
-func (e *exam) reviveAll(members []*Member) []apitypes.Fix {
-	var fixes []apitypes.Fix
+func (e *exam) reviveAll(members []*Member) []client.Fix {
+	var fixes []client.Fix
 	for _, m := range members[:min(len(members), namesMax)] {
 		fixes = append(fixes, e.revive(m))
 	}
@@ -76,8 +76,8 @@ func (e *exam) checkQuorums() {
 		if lost.datacenter != "" {
 			level = "local_quorum there, or each_quorum,"
 		}
-		e.add(apitypes.Finding{
-			Check: "no-quorum", Severity: apitypes.SeverityCritical, Nodes: ids(missing),
+		e.add(client.Finding{
+			Check: "no-quorum", Severity: client.SeverityCritical, Nodes: ids(missing),
 			Summary: "There is " + lost.String(),
 			Detail:  fmt.Sprintf("Requests at %s fail for those ranges. Down: %s.", level, names(missing)),
 			Fixes:   e.reviveAll(missing),
@@ -99,8 +99,8 @@ func (e *exam) checkMajority() {
 	self := e.member(e.Self)
 	// Recovery takes the key of a node, never credentials.
 	recovery := onMachine(self, "Only if their disks are gone, see the plan of a recovery; it needs --force to run", command+" --data-dir "+Quote(self.Report.DataDir))
-	f := apitypes.Finding{
-		Check: "no-majority", Severity: apitypes.SeverityCritical, Nodes: ids(missing),
+	f := client.Finding{
+		Check: "no-majority", Severity: client.SeverityCritical, Nodes: ids(missing),
 		Summary: fmt.Sprintf("The catalog has no majority: %d of %d voters are up", up, voters),
 		Detail: fmt.Sprintf("Schema, users and topology cannot change. This is the unconfirmed view from node %s, which may itself be cut off, and may have missed changes: ask another node too.",
 			self.name()),
@@ -108,7 +108,7 @@ func (e *exam) checkMajority() {
 	}
 	if e.Moved != nil {
 		f.Detail += " Also, " + e.Moved.Advice() + "."
-		f.Fixes = slices.Insert(f.Fixes, 0, apitypes.Fix{
+		f.Fixes = slices.Insert(f.Fixes, 0, client.Fix{
 			Description: "If the other members have new addresses too, restart this node with its usual flags and one of those addresses",
 			Command:     "dunlin serve --join ADDRESS --data-dir " + Quote(self.Report.DataDir),
 		})
@@ -132,12 +132,12 @@ func (e *exam) checkMembers() {
 	}
 }
 
-func (e *exam) nodeDown(m *Member) apitypes.Finding {
-	f := apitypes.Finding{
-		Check: "node-down", Severity: apitypes.SeverityWarning, Nodes: ids([]*Member{m}),
+func (e *exam) nodeDown(m *Member) client.Finding {
+	f := client.Finding{
+		Check: "node-down", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
 		Summary: fmt.Sprintf("Node %s is down", m.name()),
 		Detail:  fmt.Sprintf("It has stopped, hangs or is cut off: %s.", m.Err),
-		Fixes:   []apitypes.Fix{start(m)},
+		Fixes:   []client.Fix{start(m)},
 	}
 	if m.DownFor >= time.Second {
 		f.Summary = fmt.Sprintf("Node %s has been down for at least %s", m.name(), about(m.DownFor))
@@ -150,21 +150,21 @@ func (e *exam) nodeDown(m *Member) apitypes.Finding {
 }
 
 // giveUp lists the fixes for a member that will not return, as far as the cluster would accept them.
-func (e *exam) giveUp(m *Member) []apitypes.Fix {
+func (e *exam) giveUp(m *Member) []client.Fix {
 	if !e.canChangeCatalog() || !e.changeGivesWay() || e.Replacing != (ring.NodeID{}) {
 		return nil
 	}
 	replace := "dunlin node replace " + m.shortID()
 	down := e.where(func(o *Member) bool { return o.State == ring.Normal && e.down(o) })
 	if len(down) < 2 {
-		return []apitypes.Fix{e.anywhere("If it is lost for good, replace it", replace)}
+		return []client.Fix{e.anywhere("If it is lost for good, replace it", replace)}
 	}
 	// A replacement copies from all other replicas, so it would wait for a second node that is down.
 	remove := "dunlin node remove"
 	for _, o := range down {
 		remove += " " + o.shortID()
 	}
-	return []apitypes.Fix{
+	return []client.Fix{
 		e.anywhere("If only this node is lost for good, start the others, and replace it", replace),
 		e.anywhere("If all are lost for good, see the plan to remove them together", remove),
 	}
@@ -176,15 +176,15 @@ func (e *exam) changeGivesWay() bool {
 	if c == nil {
 		return true
 	}
-	return c.Kind == apitypes.KindReplication && c.Phase != string(ring.Flipped)
+	return c.Kind == client.KindReplication && c.Phase != string(ring.Flipped)
 }
 
-func (e *exam) awaitsReplacement(m *Member) apitypes.Finding {
-	return apitypes.Finding{
-		Check: "node-down", Severity: apitypes.SeverityWarning, Nodes: ids([]*Member{m}),
+func (e *exam) awaitsReplacement(m *Member) client.Finding {
+	return client.Finding{
+		Check: "node-down", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
 		Summary: fmt.Sprintf("Node %s is down, and its replacement has not joined", m.name()),
 		Detail:  fmt.Sprintf("The next node that joins in zone %s of datacenter %s takes its ranges.", m.Zone, m.Datacenter),
-		Fixes: []apitypes.Fix{
+		Fixes: []client.Fix{
 			e.anywhere("Get the command that starts the new node", "dunlin node invite"),
 			e.anywhere("Or cancel the replacement", "dunlin layout abort"),
 		},
@@ -193,7 +193,7 @@ func (e *exam) awaitsReplacement(m *Member) apitypes.Finding {
 
 // checkLinks reports a member that is running, but out of reach for some peers.
 func (e *exam) checkLinks(m *Member) {
-	f := apitypes.Finding{Check: "node-unreachable", Severity: apitypes.SeverityWarning, Nodes: ids([]*Member{m})}
+	f := client.Finding{Check: "node-unreachable", Severity: client.SeverityWarning, Nodes: ids([]*Member{m})}
 	_, miss := e.witnesses(m)
 	miss = slices.DeleteFunc(miss, func(w *Member) bool { return ownsBrokenLink(w, m) })
 	switch {
@@ -203,11 +203,11 @@ func (e *exam) checkLinks(m *Member) {
 		f.Summary = fmt.Sprintf("Node %s is running, but %s cannot reach it", m.name(), names(miss))
 		f.Detail = fmt.Sprintf("They treat it as down. Unless one of them has just started, check the network and firewalls for %s (TCP) and %s (TCP and UDP).",
 			m.Internode, m.Gossip)
-		f.Fixes = []apitypes.Fix{e.at(miss[0], "See why the connection fails", "dunlin status")}
+		f.Fixes = []client.Fix{e.at(miss[0], "See why the connection fails", "dunlin status")}
 	case !m.responded():
 		f.Summary = fmt.Sprintf("Node %s does not respond, although its peers count it as alive", m.name())
 		f.Detail = fmt.Sprintf("It hangs, is overloaded, or has just stopped: %s.", m.Err)
-		f.Fixes = []apitypes.Fix{onMachine(m, "If that lasts, restart it, for example with systemd", "sudo systemctl restart dunlin")}
+		f.Fixes = []client.Fix{onMachine(m, "If that lasts, restart it, for example with systemd", "sudo systemctl restart dunlin")}
 	default:
 		return
 	}
@@ -231,11 +231,11 @@ func (e *exam) checkReadiness() {
 		if len(reasons) == 0 {
 			continue
 		}
-		e.add(apitypes.Finding{
-			Check: "not-ready", Severity: apitypes.SeverityWarning, Nodes: ids([]*Member{m}),
+		e.add(client.Finding{
+			Check: "not-ready", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
 			Summary: fmt.Sprintf("Node %s is not ready", m.name()),
 			Detail:  fmt.Sprintf("Load balancers send it no requests. It says: %s.", strings.Join(reasons, "; ")),
-			Fixes:   []apitypes.Fix{e.at(m, "See the cluster as that node does", "dunlin status")},
+			Fixes:   []client.Fix{e.at(m, "See the cluster as that node does", "dunlin status")},
 		})
 	}
 }
@@ -246,14 +246,14 @@ func (e *exam) checkShortages() {
 		if few.Datacenter != "" {
 			where = " in datacenter " + few.Datacenter
 		}
-		f := apitypes.Finding{
-			Check: "too-few-nodes", Severity: apitypes.SeverityWarning,
+		f := client.Finding{
+			Check: "too-few-nodes", Severity: client.SeverityWarning,
 			Summary: fmt.Sprintf("Keyspace %s needs %s%s, but only %s can hold them", few.Keyspace, units.Count(few.Factor, "replica", "replicas"), where, units.Count(few.Nodes, "node", "nodes")),
 			Detail:  "Requests at consistency level ALL fail.",
-			Fixes:   []apitypes.Fix{e.anywhere(fmt.Sprintf("Add %s%s", units.Count(few.Factor-few.Nodes, "node", "nodes"), where), "dunlin node invite")},
+			Fixes:   []client.Fix{e.anywhere(fmt.Sprintf("Add %s%s", units.Count(few.Factor-few.Nodes, "node", "nodes"), where), "dunlin node invite")},
 		}
 		if 2*few.Nodes <= few.Factor {
-			f.Severity = apitypes.SeverityCritical
+			f.Severity = client.SeverityCritical
 			f.Detail = "Requests that need a quorum of those replicas fail."
 		}
 		factors := e.possibleFactors(few)
@@ -262,9 +262,9 @@ func (e *exam) checkShortages() {
 		case few.Unplaced:
 			f.Check = "unplaced-replicas"
 			f.Summary = fmt.Sprintf("Keyspace %s needs %s%s, but has %d, because nodes own no ranges", few.Keyspace, units.Count(few.Factor, "replica", "replicas"), where, few.Nodes)
-			f.Fixes = []apitypes.Fix{e.anywhere("Give them ranges, and copy the rows there", command)}
+			f.Fixes = []client.Fix{e.anywhere("Give them ranges, and copy the rows there", command)}
 			if factors == "" {
-				f.Fixes = []apitypes.Fix{e.anywhere("See whether the topology change in progress places them", "dunlin layout status")}
+				f.Fixes = []client.Fix{e.anywhere("See whether the topology change in progress places them", "dunlin layout status")}
 			}
 		case factors != "":
 			f.Fixes = append(f.Fixes, e.anywhere("Or lower the replication factor", command))
@@ -303,10 +303,10 @@ func (e *exam) checkChange() {
 	if c == nil {
 		return
 	}
-	f := apitypes.Finding{
-		Check: "topology-change", Severity: apitypes.SeverityWarning,
+	f := client.Finding{
+		Check: "topology-change", Severity: client.SeverityWarning,
 		Summary: fmt.Sprintf("Topology change %d (%s) is stuck in phase %s", c.ID, c.Kind, c.Phase),
-		Fixes:   []apitypes.Fix{e.anywhere("See its progress", "dunlin layout status")},
+		Fixes:   []client.Fix{e.anywhere("See its progress", "dunlin layout status")},
 	}
 	idle := e.where(func(m *Member) bool { return m.Report != nil && m.Report.MoveIdle > moveIdleMax })
 	switch {
@@ -316,10 +316,10 @@ func (e *exam) checkChange() {
 		f.Nodes = ids(idle)
 		f.Detail = fmt.Sprintf("No data has arrived at %s for %s.", names(idle), about(idle[0].Report.MoveIdle))
 	default:
-		f.Severity = apitypes.SeverityNote
+		f.Severity = client.SeverityNote
 		f.Summary = fmt.Sprintf("Topology change %d (%s) is in progress: %d of %d ranges are copied", c.ID, c.Kind, c.Done, c.Ranges)
 	}
-	if f.Severity != apitypes.SeverityNote && c.Phase != string(ring.Flipped) && !e.View.Ring.Recovers() {
+	if f.Severity != client.SeverityNote && c.Phase != string(ring.Flipped) && !e.View.Ring.Recovers() {
 		f.Fixes = append(f.Fixes, e.anywhere("If it cannot continue, abort it", "dunlin layout abort"))
 	}
 	e.add(f)
@@ -364,11 +364,11 @@ func (e *exam) checkVersions() {
 		lines = append(lines, "Release 0.2 does not report its disk, hints or repair, so those were not checked.")
 	}
 	next := members[0]
-	e.add(apitypes.Finding{
-		Check: "mixed-versions", Severity: apitypes.SeverityWarning, Nodes: ids(groups[releases[0]]),
+	e.add(client.Finding{
+		Check: "mixed-versions", Severity: client.SeverityWarning, Nodes: ids(groups[releases[0]]),
 		Summary: fmt.Sprintf("The nodes run %d different versions", len(releases)),
 		Detail:  strings.Join(lines, " "),
-		Fixes: []apitypes.Fix{
+		Fixes: []client.Fix{
 			e.anywhere("Finish the upgrade, one node at a time. Check that the next one can be stopped", "dunlin doctor --safe-to-stop "+next.shortID()),
 			onMachine(next, "Install the new release there, and restart it, for example with systemd", "sudo systemctl restart dunlin"),
 		},

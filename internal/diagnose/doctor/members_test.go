@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -17,7 +17,7 @@ func TestLostNodeGetsFixesThatWork(t *testing.T) {
 		remove  = "dunlin node remove 03000000 04000000 --node 10.0.0.1:7483"
 	)
 	change := func(kind string, phase ring.Phase) *Change {
-		return &Change{ChangeProgress: apitypes.ChangeProgress{Kind: kind, Phase: string(phase)}}
+		return &Change{ChangeProgress: client.ChangeProgress{Kind: kind, Phase: string(phase)}}
 	}
 	for _, c := range []struct {
 		name   string
@@ -25,9 +25,9 @@ func TestLostNodeGetsFixesThatWork(t *testing.T) {
 		change *Change
 		want   []string
 	}{
-		{"a step of replication gives way", []int{3}, change(apitypes.KindReplication, ring.Streaming), []string{replace}},
-		{"not after its cutover", []int{3}, change(apitypes.KindReplication, ring.Flipped), nil},
-		{"no other change gives way", []int{3}, change(apitypes.KindDecommission, ring.Streaming), nil},
+		{"a step of replication gives way", []int{3}, change(client.KindReplication, ring.Streaming), []string{replace}},
+		{"not after its cutover", []int{3}, change(client.KindReplication, ring.Flipped), nil},
+		{"no other change gives way", []int{3}, change(client.KindDecommission, ring.Streaming), nil},
 		{"two nodes are removed together", []int{3, 4}, nil, []string{replace, remove}},
 	} {
 		s := healthy(kit.Cluster(t, kit.Members(5), 3))
@@ -36,7 +36,7 @@ func TestLostNodeGetsFixesThatWork(t *testing.T) {
 			fact{t, []string{"down", strconv.Itoa(node)}}.applyToNode(s)
 		}
 		findings := Diagnose(s, Options{LoggedIn: true}).Findings
-		first := slices.IndexFunc(findings, func(f apitypes.Finding) bool { return f.Check == "node-down" })
+		first := slices.IndexFunc(findings, func(f client.Finding) bool { return f.Check == "node-down" })
 		var got []string
 		for _, fix := range findings[first].Fixes {
 			got = append(got, fix.Command)

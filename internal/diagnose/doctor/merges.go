@@ -3,7 +3,7 @@ package doctor
 import (
 	"fmt"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
@@ -16,10 +16,10 @@ func (e *exam) checkMerges() {
 	}
 }
 
-func (e *exam) unfinishedMerge(source *schema.TableView) apitypes.Finding {
+func (e *exam) unfinishedMerge(source *schema.TableView) client.Finding {
 	table := fmt.Sprintf("%s --id %d", source.ClientName(), source.ID)
-	f := apitypes.Finding{
-		Check: "merge", Severity: apitypes.SeverityWarning, Keyspace: source.ClientKeyspace(),
+	f := client.Finding{
+		Check: "merge", Severity: client.SeverityWarning, Keyspace: source.ClientKeyspace(),
 		Summary: fmt.Sprintf("The merge of %s (id %d) has not finished", source.ClientName(), source.ID),
 		Detail: "Until it has, the offline copy keeps its disk space, even on a full disk and past the undo window, " +
 			"and the table that took its name keeps its tombstones.",
@@ -31,7 +31,7 @@ func (e *exam) unfinishedMerge(source *schema.TableView) apitypes.Finding {
 		f.Fixes = append(f.Fixes, e.anywhere("Finish the merge, unless it is still running", "dunlin table undrop "+table+" --merge"))
 	}
 	if err == nil && e.Now.Before(l.LeasedUntil()) { // a running merge renews its lease
-		f.Severity = apitypes.SeverityNote
+		f.Severity = client.SeverityNote
 	}
 	f.Fixes = append(f.Fixes,
 		e.anywhere("Bring the old rows back under another name, which needs no space", "dunlin table undrop "+table+" --as KEYSPACE.TABLE"),

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/cqlname"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -17,12 +17,12 @@ func (e *exam) checkRecoveryLoss() {
 	if loss == nil {
 		return
 	}
-	e.add(apitypes.Finding{
-		Check: "recovery-loss", Severity: apitypes.SeverityCritical,
+	e.add(client.Finding{
+		Check: "recovery-loss", Severity: client.SeverityCritical,
 		Summary: fmt.Sprintf("A recovery has lost the data of %d of %d token ranges", loss.Ranges.Len(), token.Ranges),
 		Detail: fmt.Sprintf("On %s, no replica of these ranges survived, so reads now succeed without the older rows. Keyspaces: %s.",
 			loss.At.UTC().Format("2006-01-02 15:04 MST"), strings.Join(loss.Keyspaces, ", ")),
-		Fixes: []apitypes.Fix{
+		Fixes: []client.Fix{
 			{Description: "If the lost nodes' disks are readable, back them up, and refill the cluster as docs/recover.md describes",
 				Command: "dunlin backup create LOCATION --level one --from-data-dir LOST_DIRECTORIES"},
 			{Description: "Or find a backup to restore the rows from", Command: "dunlin backup list " + e.backupDestination()},
@@ -34,7 +34,7 @@ func (e *exam) checkRecoveryLoss() {
 // checkSuspendedPeriods reports the tables whose retention periods delete nothing.
 func (e *exam) checkSuspendedPeriods() {
 	var periods []string
-	var fixes []apitypes.Fix
+	var fixes []client.Fix
 	for _, t := range e.View.OnlineTables() {
 		if !t.RetentionSuspended() {
 			continue
@@ -45,8 +45,8 @@ func (e *exam) checkSuspendedPeriods() {
 	if len(periods) == 0 {
 		return
 	}
-	e.add(apitypes.Finding{
-		Check: "retention", Severity: apitypes.SeverityWarning, Summary: "Retention periods are suspended",
+	e.add(client.Finding{
+		Check: "retention", Severity: client.SeverityWarning, Summary: "Retention periods are suspended",
 		Detail: fmt.Sprintf("A recovery or a node restore may have brought back older periods, so these delete nothing, and their tables grow: %s.",
 			strings.Join(periods, ", ")),
 		Fixes: fixes,

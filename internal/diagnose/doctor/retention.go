@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
@@ -39,11 +39,11 @@ func (e *exam) checkRetention() {
 	if state.LastError != "" {
 		cause = "reports: " + state.LastError
 	}
-	e.add(apitypes.Finding{
-		Check: "retention", Severity: apitypes.SeverityWarning, Nodes: ids(late),
+	e.add(client.Finding{
+		Check: "retention", Severity: client.SeverityWarning, Nodes: ids(late),
 		Summary: "Retention rules have been overdue for " + about(state.Overdue),
 		Detail:  fmt.Sprintf("Events past their period may still be readable, and take disk space. Node %s %s.", worst.name(), cause),
-		Fixes:   []apitypes.Fix{e.anywhere("Fix members that are down and wrong clocks first. Nodes then catch up by themselves", "dunlin stream retention list")},
+		Fixes:   []client.Fix{e.anywhere("Fix members that are down and wrong clocks first. Nodes then catch up by themselves", "dunlin stream retention list")},
 	})
 }
 
@@ -63,9 +63,9 @@ func (e *exam) checkStreamRules() {
 		}
 	}
 	warn := func(summary, detail, fix string) {
-		e.add(apitypes.Finding{
-			Check: "retention", Severity: apitypes.SeverityWarning, Summary: summary, Detail: detail,
-			Fixes: []apitypes.Fix{e.anywhere(fix, "dunlin stream retention list")},
+		e.add(client.Finding{
+			Check: "retention", Severity: client.SeverityWarning, Summary: summary, Detail: detail,
+			Fixes: []client.Fix{e.anywhere(fix, "dunlin stream retention list")},
 		})
 	}
 	if len(overridden) > 0 {

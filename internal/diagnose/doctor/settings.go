@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 // checkSettings finds the settings that should be equal on all members, and are not. The finding is
@@ -37,8 +37,8 @@ func (e *exam) checkSettings() {
 	if len(keys) == 0 {
 		return
 	}
-	e.add(apitypes.Finding{
-		Check: "mixed-settings", Severity: apitypes.SeverityNote,
+	e.add(client.Finding{
+		Check: "mixed-settings", Severity: client.SeverityNote,
 		Summary: "Nodes have different values of " + strings.Join(keys, ", "),
 		Detail: "The outcome of a request can depend on the node that serves it. " + strings.Join(sentences, " ") +
 			" Give all nodes the same values, and restart the changed nodes one at a time.",

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/rejects"
 	"github.com/dunlindb/dunlin/internal/input/units"
 )
@@ -34,10 +34,10 @@ func (e *exam) checkShippers() {
 	}
 }
 
-func (e *exam) shipperNote(t rejects.Tally) apitypes.Finding {
+func (e *exam) shipperNote(t rejects.Tally) client.Finding {
 	isSame := func(other rejects.Tally) bool { return other.SameTally(t.Rejection) }
 	nodes := e.where(func(m *Member) bool { return m.Report != nil && slices.ContainsFunc(m.Report.Rejections, isSame) })
-	f := apitypes.Finding{Check: "shipper", Severity: apitypes.SeverityNote, Nodes: ids(nodes)}
+	f := client.Finding{Check: "shipper", Severity: client.SeverityNote, Nodes: ids(nodes)}
 	shippers := "Shippers"
 	if t.Tenant != "" {
 		shippers = fmt.Sprintf("Shippers of tenant %.64q", t.Tenant)
@@ -53,6 +53,6 @@ func (e *exam) shipperNote(t rejects.Tally) apitypes.Finding {
 	}
 	f.Summary = fmt.Sprintf("%s had %s refused in the last %s", shippers, units.Count(t.Count, "record", "records"), about(t.FirstAge))
 	f.Detail = fmt.Sprintf("%s: %q. Shippers do not send such a record again.", last, t.Reason)
-	f.Fixes = []apitypes.Fix{{Description: "Read the records, which are kept for a week", Command: "dunlin event read dunlin/refused"}}
+	f.Fixes = []client.Fix{{Description: "Read the records, which are kept for a week", Command: "dunlin event read dunlin/refused"}}
 	return f
 }

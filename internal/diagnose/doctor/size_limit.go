@@ -3,7 +3,7 @@ package doctor
 import (
 	"fmt"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/cqlname"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -14,11 +14,11 @@ import (
 func (e *exam) checkSizeLimits() {
 	for _, t := range e.View.OnlineTables() {
 		if t.SizeLimit.Suspended {
-			e.add(apitypes.Finding{
-				Check: "size-limit", Severity: apitypes.SeverityWarning,
+			e.add(client.Finding{
+				Check: "size-limit", Severity: client.SeverityWarning,
 				Summary: fmt.Sprintf("The size limit of %s is suspended", t.FullName()),
 				Detail:  "Since a recovery, undrop, merge or restore, the limit drops nothing, so the disks can fill.",
-				Fixes:   []apitypes.Fix{e.anywhere("If this limit is still right, set it again", SizeLimitCommand(t.Table))},
+				Fixes:   []client.Fix{e.anywhere("If this limit is still right, set it again", SizeLimitCommand(t.Table))},
 			})
 		}
 		if t.SizeLimit.InForce() {
@@ -34,11 +34,11 @@ func (e *exam) checkShortened(t *schema.Table) {
 	if !shortened {
 		return
 	}
-	e.add(apitypes.Finding{
-		Check: "size-limit", Severity: apitypes.SeverityNote,
+	e.add(client.Finding{
+		Check: "size-limit", Severity: client.SeverityNote,
 		Summary: fmt.Sprintf("The size limit leaves %s only %s", t.FullName(), units.FormatKept(kept)),
 		Detail:  fmt.Sprintf("Disks were over %d%%, so the oldest windows were dropped early. To keep more, add space or nodes, or write less.", t.SizeLimit.Percent),
-		Fixes:   []apitypes.Fix{e.anywhere("Find the largest tables", "dunlin status")},
+		Fixes:   []client.Fix{e.anywhere("Find the largest tables", "dunlin status")},
 	})
 }
 
@@ -47,12 +47,12 @@ func (e *exam) checkStopped(t *schema.Table) {
 	if len(stopped) == 0 {
 		return
 	}
-	e.add(apitypes.Finding{
-		Check: "size-limit", Severity: apitypes.SeverityWarning, Nodes: ids(stopped),
+	e.add(client.Finding{
+		Check: "size-limit", Severity: client.SeverityWarning, Nodes: ids(stopped),
 		Summary: fmt.Sprintf("The size limit of %s has stopped on %s", t.FullName(), units.Count(len(stopped), "node", "nodes")),
 		Detail: "Its last drop freed too little space, so no more windows go for those disks, and they can fill. " +
 			"Probably snapshots of the volume, or hard links, keep the dropped files. Delete them: the limit continues when the space returns.",
-		Fixes: []apitypes.Fix{e.anywhere("If another program has taken the space instead, set the limit again", SizeLimitCommand(t))},
+		Fixes: []client.Fix{e.anywhere("If another program has taken the space instead, set the limit again", SizeLimitCommand(t))},
 	})
 }
 
@@ -63,11 +63,11 @@ func (e *exam) checkOverLimit(t *schema.Table) {
 	if len(over) == 0 {
 		return
 	}
-	e.add(apitypes.Finding{
-		Check: "size-limit", Severity: apitypes.SeverityNote, Nodes: ids(over),
+	e.add(client.Finding{
+		Check: "size-limit", Severity: client.SeverityNote, Nodes: ids(over),
 		Summary: fmt.Sprintf("%s over the size limit of %s", units.Count(len(over), "disk is", "disks are"), t.FullName()),
 		Detail:  fmt.Sprintf("Node %s drops no window now: %s.", over[0].name(), over[0].Report.Retention.OverLimit[t.ID]),
-		Fixes:   []apitypes.Fix{e.anywhere("See how full each disk is", SizeLimitCommand(t)+" --dry-run")},
+		Fixes:   []client.Fix{e.anywhere("See how full each disk is", SizeLimitCommand(t)+" --dry-run")},
 	})
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
 )
 
@@ -28,12 +28,12 @@ func (r *Report) DiskLags() bool {
 }
 
 // laggingDisk is the finding for a member whose DiskLags.
-func laggingDisk(m *Member) apitypes.Finding {
-	f := apitypes.Finding{
-		Check: "disk-slow", Severity: apitypes.SeverityWarning, Nodes: ids([]*Member{m}),
+func laggingDisk(m *Member) client.Finding {
+	f := client.Finding{
+		Check: "disk-slow", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
 		Summary: fmt.Sprintf("The disk of node %s is very slow", m.name()),
 		Detail:  m.Report.diskEvidence() + " " + m.Report.diskEffect(),
-		Fixes: []apitypes.Fix{
+		Fixes: []client.Fix{
 			onMachine(m, "Look for errors of the disk", "sudo dmesg --level=err,warn"),
 			onMachine(m, "See whether the volume is saturated or throttled", "iostat -x 1 5"),
 		},

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
 	"github.com/dunlindb/dunlin/internal/diagnose/rejects"
@@ -132,10 +132,10 @@ type Snapshot struct {
 	Replacing  ring.NodeID // the dead member that the next joiner replaces, if any
 	Change     *Change     // nil: no topology change is in progress
 	GCBlockers []GCBlocker
-	Groups     []apitypes.Group // consumer groups, as the asked node last read them
+	Groups     []client.Group // consumer groups, as the asked node last read them
 
-	Replication []apitypes.ReplicationChange // that are copying, queued or blocked
-	LastBackup  *Backup                      // nil: none was recorded
+	Replication []client.ReplicationChange // that are copying, queued or blocked
+	LastBackup  *Backup                    // nil: none was recorded
 
 	RecoveryLoss *document.RecoveryLoss // nil: none is recorded
 	Moved        *document.Moved        // nil: the catalog has the asked node's address
@@ -164,7 +164,7 @@ type Member struct {
 
 // Change is a topology change in progress.
 type Change struct {
-	apitypes.ChangeProgress
+	client.ChangeProgress
 	PhaseAge time.Duration
 }
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/cqlname"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/ring/token"
@@ -16,17 +16,17 @@ import (
 
 // SafeToStop says whether some members can be stopped together, with no request at a quorum level
 // failing, and the catalog keeping its majority. The error blames the request.
-func SafeToStop(s *Snapshot, r apitypes.StopRequest) (apitypes.StopVerdict, error) {
+func SafeToStop(s *Snapshot, r client.StopRequest) (client.StopVerdict, error) {
 	stopping, err := s.resolveAll(r.Nodes)
 	if err != nil {
-		return apitypes.StopVerdict{}, err
+		return client.StopVerdict{}, err
 	}
 	r.IgnoreKeyspaces, err = s.resolveKeyspaces(r.IgnoreKeyspaces)
 	if err != nil {
-		return apitypes.StopVerdict{}, err
+		return client.StopVerdict{}, err
 	}
 	stops := func(m uint16) bool { return slices.Contains(stopping, &s.Members[m]) }
-	v := apitypes.StopVerdict{Nodes: ids(stopping), Reasons: []string{}}
+	v := client.StopVerdict{Nodes: ids(stopping), Reasons: []string{}}
 
 	// What is lost even with all other members up does not pass by waiting.
 	alone := outage{serves: func(m uint16, _ token.RangeID) bool { return !stops(m) }, blamed: stops}
@@ -175,7 +175,7 @@ const howToName = `give the start of its id or its address, as "dunlin status" s
 const idPrefixMin = 4
 
 func (s *Snapshot) resolve(name string) (*Member, error) {
-	if name == apitypes.SelfNode {
+	if name == client.SelfNode {
 		return s.member(s.Self), nil
 	}
 	found := s.where(func(m *Member) bool {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/ring/token"
 )
@@ -42,13 +42,13 @@ func (e *exam) checkTolerance() {
 	}
 }
 
-func (e *exam) nodeTolerance(needed []*Member, lost exposure) apitypes.Finding {
-	f := apitypes.Finding{
-		Check: "node-tolerance", Severity: apitypes.SeverityNote, Nodes: ids(needed),
+func (e *exam) nodeTolerance(needed []*Member, lost exposure) client.Finding {
+	f := client.Finding{
+		Check: "node-tolerance", Severity: client.SeverityNote, Nodes: ids(needed),
 		Summary: "The loss of one node would end quorums",
 		Detail: fmt.Sprintf("It could leave %s. To survive the loss of a node, a quorum needs three replicas, and the catalog needs three members.",
 			lost),
-		Fixes: []apitypes.Fix{e.anywhere("See the nodes, and each keyspace's replication factor", "dunlin layout")},
+		Fixes: []client.Fix{e.anywhere("See the nodes, and each keyspace's replication factor", "dunlin layout")},
 	}
 	if lost[catalogMajority] != nil {
 		f.Fixes = append(f.Fixes, e.anywhere("Add a node", "dunlin node invite"))
@@ -56,17 +56,17 @@ func (e *exam) nodeTolerance(needed []*Member, lost exposure) apitypes.Finding {
 	return f
 }
 
-func (e *exam) zoneTolerance(zone []*Member, lost exposure) apitypes.Finding {
+func (e *exam) zoneTolerance(zone []*Member, lost exposure) client.Finding {
 	name := zone[0].Zone
 	if len(e.nodesByDatacenter()) > 1 {
 		name += " of datacenter " + zone[0].Datacenter
 	}
-	return apitypes.Finding{
-		Check: "zone-tolerance", Severity: apitypes.SeverityNote, Nodes: ids(zone),
+	return client.Finding{
+		Check: "zone-tolerance", Severity: client.SeverityNote, Nodes: ids(zone),
 		Summary: fmt.Sprintf("The loss of zone %s would end quorums", name),
 		Detail: fmt.Sprintf("It would leave %s. A quorum survives the loss of a zone that has fewer than half of its replicas or members, "+
 			"which takes at least three zones.", lost),
-		Fixes: []apitypes.Fix{e.anywhere("See the zones, and the replicas that their nodes hold", "dunlin layout")},
+		Fixes: []client.Fix{e.anywhere("See the zones, and the replicas that their nodes hold", "dunlin layout")},
 	}
 }
 

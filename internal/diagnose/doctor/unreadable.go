@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 // checkUnreadableFiles finds read errors that last. They need no quarantine: the disk may fail as a
@@ -14,12 +14,12 @@ func (e *exam) checkUnreadableFiles(m *Member) {
 	if len(files) == 0 {
 		return
 	}
-	f := apitypes.Finding{
-		Check: "unreadable-files", Severity: apitypes.SeverityWarning, Nodes: ids([]*Member{m}),
+	f := client.Finding{
+		Check: "unreadable-files", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
 		Summary: fmt.Sprintf("The disk of node %s cannot read %s", m.name(), fileList(files)),
 		Detail: fmt.Sprintf("Reads in %s fail with an I/O error. The node keeps the data and retries. "+
 			"It replaces a block of rows only after another replica has read those rows.", m.Report.DataDir),
-		Fixes: []apitypes.Fix{onMachine(m, "Check the disk or the storage service", "sudo dmesg --level=err,crit")},
+		Fixes: []client.Fix{onMachine(m, "Check the disk or the storage service", "sudo dmesg --level=err,crit")},
 	}
 	f.Fixes = append(append(f.Fixes, e.reviveAll(e.where(e.down))...), e.leaveDisk(m))
 	e.add(f)
@@ -41,10 +41,10 @@ func isDamaged(m *Member) bool {
 
 // blameDamage has a finding on blocked tombstone GC name the damaged members. There must be some. No
 // replica can verify a range with a damaged peer, so the healthy members are among the blockers too.
-func (e *exam) blameDamage(f *apitypes.Finding) {
+func (e *exam) blameDamage(f *client.Finding) {
 	damaged := e.where(isDamaged)
 	m := damaged[0]
 	f.Nodes = ids(damaged)
 	f.Detail = fmt.Sprintf("Node %s cannot read some of its data. Until that ends, deleted and expired data keeps its space on all nodes.", m.name())
-	f.Fixes = []apitypes.Fix{e.at(m, "See what the repair is waiting for", "dunlin repair status")}
+	f.Fixes = []client.Fix{e.at(m, "See what the repair is waiting for", "dunlin repair status")}
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 
@@ -29,7 +29,7 @@ func TestReadErrorsNameTheNodeAndTheFile(t *testing.T) {
 		s.Members[1].Report.Repair = c.repair
 		s.GCBlockers = []GCBlocker{{Node: kit.Node(1), Age: time.Hour, Reason: "has not verified all of its ranges with its peers"}}
 		d := Diagnose(s, Options{})
-		names := func(f apitypes.Finding) bool {
+		names := func(f client.Finding) bool {
 			return f.Check == c.check && slices.Equal(f.Nodes, []string{kit.Node(2).String()}) && strings.Contains(f.Summary+f.Detail, c.says)
 		}
 		if !slices.ContainsFunc(d.Findings, names) || d.Healthy != c.healthy {

@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/certs"
 	"github.com/dunlindb/dunlin/internal/frontend/login"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
@@ -38,8 +38,8 @@ const (
 const keyHelps = "run the command on the node's machine, with --data-dir and its data directory"
 
 var (
-	errNoKey    = errors.New("this request needs the node's " + apitypes.KeyFile + ": " + keyHelps + `; or send the key as "Authorization: Bearer KEY"`)
-	errWrongKey = errors.New("the key does not match this node's " + apitypes.KeyFile + ", which changes at each start: " + keyHelps)
+	errNoKey    = errors.New("this request needs the node's " + client.KeyFile + ": " + keyHelps + `; or send the key as "Authorization: Bearer KEY"`)
+	errWrongKey = errors.New("the key does not match this node's " + client.KeyFile + ", which changes at each start: " + keyHelps)
 
 	errNoMonitor = fmt.Errorf(`%w. For /metrics, run "dunlin user add prometheus --monitor", and give the scrape job that login and "scheme: https"`, login.ErrMissing)
 )
@@ -165,7 +165,7 @@ func (s *Server) admit(r *http.Request, rt route) (login.Caller, error) {
 	case hasKey && (key == "" || subtle.ConstantTimeCompare([]byte(key), []byte(s.env.Key)) != 1):
 		return caller, caller.Refuse("admin", rt.pattern, errWrongKey)
 	case hasKey:
-		caller.Name = "(" + apitypes.KeyFile + ")"
+		caller.Name = "(" + client.KeyFile + ")"
 		return caller, nil
 	case rt.who == keyHolders:
 		return caller, caller.Refuse("admin", rt.pattern, errNoKey)

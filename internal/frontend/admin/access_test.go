@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 
@@ -27,13 +27,13 @@ func (r refusals) Page(*http.Request) error { return r.page }
 // fakeAccess agrees to everything.
 type fakeAccess struct{}
 
-func (fakeAccess) Users() []apitypes.User                                      { return nil }
-func (fakeAccess) Authority() (a apitypes.Authority, _ error)                  { return a, nil }
-func (fakeAccess) Protect(context.Context) (c apitypes.AccessChanged, _ error) { return c, nil }
-func (fakeAccess) ChangeUser(context.Context, apitypes.UserChange) (c apitypes.AccessChanged, _ error) {
+func (fakeAccess) Users() []client.User                                      { return nil }
+func (fakeAccess) Authority() (a client.Authority, _ error)                  { return a, nil }
+func (fakeAccess) Protect(context.Context) (c client.AccessChanged, _ error) { return c, nil }
+func (fakeAccess) ChangeUser(context.Context, client.UserChange) (c client.AccessChanged, _ error) {
 	return c, nil
 }
-func (fakeAccess) RotateAuthority(context.Context, time.Duration) (a apitypes.Authority, _ error) {
+func (fakeAccess) RotateAuthority(context.Context, time.Duration) (a client.Authority, _ error) {
 	return a, nil
 }
 

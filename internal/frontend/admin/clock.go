@@ -4,13 +4,13 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 )
 
 // clockConfirmer accepts the machines' time on all members, or previews that.
 type clockConfirmer interface {
-	ConfirmClock(context.Context, apitypes.ClockConfirmation) (apitypes.ClockPlan, error)
+	ConfirmClock(context.Context, client.ClockConfirmation) (client.ClockPlan, error)
 }
 
 func (s *Server) clocks(w http.ResponseWriter, r *http.Request) {
@@ -22,7 +22,7 @@ func (s *Server) clocks(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) confirmClock(w http.ResponseWriter, r *http.Request) {
-	var q apitypes.ClockConfirmation
+	var q client.ClockConfirmation
 	switch {
 	case !readBody(w, r, &q):
 		return

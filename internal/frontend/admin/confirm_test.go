@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 )
@@ -65,9 +65,9 @@ func behind(effect func()) *fakeCatalog {
 }
 
 func isRefusedAsUnconfirmed(w *httptest.ResponseRecorder) bool {
-	var p apitypes.Problem
+	var p client.Problem
 	return w.Code == http.StatusServiceUnavailable && json.Unmarshal(w.Body.Bytes(), &p) == nil &&
-		p.Reason == apitypes.ReasonCatalogUnconfirmed && strings.Contains(p.Detail, "needs 2 of 3 voters, and it reached 1")
+		p.Reason == client.ReasonCatalogUnconfirmed && strings.Contains(p.Detail, "needs 2 of 3 voters, and it reached 1")
 }
 
 func TestEveryRouteWithoutAMajority(t *testing.T) {
@@ -111,8 +111,8 @@ func TestExemptRouteConfirmsItsRefusal(t *testing.T) {
 
 type agreeingClocks struct{}
 
-func (agreeingClocks) ConfirmClock(context.Context, apitypes.ClockConfirmation) (apitypes.ClockPlan, error) {
-	return apitypes.ClockPlan{}, nil
+func (agreeingClocks) ConfirmClock(context.Context, client.ClockConfirmation) (client.ClockPlan, error) {
+	return client.ClockPlan{}, nil
 }
 
 func TestClockPlanIsNotMadeByAnOutdatedCatalog(t *testing.T) {

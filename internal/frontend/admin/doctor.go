@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/input/units"
 )
@@ -75,7 +75,7 @@ func (s *Server) safeToStop(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	query := r.URL.Query()
-	request := apitypes.StopRequest{Nodes: query["node"], IgnoreKeyspaces: query["ignore_keyspace"]}
+	request := client.StopRequest{Nodes: query["node"], IgnoreKeyspaces: query["ignore_keyspace"]}
 	snapshot := s.examine(w, r)
 	if snapshot == nil {
 		return

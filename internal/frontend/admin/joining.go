@@ -5,15 +5,15 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 // Joining is how nodes come in: *credentials.Issuer.
 type Joining interface {
 	// Init founds a cluster, unless the node is a member of one.
-	Init(ctx context.Context) (apitypes.Invitation, error)
+	Init(ctx context.Context) (client.Invitation, error)
 	// Invite makes a token that is good for a while.
-	Invite(ctx context.Context, ttl time.Duration) (apitypes.Invitation, error)
+	Invite(ctx context.Context, ttl time.Duration) (client.Invitation, error)
 	RevokeInvitations(ctx context.Context) error
 }
 
@@ -26,11 +26,11 @@ func (s *Server) init(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) invite(w http.ResponseWriter, r *http.Request) {
-	var request apitypes.InviteRequest
+	var request client.InviteRequest
 	if !readBody(w, r, &request) {
 		return
 	}
-	operate(w, r, "node invite", asJSON(request), func(ctx context.Context) (apitypes.Invitation, error) {
+	operate(w, r, "node invite", asJSON(request), func(ctx context.Context) (client.Invitation, error) {
 		return s.env.Joining.Invite(ctx, time.Duration(request.Seconds*float64(time.Second)))
 	})
 }

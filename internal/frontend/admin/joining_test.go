@@ -6,18 +6,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/catalog"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 )
 
 // Init and Invite tell what they were asked for in the invitation.
-func (n *fakeNode) Init(context.Context) (apitypes.Invitation, error) {
-	return apitypes.Invitation{Cluster: "flock", Founded: true}, n.setErr
+func (n *fakeNode) Init(context.Context) (client.Invitation, error) {
+	return client.Invitation{Cluster: "flock", Founded: true}, n.setErr
 }
 
-func (n *fakeNode) Invite(_ context.Context, ttl time.Duration) (apitypes.Invitation, error) {
-	return apitypes.Invitation{Cluster: "flock", Token: "dj-" + ttl.String()}, n.setErr
+func (n *fakeNode) Invite(_ context.Context, ttl time.Duration) (client.Invitation, error) {
+	return client.Invitation{Cluster: "flock", Token: "dj-" + ttl.String()}, n.setErr
 }
 
 func TestInvitations(t *testing.T) {

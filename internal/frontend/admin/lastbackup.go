@@ -8,14 +8,14 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 // BackupRecorder keeps the record of the last backup of the whole cluster.
 type BackupRecorder interface {
-	RecordBackup(ctx context.Context, report apitypes.BackupReport) error
+	RecordBackup(ctx context.Context, report client.BackupReport) error
 	// LastBackup is nil if there has been none.
-	LastBackup() *apitypes.LastBackup
+	LastBackup() *client.LastBackup
 }
 
 // The record is part of every catalog version, so it must stay small.
@@ -25,7 +25,7 @@ const (
 )
 
 func (s *Server) reportBackup(w http.ResponseWriter, r *http.Request) {
-	var report apitypes.BackupReport
+	var report client.BackupReport
 	if !readBody(w, r, &report) {
 		return
 	}
@@ -37,19 +37,19 @@ func (s *Server) reportBackup(w http.ResponseWriter, r *http.Request) {
 		fail(w, http.StatusNotImplemented, "this node does not record backups", "")
 		return
 	}
-	operate(w, r, "backup report", asJSON(report), func(ctx context.Context) (apitypes.BackupRecorded, error) {
+	operate(w, r, "backup report", asJSON(report), func(ctx context.Context) (client.BackupRecorded, error) {
 		whole := len(report.Tables) == 0
 		if whole {
 			if err := s.env.Backups.RecordBackup(ctx, report); err != nil {
-				return apitypes.BackupRecorded{}, err
+				return client.BackupRecorded{}, err
 			}
 		}
-		return apitypes.BackupRecorded{Recorded: whole, LastBackup: s.env.Backups.LastBackup()}, nil
+		return client.BackupRecorded{Recorded: whole, LastBackup: s.env.Backups.LastBackup()}, nil
 	})
 }
 
 // checkBackupReport names the field of a report that is wrong, if there is one.
-func checkBackupReport(report apitypes.BackupReport) (field, detail string) {
+func checkBackupReport(report client.BackupReport) (field, detail string) {
 	valid := func(text string, limit int) bool {
 		return text != "" && len(text) <= limit && !strings.ContainsFunc(text, unicode.IsControl)
 	}

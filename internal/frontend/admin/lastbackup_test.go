@@ -5,20 +5,20 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 )
 
 type fakeBackups struct {
-	last *apitypes.LastBackup
+	last *client.LastBackup
 	err  error
 }
 
-func (f *fakeBackups) LastBackup() *apitypes.LastBackup { return f.last }
+func (f *fakeBackups) LastBackup() *client.LastBackup { return f.last }
 
-func (f *fakeBackups) RecordBackup(_ context.Context, r apitypes.BackupReport) error {
+func (f *fakeBackups) RecordBackup(_ context.Context, r client.BackupReport) error {
 	if f.err == nil {
-		f.last = &apitypes.LastBackup{ID: r.ID, Destination: r.Destination}
+		f.last = &client.LastBackup{ID: r.ID, Destination: r.Destination}
 	}
 	return f.err
 }

@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/catalog"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -21,7 +21,7 @@ import (
 const bodyMax = 64 << 10
 
 func (s *Server) plan(w http.ResponseWriter, r *http.Request) {
-	var change apitypes.ChangeRequest
+	var change client.ChangeRequest
 	if !readBody(w, r, &change) || !allowed(w, &change, true) {
 		return
 	}
@@ -30,7 +30,7 @@ func (s *Server) plan(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) change(w http.ResponseWriter, r *http.Request) {
-	var change apitypes.ChangeRequest
+	var change client.ChangeRequest
 	if !readBody(w, r, &change) || !allowed(w, &change, false) {
 		return
 	}
@@ -66,7 +66,7 @@ func (s *Server) abort(w http.ResponseWriter, r *http.Request) {
 }
 
 // allowed answers a change that makes no sense whatever the cluster is like.
-func allowed(w http.ResponseWriter, change *apitypes.ChangeRequest, planned bool) bool {
+func allowed(w http.ResponseWriter, change *client.ChangeRequest, planned bool) bool {
 	field, detail := change.Missing(planned)
 	if field != "" {
 		fail(w, http.StatusBadRequest, detail, field)

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/catalog"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -19,45 +19,45 @@ import (
 
 // fakeLayout is a Changing whose answers are set.
 type fakeLayout struct {
-	plan      apitypes.LayoutPlan
-	progress  *apitypes.ChangeProgress
+	plan      client.LayoutPlan
+	progress  *client.ChangeProgress
 	changeErr error
-	asked     []apitypes.ChangeRequest // of Change
-	planned   []apitypes.ChangeRequest // of Plan
-	recovered []apitypes.RecoverRequest
-	aborted   []apitypes.Aborted // the answers of Abort
+	asked     []client.ChangeRequest // of Change
+	planned   []client.ChangeRequest // of Plan
+	recovered []client.RecoverRequest
+	aborted   []client.Aborted // the answers of Abort
 }
 
-func (f *fakeLayout) Plan(_ context.Context, r apitypes.ChangeRequest) (apitypes.LayoutPlan, error) {
+func (f *fakeLayout) Plan(_ context.Context, r client.ChangeRequest) (client.LayoutPlan, error) {
 	f.planned = append(f.planned, r)
 	return f.plan, f.changeErr
 }
 
-func (f *fakeLayout) Change(_ context.Context, r apitypes.ChangeRequest) (apitypes.LayoutPlan, error) {
+func (f *fakeLayout) Change(_ context.Context, r client.ChangeRequest) (client.LayoutPlan, error) {
 	f.asked = append(f.asked, r)
 	return f.plan, f.changeErr
 }
 
-func (f *fakeLayout) Abort(context.Context) (a apitypes.Aborted, err error) {
+func (f *fakeLayout) Abort(context.Context) (a client.Aborted, err error) {
 	if len(f.aborted) > 0 {
 		a, f.aborted = f.aborted[0], f.aborted[1:]
 	}
 	return a, f.changeErr
 }
 
-func (f *fakeLayout) Progress(context.Context) (*apitypes.ChangeProgress, error) {
+func (f *fakeLayout) Progress(context.Context) (*client.ChangeProgress, error) {
 	return f.progress, nil
 }
 
-func (*fakeLayout) PlanRecovery(context.Context, apitypes.RecoverRequest) (apitypes.RecoveryPlan, error) {
-	return apitypes.RecoveryPlan{}, nil
+func (*fakeLayout) PlanRecovery(context.Context, client.RecoverRequest) (client.RecoveryPlan, error) {
+	return client.RecoveryPlan{}, nil
 }
 
-func (*fakeLayout) ClearRecoveryLoss(context.Context) (apitypes.ClearedLoss, error) {
-	return apitypes.ClearedLoss{}, nil
+func (*fakeLayout) ClearRecoveryLoss(context.Context) (client.ClearedLoss, error) {
+	return client.ClearedLoss{}, nil
 }
 
-func (f *fakeLayout) Recover(_ context.Context, r apitypes.RecoverRequest) error {
+func (f *fakeLayout) Recover(_ context.Context, r client.RecoverRequest) error {
 	f.recovered = append(f.recovered, r)
 	return f.changeErr
 }
@@ -71,17 +71,17 @@ func (c conflict) Conflict() bool { return bool(c) }
 func TestChangesReachTheNode(t *testing.T) {
 	for _, c := range []struct {
 		body string
-		want apitypes.ChangeRequest
+		want client.ChangeRequest
 	}{
-		{`{"kind":"decommission","node":"a"}`, apitypes.ChangeRequest{Kind: apitypes.KindDecommission, Node: "a"}},
-		{`{"kind":"remove","node":"a"}`, apitypes.ChangeRequest{Kind: apitypes.KindRemove, Node: "a"}},
-		{`{"kind":"replace","node":"a"}`, apitypes.ChangeRequest{Kind: apitypes.KindReplace, Node: "a"}},
-		{`{"kind":"zone","node":"a","zone":"z2"}`, apitypes.ChangeRequest{Kind: apitypes.KindZone, Node: "a", Zone: "z2"}},
-		{`{"kind":"replication","keyspace":"k","factors":{"dc1":3}}`, apitypes.ChangeRequest{Kind: apitypes.KindReplication, Keyspace: "k", Factors: map[string]int{"dc1": 3}}},
+		{`{"kind":"decommission","node":"a"}`, client.ChangeRequest{Kind: client.KindDecommission, Node: "a"}},
+		{`{"kind":"remove","node":"a"}`, client.ChangeRequest{Kind: client.KindRemove, Node: "a"}},
+		{`{"kind":"replace","node":"a"}`, client.ChangeRequest{Kind: client.KindReplace, Node: "a"}},
+		{`{"kind":"zone","node":"a","zone":"z2"}`, client.ChangeRequest{Kind: client.KindZone, Node: "a", Zone: "z2"}},
+		{`{"kind":"replication","keyspace":"k","factors":{"dc1":3}}`, client.ChangeRequest{Kind: client.KindReplication, Keyspace: "k", Factors: map[string]int{"dc1": 3}}},
 	} {
 		n := &fakeNode{}
 		s := newServer(t, n, nil)
-		n.plan = apitypes.LayoutPlan{Kind: c.want.Kind, Started: true, Change: 7, Nodes: []apitypes.NodePlan{{ID: "b", New: true, BytesIn: 9}}}
+		n.plan = client.LayoutPlan{Kind: c.want.Kind, Started: true, Change: 7, Nodes: []client.NodePlan{{ID: "b", New: true, BytesIn: 9}}}
 		if w := do(s, "POST /v1/layout/changes", c.body); w.Code != 202 || !strings.Contains(w.Body.String(), `"change":7`) ||
 			w.Header().Get("Content-Type") != "application/json" {
 			t.Errorf("%s: %d %s", c.body, w.Code, w.Body)
@@ -178,9 +178,9 @@ func TestProgressAndAbort(t *testing.T) {
 	if w := do(s, "GET /v1/status", ""); w.Code != 200 || strings.Contains(w.Body.String(), `"change"`) {
 		t.Errorf("no change: %d %s", w.Code, w.Body)
 	}
-	n.progress = &apitypes.ChangeProgress{
-		ID: 7, Kind: apitypes.KindRemove, Phase: "streaming", Since: time.Unix(0, 0).UTC(), Ranges: 12, Done: 3, BytesTotal: 100, BytesDone: 25,
-		Nodes: []apitypes.NodeProgress{{ID: "a", State: "joining", Ranges: 12, Done: 3}}, Waiting: []string{"node b is not alive"},
+	n.progress = &client.ChangeProgress{
+		ID: 7, Kind: client.KindRemove, Phase: "streaming", Since: time.Unix(0, 0).UTC(), Ranges: 12, Done: 3, BytesTotal: 100, BytesDone: 25,
+		Nodes: []client.NodeProgress{{ID: "a", State: "joining", Ranges: 12, Done: 3}}, Waiting: []string{"node b is not alive"},
 	}
 	const want = `{"id":7,"kind":"remove","phase":"streaming","since":"1970-01-01T00:00:00Z","ranges":12,"done":3,"bytes_total":100,"bytes_done":25,` +
 		`"rows_done":0,"nodes":[{"id":"a","state":"joining","ranges":12,"done":3,"bytes_done":0}],"waiting":["node b is not alive"]}`
@@ -190,14 +190,14 @@ func TestProgressAndAbort(t *testing.T) {
 	if w := do(s, "GET /v1/status", ""); w.Code != 200 || !strings.Contains(w.Body.String(), `"change":`+want) {
 		t.Errorf("status: %d %s", w.Code, w.Body)
 	}
-	n.aborted = []apitypes.Aborted{{Aborted: true, Kind: apitypes.KindRemove, Change: 7}, {}}
+	n.aborted = []client.Aborted{{Aborted: true, Kind: client.KindRemove, Change: 7}, {}}
 	for _, want := range []string{`{"aborted":true,"kind":"remove","change":7}`, `{"aborted":false}`} {
 		if w := do(s, "DELETE /v1/layout/change", ""); w.Code != 200 || strings.TrimSpace(w.Body.String()) != want {
 			t.Errorf("abort: %d %s, want %s", w.Code, w.Body, want)
 		}
 	}
 	if w := do(s, "POST /v1/recover", `{"survivors":["a","b"],"cluster_name":"flock","reason":"fire"}`); w.Code != 204 ||
-		len(n.recovered) != 1 || !reflect.DeepEqual(n.recovered[0], apitypes.RecoverRequest{Survivors: []string{"a", "b"}, ClusterName: "flock", Reason: "fire"}) {
+		len(n.recovered) != 1 || !reflect.DeepEqual(n.recovered[0], client.RecoverRequest{Survivors: []string{"a", "b"}, ClusterName: "flock", Reason: "fire"}) {
 		t.Errorf("recover: %d %s, %v", w.Code, w.Body, n.recovered)
 	}
 }

@@ -9,16 +9,16 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 // Undoer lists, brings back, merges and forgets offline tables: *node.Node. A name is "keyspace.table", or
 // "keyspace" for all of its tables.
 type Undoer interface {
-	OfflineTables(ctx context.Context) (apitypes.OfflineTables, error)
-	Undrop(ctx context.Context, name string, options apitypes.UndropOptions) (apitypes.Undropped, error)
-	Forget(ctx context.Context, name string, options apitypes.ForgetOptions) (apitypes.OfflineTables, error)
-	MergeStep(ctx context.Context, name string, options apitypes.MergeOptions) (apitypes.Merged, error)
+	OfflineTables(ctx context.Context) (client.OfflineTables, error)
+	Undrop(ctx context.Context, name string, options client.UndropOptions) (client.Undropped, error)
+	Forget(ctx context.Context, name string, options client.ForgetOptions) (client.OfflineTables, error)
+	MergeStep(ctx context.Context, name string, options client.MergeOptions) (client.Merged, error)
 }
 
 var tableOrKeyspace = regexp.MustCompile(`^\w+(\.\w+)?$`)
@@ -49,7 +49,7 @@ func (s *Server) offlineTables(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) undrop(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("table")
-	var options apitypes.UndropOptions
+	var options client.UndropOptions
 	if r.ContentLength != 0 && !readBody(w, r, &options) {
 		return
 	}
@@ -64,7 +64,7 @@ func (s *Server) undrop(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) merge(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("table")
-	var options apitypes.MergeOptions
+	var options client.MergeOptions
 	if r.ContentLength != 0 && !readBody(w, r, &options) {
 		return
 	}
@@ -74,12 +74,12 @@ func (s *Server) merge(w http.ResponseWriter, r *http.Request) {
 	}
 	done, err := s.env.Undo.MergeStep(r.Context(), name, options)
 	// The cursor has the key of a row, which does not belong in a log.
-	respond(w, done, audit(w, "table merge", name+" "+asJSON(apitypes.MergeOptions{ID: cmp.Or(done.ID, options.ID)}), err), refuseUndo)
+	respond(w, done, audit(w, "table merge", name+" "+asJSON(client.MergeOptions{ID: cmp.Or(done.ID, options.ID)}), err), refuseUndo)
 }
 
 func (s *Server) forget(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("table")
-	var options apitypes.ForgetOptions
+	var options client.ForgetOptions
 	if r.ContentLength != 0 && !readBody(w, r, &options) {
 		return
 	}
@@ -97,7 +97,7 @@ type NotOfflineError struct{ Detail string }
 func (e *NotOfflineError) Error() string { return e.Detail }
 
 // UnfinishedMergeError is a failed step of a merge that has begun. Its problem has the status of Err,
-// and apitypes.ReasonMergeUnfinished.
+// and client.ReasonMergeUnfinished.
 type UnfinishedMergeError struct {
 	Err   error
 	Steps string // how to finish or abandon the merge

@@ -6,45 +6,45 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 // fakeUndoer has one offline table, ks.t.
 type fakeUndoer struct{}
 
-func (fakeUndoer) OfflineTables(context.Context) (list apitypes.OfflineTables, _ error) {
+func (fakeUndoer) OfflineTables(context.Context) (list client.OfflineTables, _ error) {
 	return list, nil
 }
 
-func (u fakeUndoer) Undrop(ctx context.Context, name string, _ apitypes.UndropOptions) (apitypes.Undropped, error) {
-	_, err := u.Forget(ctx, name, apitypes.ForgetOptions{})
-	return apitypes.Undropped{}, err
+func (u fakeUndoer) Undrop(ctx context.Context, name string, _ client.UndropOptions) (client.Undropped, error) {
+	_, err := u.Forget(ctx, name, client.ForgetOptions{})
+	return client.Undropped{}, err
 }
 
-func (fakeUndoer) Forget(_ context.Context, name string, _ apitypes.ForgetOptions) (list apitypes.OfflineTables, _ error) {
+func (fakeUndoer) Forget(_ context.Context, name string, _ client.ForgetOptions) (list client.OfflineTables, _ error) {
 	if name != "ks.t" {
 		return list, &NotOfflineError{Detail: "none is kept"}
 	}
 	return list, nil
 }
 
-func (u fakeUndoer) MergeStep(ctx context.Context, name string, options apitypes.MergeOptions) (apitypes.Merged, error) {
+func (u fakeUndoer) MergeStep(ctx context.Context, name string, options client.MergeOptions) (client.Merged, error) {
 	switch options.After {
 	case "wrong":
-		return apitypes.Merged{}, ErrMergeCursor
+		return client.Merged{}, ErrMergeCursor
 	case "down":
-		return apitypes.Merged{}, ErrMergeUnavailable
+		return client.Merged{}, ErrMergeUnavailable
 	case "full":
-		return apitypes.Merged{}, ErrMergeNoRoom
+		return client.Merged{}, ErrMergeNoRoom
 	case "full later":
-		return apitypes.Merged{}, &UnfinishedMergeError{Err: ErrMergeNoRoom, Steps: "any words"}
+		return client.Merged{}, &UnfinishedMergeError{Err: ErrMergeNoRoom, Steps: "any words"}
 	case "down later":
-		return apitypes.Merged{}, &UnfinishedMergeError{Err: ErrMergeUnavailable}
+		return client.Merged{}, &UnfinishedMergeError{Err: ErrMergeUnavailable}
 	case "conflict later":
-		return apitypes.Merged{}, &UnfinishedMergeError{Err: errors.New("any words")}
+		return client.Merged{}, &UnfinishedMergeError{Err: errors.New("any words")}
 	}
-	_, err := u.Forget(ctx, name, apitypes.ForgetOptions{})
-	return apitypes.Merged{ID: 7}, err
+	_, err := u.Forget(ctx, name, client.ForgetOptions{})
+	return client.Merged{ID: 7}, err
 }
 
 func TestAnUnfinishedMergeHasAReason(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 func (s *Server) recoverCluster(w http.ResponseWriter, r *http.Request) {
@@ -33,7 +33,7 @@ func (s *Server) clearRecoveryLoss(w http.ResponseWriter, r *http.Request) {
 }
 
 // readRecovery reads a request for a recovery, or responds with what it lacks.
-func readRecovery(w http.ResponseWriter, r *http.Request) (request apitypes.RecoverRequest, ok bool) {
+func readRecovery(w http.ResponseWriter, r *http.Request) (request client.RecoverRequest, ok bool) {
 	if !readBody(w, r, &request) {
 		return request, false
 	}

@@ -129,7 +129,7 @@ func (o *jsonObjects) named(name string) string {
 	if _, ok := s.expr.(*ast.StructType); !ok {
 		return o.form(s)
 	}
-	heading := strings.Replace(path.Base(name), "apitypes.", "client.", 1) // users know these types by their aliases
+	heading := path.Base(name)
 	if _, ok := o.tables[heading]; !ok {
 		o.tables[heading] = "" // a type may contain itself
 		o.tables[heading] = o.rows(s)

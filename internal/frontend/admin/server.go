@@ -13,7 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/backup/target"
 	"github.com/dunlindb/dunlin/internal/diagnose/nospace"
 	"github.com/dunlindb/dunlin/internal/frontend/login"
@@ -37,7 +37,7 @@ type Showing interface {
 	// Status need not set Change: Progress tells that.
 	Status() (Status, error)
 	// HeaviestStreams lists streams that are written most, or of which most is stored, first.
-	HeaviestStreams(ctx context.Context, written bool, most int) ([]apitypes.HeavyStream, error)
+	HeaviestStreams(ctx context.Context, written bool, most int) ([]client.HeavyStream, error)
 }
 
 // Healing is the part of a node that makes replicas equal: *node.Healing.
@@ -113,7 +113,7 @@ type Console interface {
 
 // TablePlanner tells what a change of a table would delete: *node.Node.
 type TablePlanner interface {
-	PlanTable(ctx context.Context, table string, change schema.Settings) (apitypes.TablePlan, error)
+	PlanTable(ctx context.Context, table string, change schema.Settings) (client.TablePlan, error)
 }
 
 // Guard tells requests that a web page may have made.
@@ -387,26 +387,26 @@ func answer(w http.ResponseWriter, v any) {
 
 // fail answers with a problem (RFC 9457).
 func fail(w http.ResponseWriter, status int, detail, field string) {
-	writeProblem(w, apitypes.Problem{Status: status, Detail: detail, Field: field})
+	writeProblem(w, client.Problem{Status: status, Detail: detail, Field: field})
 }
 
 // failWith is fail with the text and the reason code of an error.
 func failWith(w http.ResponseWriter, status int, err error, field string) {
-	writeProblem(w, apitypes.Problem{Status: status, Detail: err.Error(), Reason: reasonOf(err), Field: field})
+	writeProblem(w, client.Problem{Status: status, Detail: err.Error(), Reason: reasonOf(err), Field: field})
 }
 
 // reasonOf is the reason code of an error's problem, or empty.
 func reasonOf(err error) string {
 	switch {
 	case errors.As(err, new(*UnfinishedMergeError)):
-		return apitypes.ReasonMergeUnfinished
+		return client.ReasonMergeUnfinished
 	case isUnconfirmed(err):
-		return apitypes.ReasonCatalogUnconfirmed
+		return client.ReasonCatalogUnconfirmed
 	}
 	return ""
 }
 
-func writeProblem(w http.ResponseWriter, p apitypes.Problem) {
+func writeProblem(w http.ResponseWriter, p client.Problem) {
 	p.Type = "about:blank"
 	p.Title = http.StatusText(p.Status)
 	w.Header().Set("Content-Type", "application/problem+json")

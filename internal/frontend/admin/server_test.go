@@ -17,7 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"go.uber.org/goleak"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 )
@@ -42,8 +42,8 @@ func (n *fakeNode) Unready() []string  { return n.unready }
 func (n *fakeNode) LocallyReady() bool { return false }
 func (n *fakeNode) Layout() *Layout    { return n.layout }
 
-func (n *fakeNode) HeaviestStreams(_ context.Context, written bool, most int) ([]apitypes.HeavyStream, error) {
-	return []apitypes.HeavyStream{{Name: fmt.Sprint(written), Events: float64(most)}}, nil
+func (n *fakeNode) HeaviestStreams(_ context.Context, written bool, most int) ([]client.HeavyStream, error) {
+	return []client.HeavyStream{{Name: fmt.Sprint(written), Events: float64(most)}}, nil
 }
 
 func (n *fakeNode) Status() (Status, error) {

@@ -3,7 +3,7 @@ package admin
 import (
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 )
 
@@ -38,9 +38,9 @@ type Status struct {
 	// Availability is set only with members=all, and only while a member is down, or refuses reads or writes.
 	Availability *doctor.Availability `json:"availability,omitempty"`
 	// Change is the change of the layout on its way.
-	Change *apitypes.ChangeProgress `json:"change,omitempty"`
+	Change *client.ChangeProgress `json:"change,omitempty"`
 	// ReplicationChanges are those that are copying, and then the queue in its order.
-	ReplicationChanges []apitypes.ReplicationChange `json:"replication_changes,omitempty"`
+	ReplicationChanges []client.ReplicationChange `json:"replication_changes,omitempty"`
 	// Replacing is the member whose ranges the next node that joins takes.
 	Replacing  string     `json:"replacing,omitempty"`
 	Removed    []Removed  `json:"removed,omitempty"` // they cannot come back
@@ -48,7 +48,7 @@ type Status struct {
 	Storage    Storage    `json:"storage"`
 	Tables     []Table    `json:"tables"`
 	// LastBackup is the last backup of the whole cluster, if one was recorded.
-	LastBackup *apitypes.LastBackup `json:"last_backup,omitempty"`
+	LastBackup *client.LastBackup `json:"last_backup,omitempty"`
 	// NextCA is when a new CA takes over, if a rotation is pending.
 	NextCA *time.Time `json:"next_ca,omitempty"`
 }
@@ -158,7 +158,7 @@ type Table struct {
 	// RetentionSuspended says that the period deletes nothing until it is set again, since a recovery or a node restore.
 	RetentionSuspended bool `json:"retention_suspended,omitempty"`
 	// SizeLimit is nil if the table has none.
-	SizeLimit *apitypes.SizeLimit `json:"size_limit,omitempty"`
+	SizeLimit *client.SizeLimit `json:"size_limit,omitempty"`
 }
 
 // RowCounts are the rows of a table that a node has written and read as coordinator, since it started.
@@ -291,7 +291,7 @@ type Layout struct {
 	Ranges         int              `json:"ranges"`
 	Keyspaces      []KeyspaceLayout `json:"keyspaces"`
 	// ReplicationChanges are as in Status.
-	ReplicationChanges []apitypes.ReplicationChange `json:"replication_changes,omitempty"`
+	ReplicationChanges []client.ReplicationChange `json:"replication_changes,omitempty"`
 }
 
 // KeyspaceLayout is how one keyspace's replicas are spread.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/literal"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -17,9 +17,9 @@ import (
 
 // RetentionRules manages the retention rules of stream prefixes.
 type RetentionRules interface {
-	Rules(context.Context) (apitypes.StreamRetention, error)
+	Rules(context.Context) (client.StreamRetention, error)
 	// Preview returns what a change of a prefix's rule would delete, or nil.
-	Preview(ctx context.Context, prefix string, change schema.Change) (*apitypes.StreamLoss, error)
+	Preview(ctx context.Context, prefix string, change schema.Change) (*client.StreamLoss, error)
 	Change(context.Context, schema.Change) error
 }
 
@@ -43,7 +43,7 @@ func (s *Server) streamRetention(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) changeStreamRetention(w http.ResponseWriter, r *http.Request) {
-	var request apitypes.RetentionChange
+	var request client.RetentionChange
 	if !readBody(w, r, &request) {
 		return
 	}
@@ -69,11 +69,11 @@ func (s *Server) changeStreamRetention(w http.ResponseWriter, r *http.Request) {
 		fail(w, http.StatusNotFound, err.Error(), "streams")
 		return
 	}
-	respond(w, apitypes.RetentionChanged{RetentionChange: request, Deletes: loss, TableSizeLimit: s.eventsSizeLimit()}, err, refuse)
+	respond(w, client.RetentionChanged{RetentionChange: request, Deletes: loss, TableSizeLimit: s.eventsSizeLimit()}, err, refuse)
 }
 
 // eventsSizeLimit returns nil if dunlin.events has no size limit, or the node has no status.
-func (s *Server) eventsSizeLimit() *apitypes.SizeLimit {
+func (s *Server) eventsSizeLimit() *client.SizeLimit {
 	status, err := s.env.Node.Status()
 	at := slices.IndexFunc(status.Tables, func(t Table) bool { return t.Name == "dunlin.events" })
 	if err != nil || at < 0 {
@@ -94,7 +94,7 @@ func parseRulePrefix(pattern string) (string, error) {
 	return prefix, nil
 }
 
-func ruleChange(prefix string, request apitypes.RetentionChange) (schema.Change, error) {
+func ruleChange(prefix string, request client.RetentionChange) (schema.Change, error) {
 	const day = 24 * time.Hour
 	switch {
 	case request.Drop && request.Retention != "":

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -99,7 +99,7 @@ func (s *Server) setTable(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx := r.Context()
 	table := r.PathValue("table")
-	var plan apitypes.TablePlan
+	var plan client.TablePlan
 	if s.env.Tables != nil {
 		plan, _ = s.env.Tables.PlanTable(ctx, table, settings) // it only adds to the response: SetTable decides
 	}
@@ -112,8 +112,8 @@ func (s *Server) setTable(w http.ResponseWriter, r *http.Request) {
 	answer(w, struct {
 		Table string `json:"table"`
 		tableChange
-		Deletes   *apitypes.RetentionLoss `json:"deletes,omitempty"`
-		SizeLimit *apitypes.SizeLimitPlan `json:"size_limit,omitempty"`
+		Deletes   *client.RetentionLoss `json:"deletes,omitempty"`
+		SizeLimit *client.SizeLimitPlan `json:"size_limit,omitempty"`
 	}{table, change, plan.Deletes, plan.SizeLimit})
 }
 

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 // topMost is how many streams may be asked for.
@@ -27,6 +27,6 @@ func (s *Server) topStreams(w http.ResponseWriter, r *http.Request) {
 	}
 	all, err := s.env.Node.HeaviestStreams(r.Context(), by == "writes", most)
 	respond(w, struct {
-		Streams []apitypes.HeavyStream `json:"streams"`
+		Streams []client.HeavyStream `json:"streams"`
 	}{all}, err, unavailable)
 }

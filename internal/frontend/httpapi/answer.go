@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/frontend/login"
@@ -253,10 +253,10 @@ func (w *answer) text(status int, body []byte) error {
 }
 
 // written answers a write, as json would: most requests come here.
-func (w *answer) written(status int, a *apitypes.Appended) error {
+func (w *answer) written(status int, a *client.Appended) error {
 	if a.Receipt != nil || w.warnings != nil {
 		return w.json(status, struct {
-			*apitypes.Appended
+			*client.Appended
 			Warnings []string `json:"warnings,omitempty"`
 		}{a, w.warnings})
 	}
@@ -325,7 +325,7 @@ func (a *API) fail(out *answer, r *http.Request, err error) {
 }
 
 // problem writes a problem as the whole answer.
-func (w *answer) problem(r *http.Request, p apitypes.Problem) {
+func (w *answer) problem(r *http.Request, p client.Problem) {
 	h := w.Header()
 	media, body := problemBody(r, p)
 	h.Set("Content-Type", media)
@@ -338,7 +338,7 @@ func (w *answer) problem(r *http.Request, p apitypes.Problem) {
 }
 
 // problemBody is a problem in the form that the request's protocol has for errors.
-func problemBody(r *http.Request, p apitypes.Problem) (media string, body []byte) {
+func problemBody(r *http.Request, p client.Problem) (media string, body []byte) {
 	if isOTLP(r) && r.Method == http.MethodPost {
 		return logsError(r, p)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore"
@@ -59,7 +59,7 @@ type Env struct {
 	// View is the catalog's present view; nil before this node joined a cluster.
 	View func() *schema.View
 	// Cluster identifies the cluster; zero before this node has joined one. Nil: GET / does not name it.
-	Cluster func() apitypes.Cluster
+	Cluster func() client.Cluster
 	// Physical reads the wall clock, for events that name no time.
 	Physical func() time.Time
 	// IDs makes the ids of events that bring none; its incarnation is drawn at

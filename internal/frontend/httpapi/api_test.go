@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
@@ -233,7 +233,7 @@ func (f *front) metric(name string, label ...string) float64 {
 type summary struct {
 	Accepted, Failed int
 	Errors           []any
-	Error            *apitypes.Problem
+	Error            *client.Problem
 }
 
 // TestLevelsByDatacenter: they are levels of writes and reads.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
@@ -79,7 +79,7 @@ func (a *API) postStreamEvents(w *answer, r *http.Request) error {
 }
 
 // write makes one write of one row, which add adds.
-func (a *API) write(ctx context.Context, w *answer, opts coordinator.WriteOptions, add func(*coordinator.Write, *rows.Maker) error) (*apitypes.Appended, error) {
+func (a *API) write(ctx context.Context, w *answer, opts coordinator.WriteOptions, add func(*coordinator.Write, *rows.Maker) error) (*client.Appended, error) {
 	if err := w.allowed(); err != nil {
 		return nil, err
 	}
@@ -122,5 +122,5 @@ func (a *API) write(ctx context.Context, w *answer, opts coordinator.WriteOption
 		w.Header().Set(ingest.HeaderSuperseded, clockText(superseded))
 	}
 	group := result.Row(0)
-	return &apitypes.Appended{Timestamp: int64(timestamp), Behind: w.behind, Acks: group.Acks, Replicas: group.Replicas, Receipt: problem.NewReceipt(group.Receipt)}, nil
+	return &client.Appended{Timestamp: int64(timestamp), Behind: w.behind, Acks: group.Acks, Replicas: group.Replicas, Receipt: problem.NewReceipt(group.Receipt)}, nil
 }

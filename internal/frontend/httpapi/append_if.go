@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
@@ -95,7 +95,7 @@ func (a *API) appendIf(w *answer, r *http.Request, media string) (err error) {
 }
 
 // store succeeds if it has applied the append, or an earlier request has stored the same events.
-func (c *conditionalAppend) store(w *answer, r *http.Request) (decision, *apitypes.Appended, error) {
+func (c *conditionalAppend) store(w *answer, r *http.Request) (decision, *client.Appended, error) {
 	o, out, err := c.api.update(w, r, &c.update)
 	if err != nil || o.applied {
 		return o, out, err

@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/client/apitypes"
 )
 
 // sharedRequests counts the requests in which a client has batched appends.
@@ -70,7 +69,7 @@ func TestBatchedAppendsEqualSingleOnes(t *testing.T) {
 		single := f.goClient(login, func(c *client.Config) { c.Batching = client.BatchingOff })
 
 		const calls = 200
-		var results [calls]apitypes.Appended
+		var results [calls]client.Appended
 		var errs [calls]error
 		var callers sync.WaitGroup
 		for i := range calls {
@@ -89,8 +88,8 @@ func TestBatchedAppendsEqualSingleOnes(t *testing.T) {
 			stored, _ := single.Event(t.Context(), stream, got.ID, "") // compared below
 			want, err := single.Append(t.Context(), stream, ev, "all")
 			if err != nil || errs[i] != nil {
-				gotProblem, _ := errors.AsType[*apitypes.Problem](errs[i])
-				wantProblem, _ := errors.AsType[*apitypes.Problem](err)
+				gotProblem, _ := errors.AsType[*client.Problem](errs[i])
+				wantProblem, _ := errors.AsType[*client.Problem](err)
 				if gotProblem == nil || wantProblem == nil || gotProblem.Type != wantProblem.Type || gotProblem.Field != wantProblem.Field {
 					t.Errorf("%s, call %d: %v, alone %v", grant, i, errs[i], err)
 				}

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/erasures"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
@@ -130,17 +130,17 @@ func deletedAt(q query) (hlc.Timestamp, error) {
 
 func (w *answer) erasure(waiting []survey.Waiting) error {
 	state := struct {
-		Erased  bool               `json:"erased"`
-		Waiting []apitypes.Waiting `json:"waiting"`
+		Erased  bool             `json:"erased"`
+		Waiting []client.Waiting `json:"waiting"`
 	}{len(waiting) == 0, showWaiting(waiting)}
 	return w.json(http.StatusOK, state)
 }
 
 // showWaiting never returns nil.
-func showWaiting(waiting []survey.Waiting) []apitypes.Waiting {
-	shown := make([]apitypes.Waiting, len(waiting))
+func showWaiting(waiting []survey.Waiting) []client.Waiting {
+	shown := make([]client.Waiting, len(waiting))
 	for i, one := range waiting {
-		shown[i] = apitypes.Waiting{Node: one.Node.String(), Why: one.Why, Missed: one.Missed}
+		shown[i] = client.Waiting{Node: one.Node.String(), Why: one.Why, Missed: one.Missed}
 	}
 	return shown
 }

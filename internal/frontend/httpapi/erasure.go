@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
@@ -45,16 +45,16 @@ const (
 
 // erasureQuery is what a search and a check have in common.
 type erasureQuery struct {
-	apitypes.EventSelection
+	client.EventSelection
 	Began hlc.Timestamp `json:"began"`
 }
 
 // erasurePage is the response to a search.
 type erasurePage struct {
-	Matches    []apitypes.StoredMatch    `json:"matches"`
-	Unsearched []apitypes.Waiting        `json:"unsearched"`
-	Next       []byte                    `json:"next"`
-	Warnings   []apitypes.ErasureWarning `json:"warnings"` // of the last page
+	Matches    []client.StoredMatch    `json:"matches"`
+	Unsearched []client.Waiting        `json:"unsearched"`
+	Next       []byte                  `json:"next"`
+	Warnings   []client.ErasureWarning `json:"warnings"` // of the last page
 }
 
 // searchErasure lists matches that an erasure has to delete.
@@ -116,14 +116,14 @@ func (a *API) findErasurePage(w *answer, r *http.Request, selection survey.Selec
 }
 
 func newErasurePage(found survey.MatchPage, liveTable uint32) erasurePage {
-	page := erasurePage{Matches: []apitypes.StoredMatch{}, Unsearched: []apitypes.Waiting{}, Next: found.Next, Warnings: []apitypes.ErasureWarning{}}
+	page := erasurePage{Matches: []client.StoredMatch{}, Unsearched: []client.Waiting{}, Next: found.Next, Warnings: []client.ErasureWarning{}}
 	for _, m := range found.Matches {
-		page.Matches = append(page.Matches, apitypes.StoredMatch{
+		page.Matches = append(page.Matches, client.StoredMatch{
 			Table: m.Table, Undo: m.Table != liveTable, Stream: m.Stream, ID: m.ID, Timestamp: m.Timestamp, Error: m.Failure, Line: m.Line,
 		})
 	}
 	for _, place := range found.Unsearched {
-		page.Unsearched = append(page.Unsearched, apitypes.Waiting{Node: place.Node.String(), Why: place.Why})
+		page.Unsearched = append(page.Unsearched, client.Waiting{Node: place.Node.String(), Why: place.Why})
 	}
 	return page
 }
@@ -235,7 +235,7 @@ func parseSecretQuery(tenant, text string) (*logql.Program, error) {
 }
 
 func wideErasure(why string) *problem.InputError {
-	return &problem.InputError{Field: "query", Reason: "may match more than you mean: " + why, Code: apitypes.ReasonWideErasure}
+	return &problem.InputError{Field: "query", Reason: "may match more than you mean: " + why, Code: client.ReasonWideErasure}
 }
 
 // eventTime limits a time to those that events can have.

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -96,5 +96,5 @@ func (s erasureScope) aheadOfClocks(e *survey.AheadError) error {
 	}
 	return &problem.ConflictError{Field: field, Reason: fmt.Sprintf(
 		"%s an event that was written at %s, ahead of all clocks. Run dunlin clock. If the clocks are right, delete the stream, "+
-			"and erase it after that time or after tombstone GC", holds, apitypes.FormatTime(hlc.Timestamp(e.Timestamp).Time()))}
+			"and erase it after that time or after tombstone GC", holds, client.FormatTime(hlc.Timestamp(e.Timestamp).Time()))}
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
@@ -30,7 +30,7 @@ const erasureDeletesMax = 1000
 // deleteErasure writes a tombstone for each of some matches.
 func (a *API) deleteErasure(w *answer, r *http.Request) error {
 	var body struct {
-		Matches []apitypes.StoredMatch `json:"matches"`
+		Matches []client.StoredMatch `json:"matches"`
 	}
 	if err := a.readErasure(w, r, &body); err != nil {
 		return err
@@ -72,7 +72,7 @@ const auditedTenantsMax = 5
 
 // describeErasure says for the audit log what some valid matches are. It names no stream, because the
 // secret may be a label. The tenants are that of the request, and those of the pushed lines.
-func describeErasure(matches []apitypes.StoredMatch, tenant string) string {
+func describeErasure(matches []client.StoredMatch, tenant string) string {
 	events, streams, tenants := map[[2]string]bool{}, map[string]bool{}, map[string]bool{}
 	if tenant != "" {
 		tenants[tenant] = true
@@ -90,7 +90,7 @@ func describeErasure(matches []apitypes.StoredMatch, tenant string) string {
 	}
 	first, last := slices.MinFunc(times, time.Time.Compare), slices.MaxFunc(times, time.Time.Compare)
 	what := fmt.Sprintf("%s in %s, from %s to %s", units.Count(len(events), "event", "events"), units.Count(len(streams), "stream", "streams"),
-		apitypes.FormatTime(first), apitypes.FormatTime(last))
+		client.FormatTime(first), client.FormatTime(last))
 	switch names := slices.Sorted(maps.Keys(tenants)); {
 	case len(names) == 0:
 		return what + ", no tenant"
@@ -101,7 +101,7 @@ func describeErasure(matches []apitypes.StoredMatch, tenant string) string {
 	}
 }
 
-func (a *API) scopesOfMatches(matches []apitypes.StoredMatch, tenant tenancy.Scope) (scopes []access.Scope, err error) {
+func (a *API) scopesOfMatches(matches []client.StoredMatch, tenant tenancy.Scope) (scopes []access.Scope, err error) {
 	if len(matches) == 0 || len(matches) > erasureDeletesMax {
 		return nil, problem.BadInput("matches", fmt.Sprintf("must have 1 to %d items", erasureDeletesMax))
 	}
@@ -119,7 +119,7 @@ func (a *API) scopesOfMatches(matches []apitypes.StoredMatch, tenant tenancy.Sco
 
 // erasureOptions has the coordinator check a timestamp that lies ahead, as it checks Dunlin-Timestamp.
 // A tombstone in the far future would hide all later writes of its event.
-func (a *API) erasureOptions(matches []apitypes.StoredMatch) (coordinator.WriteOptions, error) {
+func (a *API) erasureOptions(matches []client.StoredMatch) (coordinator.WriteOptions, error) {
 	var newest hlc.Timestamp
 	for _, m := range matches {
 		if m.Timestamp < 1 {
@@ -134,7 +134,7 @@ func (a *API) erasureOptions(matches []apitypes.StoredMatch) (coordinator.WriteO
 	return opts, nil
 }
 
-func addTombstones(write *coordinator.Write, matches []apitypes.StoredMatch) error {
+func addTombstones(write *coordinator.Write, matches []client.StoredMatch) error {
 	live, err := rows.Table(write.View(), schema.EventsTable)
 	if err != nil {
 		return err

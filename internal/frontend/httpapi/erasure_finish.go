@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/erasures"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/logql"
@@ -37,14 +37,14 @@ func (a *API) finishesErasures() bool {
 
 // shownErasure is a record as users see it.
 type shownErasure struct {
-	Stream  string             `json:"stream,omitempty"`
-	Prefix  string             `json:"prefix,omitempty"`
-	User    string             `json:"user,omitempty"`
-	Tenant  string             `json:"tenant,omitempty"`
-	At      hlc.Timestamp      `json:"at"`
-	State   erasures.State     `json:"state"`
-	Ended   time.Time          `json:"ended,omitzero"`
-	Waiting []apitypes.Waiting `json:"waiting"`
+	Stream  string           `json:"stream,omitempty"`
+	Prefix  string           `json:"prefix,omitempty"`
+	User    string           `json:"user,omitempty"`
+	Tenant  string           `json:"tenant,omitempty"`
+	At      hlc.Timestamp    `json:"at"`
+	State   erasures.State   `json:"state"`
+	Ended   time.Time        `json:"ended,omitzero"`
+	Waiting []client.Waiting `json:"waiting"`
 	// Unsearched says that the erasure will end as incomplete, unless a check with its query passes.
 	Unsearched bool `json:"unsearched,omitempty"`
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -30,13 +30,13 @@ func TestErasureRefusesWideQueries(t *testing.T) {
 	f := start(t, newFakeStore(t), nil)
 	for _, query := range []string{`{namespace!="prod"}`, `{stream="s"} |= ""`, `{stream="s"} | json | user=""`, `{stream="s"} | user!="ada"`} {
 		for request, body := range map[string]string{erasureSearch: searchBody(query, ""), erasureCheck: checkBody(query)} {
-			if got := f.want(f.do(request, body, jsonType), 400); got["reason"] != apitypes.ReasonWideErasure || got["column"] == nil {
+			if got := f.want(f.do(request, body, jsonType), 400); got["reason"] != client.ReasonWideErasure || got["column"] == nil {
 				t.Errorf("%s with %s: %v", request, query, got)
 			}
 		}
 	}
 	f.api.env.Matches = fixedPage{page: survey.MatchPage{Matches: []survey.Match{{}, {Failure: logql.DoubtNoParser}}}}
-	if got := f.want(f.do(erasureSearch, searchBody(`{app="a"} | user!="ada"`, ""), jsonType), 400); got["reason"] != apitypes.ReasonWideErasure {
+	if got := f.want(f.do(erasureSearch, searchBody(`{app="a"} | user!="ada"`, ""), jsonType), 400); got["reason"] != client.ReasonWideErasure {
 		t.Errorf("with a member's doubt: %v", got)
 	}
 }
@@ -108,13 +108,13 @@ func TestErasureAuditSaysWhatItDeleted(t *testing.T) {
 	f := start(t, newFakeStore(t), nil)
 	login := f.users.Add("ada", "write *")
 	first, last := time.Date(2026, 1, 1, 8, 0, 0, 0, time.UTC), time.Date(2026, 1, 2, 1, 0, 0, 0, time.UTC)
-	match := func(stream string, at time.Time) apitypes.StoredMatch {
-		return apitypes.StoredMatch{Table: schema.EventsTable, Stream: stream, ID: event.FirstID(at).String(), Timestamp: 1}
+	match := func(stream string, at time.Time) client.StoredMatch {
+		return client.StoredMatch{Table: schema.EventsTable, Stream: stream, ID: event.FirstID(at).String(), Timestamp: 1}
 	}
 	const pushed = `loki/shop/hunter2/{namespace="hunter2"}`
-	body, _ := json.Marshal(map[string]any{"matches": []apitypes.StoredMatch{match(pushed, last), match(pushed, last), match(pushed, first), match("hunter2", last)}})
+	body, _ := json.Marshal(map[string]any{"matches": []client.StoredMatch{match(pushed, last), match(pushed, last), match(pushed, first), match("hunter2", last)}})
 	f.want(f.do(erasureDelete, string(body), login, jsonType), 200)
-	want := fmt.Sprintf("3 events in 2 streams, from %s to %s, tenant shop", apitypes.FormatTime(first), apitypes.FormatTime(last))
+	want := fmt.Sprintf("3 events in 2 streams, from %s to %s, tenant shop", client.FormatTime(first), client.FormatTime(last))
 	if audited := fmt.Sprint(f.users.Audited()); !strings.Contains(audited, want) || strings.Contains(audited, "hunter2") {
 		t.Errorf("the audit log has %s, want %s", audited, want)
 	}

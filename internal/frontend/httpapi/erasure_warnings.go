@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/describe"
 	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/logql/causes"
@@ -27,7 +27,7 @@ type erasureSampler struct {
 	program   *logql.Program
 }
 
-func (s erasureSampler) warnings(ctx context.Context, found bool) []apitypes.ErasureWarning {
+func (s erasureSampler) warnings(ctx context.Context, found bool) []client.ErasureWarning {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer time.AfterFunc(erasureSampleTime, cancel).Stop() // a deadline would count as a timeout of replicas
@@ -49,9 +49,9 @@ func (s erasureSampler) warnings(ctx context.Context, found bool) []apitypes.Era
 			return pushed || err != nil
 		}
 	}
-	warnings := []apitypes.ErasureWarning{}
+	warnings := []client.ErasureWarning{}
 	for _, warning := range causes.ErasureWarnings(s.program, result) {
-		warnings = append(warnings, apitypes.ErasureWarning(warning))
+		warnings = append(warnings, client.ErasureWarning(warning))
 	}
 	return warnings
 }

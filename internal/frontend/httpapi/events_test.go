@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
@@ -398,11 +398,11 @@ func writeDamaged(t *testing.T, store *fakeStore, stream string) {
 func TestWrittenIsJSON(t *testing.T) {
 	f := newAPI(t, newFakeStore(t), nil)
 	id, at := event.FirstID(time.Now()).String(), string(event.AppendTime(nil, time.Now()))
-	for _, a := range []apitypes.Appended{
+	for _, a := range []client.Appended{
 		{Timestamp: 1, Acks: 2, Replicas: 3},
 		{ID: id, Time: at, Timestamp: 1 << 52, Acks: 0, Replicas: 12},
 		{ID: id, Time: at, Timestamp: 5, Behind: 70_000, MayDouble: true, Acks: 1, Replicas: 1},
-		{ID: id, Time: at, Timestamp: 5, Receipt: &apitypes.Receipt{Version: 3}},
+		{ID: id, Time: at, Timestamp: 5, Receipt: &client.Receipt{Version: 3}},
 	} {
 		recorder := httptest.NewRecorder()
 		w := f.api.newAnswer(recorder, httptest.NewRequest("POST", "/", nil))

@@ -6,13 +6,13 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/tail"
 )
 
 // retriesAsEvent reports whether a problem is a passing one of a request for server-sent events.
 // An EventSource gives up for good at any status but 200, and reconnects when a response ends.
-func retriesAsEvent(r *http.Request, p apitypes.Problem) bool {
+func retriesAsEvent(r *http.Request, p client.Problem) bool {
 	follows := r.Pattern == "GET /v1/events" || strings.HasSuffix(r.Pattern, "/tail") && !isLoki(r)
 	if !follows || r.Method != http.MethodGet || !accepts(r.Header, tail.TypeEvents) {
 		return false
@@ -33,7 +33,7 @@ func (w *answer) eventStreamHeader() {
 
 // problemEvent writes a problem as the only event of the response, with the time after which
 // to reconnect.
-func (w *answer) problemEvent(r *http.Request, p apitypes.Problem) {
+func (w *answer) problemEvent(r *http.Request, p client.Problem) {
 	w.eventStreamHeader()
 	body, err := json.Marshal(p)
 	if err != nil {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 )
@@ -27,7 +26,7 @@ func (f *front) storePushed(tenant, app, line string, at time.Time, headers ...s
 	}
 	e := client.Event{Data: labelset.AppendData(nil, []byte(line), []labelset.Label{{Name: "trace", Value: "t1"}})}
 	if !at.IsZero() {
-		e.Time = apitypes.FormatTime(at)
+		e.Time = client.FormatTime(at)
 	}
 	body, _ := json.Marshal(e)
 	f.want(f.do("POST /v1/stream/events?stream="+url.QueryEscape(name), string(body), append(headers, jsonType)...), 201)

@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -24,13 +24,13 @@ import (
 )
 
 // lines reads an answer of events and marks.
-func readTail(t *testing.T, body string) (data []string, last apitypes.Mark) {
+func readTail(t *testing.T, body string) (data []string, last client.Mark) {
 	t.Helper()
 	for line := range strings.Lines(body) {
 		var x struct {
 			ID, Stream string
 			Data       json.RawMessage
-			apitypes.Mark
+			client.Mark
 		}
 		if err := json.Unmarshal([]byte(line), &x); err != nil {
 			t.Fatalf("%s: %v", line, err)
@@ -255,7 +255,7 @@ func partOfTwo(t *testing.T, f *front) string {
 // TestSentAgainWithTheIDOfTheAnswer: an event stays at the place at which it was acknowledged first.
 func TestSentAgainWithTheIDOfTheAnswer(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *front, _ *pipeListener) {
-		var first apitypes.Appended
+		var first client.Appended
 		if err := json.Unmarshal([]byte(f.post("s", `{"data":1}`).body), &first); err != nil {
 			t.Fatal(err)
 		}

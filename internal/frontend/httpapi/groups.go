@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/client/groupsync"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/consumers/cursor"
@@ -49,18 +49,18 @@ func (c *groupCall) get() (any, error) {
 	}
 	g := c.store.Show(c.r.Context(), row)
 	// A worker can name any stream, so the right to use the group does not cover the letters' texts.
-	g.DeadLetters.Newest = slices.DeleteFunc(g.DeadLetters.Newest, func(l apitypes.DeadLetter) bool { return c.checkRead(l.DeadLetterStream) != nil })
+	g.DeadLetters.Newest = slices.DeleteFunc(g.DeadLetters.Newest, func(l client.DeadLetter) bool { return c.checkRead(l.DeadLetterStream) != nil })
 	return g, nil
 }
 
 // createdGroup is the response to a PUT.
 type createdGroup struct {
-	apitypes.Group
+	client.Group
 	Created bool `json:"created"`
 }
 
 func (c *groupCall) create() (any, error) {
-	var given apitypes.GroupConfig
+	var given client.GroupConfig
 	if err := c.readJSON(&given); err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (c *groupCall) create() (any, error) {
 }
 
 // checkExisting refuses to create a group that exists, unless the caller may use it and has given its settings.
-func (c *groupCall) checkExisting(row *groupstore.Row, config apitypes.GroupConfig) error {
+func (c *groupCall) checkExisting(row *groupstore.Row, config client.GroupConfig) error {
 	if err := c.w.confineGroup(row); err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func (c *groupCall) checkExisting(row *groupstore.Row, config apitypes.GroupConf
 }
 
 // checkConfig returns the normalized configuration, if the caller may create such a group.
-func (c *groupCall) checkConfig(given apitypes.GroupConfig) (apitypes.GroupConfig, error) {
+func (c *groupCall) checkConfig(given client.GroupConfig) (client.GroupConfig, error) {
 	read := access.Grant{Right: access.Read, On: access.Streams(given.Prefix)}
 	switch limit := c.w.api.cfg.KeyBytes; {
 	case len(given.Prefix) > limit:
@@ -129,7 +129,7 @@ func (c *groupCall) checkConfig(given apitypes.GroupConfig) (apitypes.GroupConfi
 }
 
 func (c *groupCall) set() (any, error) {
-	var change apitypes.GroupChange
+	var change client.GroupChange
 	if err := c.readJSON(&change); err != nil {
 		return nil, err
 	}
@@ -177,7 +177,7 @@ func (c *groupCall) drop() (any, error) {
 }
 
 func (c *groupCall) seek() (any, error) {
-	var seek apitypes.GroupSeek
+	var seek client.GroupSeek
 	if err := c.readJSON(&seek); err != nil {
 		return nil, err
 	}
@@ -208,7 +208,7 @@ func (c *groupCall) resume() (any, error) {
 	c.notePart(request.Part)
 	return c.update(func(state *group.State, at group.Stamp) (any, error) {
 		resumed, err := state.Resume(request.Part, at)
-		return apitypes.GroupResumed{Parts: resumed}, err
+		return client.GroupResumed{Parts: resumed}, err
 	})
 }
 

@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/client/groupsync"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
@@ -146,7 +146,7 @@ func (c *groupCall) checkStreamNames(field string, names ...string) error {
 }
 
 // describe returns the response to a change.
-func (c *groupCall) describe(state *group.State, at group.Stamp) apitypes.Group {
+func (c *groupCall) describe(state *group.State, at group.Stamp) client.Group {
 	return c.store.Describe(&groupstore.Row{Name: c.name, State: state}, at.Now)
 }
 
@@ -203,20 +203,20 @@ func (c *groupCall) notePart(part int) {
 	}
 }
 
-func (c *groupCall) noteSeek(seek apitypes.GroupSeek) {
+func (c *groupCall) noteSeek(seek client.GroupSeek) {
 	c.notePart(seek.Part)
 	c.subject += " to " + problem.Printable(seek.To)
 }
 
 // notePosition records where a group, or a part other than 0, stood before a seek or a drop.
-func (c *groupCall) notePosition(before apitypes.Group, part int) {
+func (c *groupCall) notePosition(before client.Group, part int) {
 	complete := before.Complete
 	if part >= 1 && part <= len(before.Positions) {
 		complete = before.Positions[part-1].Complete
 	}
 	c.detail = "was at the start"
 	if complete.Unix() > 0 {
-		c.detail = "was complete up to " + apitypes.FormatTime(complete)
+		c.detail = "was complete up to " + client.FormatTime(complete)
 	}
 }
 
@@ -227,7 +227,7 @@ func (c *groupCall) noteUsers(users []string) {
 	}
 }
 
-func (c *groupCall) noteChange(change apitypes.GroupChange) {
+func (c *groupCall) noteChange(change client.GroupChange) {
 	if change.LeaseSeconds != 0 {
 		c.subject += fmt.Sprintf(" lease %ds", change.LeaseSeconds)
 	}
@@ -238,7 +238,7 @@ func (c *groupCall) noteChange(change apitypes.GroupChange) {
 }
 
 func (c *groupCall) audit(change string, err error) {
-	var failure apitypes.Problem
+	var failure client.Problem
 	if err != nil {
 		failure = problem.OfWrite(err)
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
@@ -22,9 +22,9 @@ const (
 
 // keysPage is a page of keys.
 type keysPage struct {
-	Keys    []apitypes.Key `json:"keys"`
-	Next    *string        `json:"next"`
-	Warning string         `json:"warning,omitempty"`
+	Keys    []client.Key `json:"keys"`
+	Next    *string      `json:"next"`
+	Warning string       `json:"warning,omitempty"`
 }
 
 // getKeys lists keys in token order. Bucket and key are hashed together, so this scans all of
@@ -45,14 +45,14 @@ func (a *API) getKeys(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	page := keysPage{Keys: make([]apitypes.Key, 0, len(result.Partitions))}
+	page := keysPage{Keys: make([]client.Key, 0, len(result.Partitions))}
 	size := 0
 	for _, p := range result.Partitions {
 		names, err := record.DecodeCompositeKey(p.Key)
 		if err != nil || len(names) != 2 {
 			return fmt.Errorf("httpapi: the partition key %x of dunlin.kv is not a bucket and a key", p.Key)
 		}
-		page.Keys = append(page.Keys, apitypes.Key{Bucket: string(names[0]), Name: string(names[1])})
+		page.Keys = append(page.Keys, client.Key{Bucket: string(names[0]), Name: string(names[1])})
 		size += len(p.Key)
 	}
 	if err := w.havePage(r.Context(), len(page.Keys), size, &a.nameSize); err != nil {

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/otlp"
@@ -73,7 +73,7 @@ func (a *API) postLogs(w *answer, r *http.Request) error {
 	bulk.Tell = func(result *ingest.Result) (int, string, []byte) {
 		return http.StatusOK, media, otlp.Response(isJSON, result)
 	}
-	bulk.TellError = func(p apitypes.Problem) (string, []byte) { return logsError(r, p) }
+	bulk.TellError = func(p client.Problem) (string, []byte) { return logsError(r, p) }
 	return a.serveBulk(w, r, http.NoBody, bulk)
 }
 
@@ -89,7 +89,7 @@ func logsType(r *http.Request) (media string, known bool) {
 }
 
 // logsError is a problem as OTLP wants it.
-func logsError(r *http.Request, p apitypes.Problem) (media string, body []byte) {
+func logsError(r *http.Request, p client.Problem) (media string, body []byte) {
 	media, _ = logsType(r)
 	return media, otlp.Status(media == typeJSON, p)
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/describe"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
@@ -127,7 +127,7 @@ func noSuchLokiPath(path string) error {
 }
 
 // lokiProblem is problem.Of with the errors of queries.
-func lokiProblem(err error) apitypes.Problem {
+func lokiProblem(err error) client.Problem {
 	switch {
 	case errors.As(err, new(*loki.ParameterError)):
 		return problem.Of(asInputError(err))
@@ -153,7 +153,7 @@ func asInputError(err error) error {
 	}
 	input := problem.BadInput(wrong.Name, wrong.Reason)
 	if errors.Is(wrong.Cause, loki.ErrLogQuery) {
-		input.Code = apitypes.ReasonLogQuery
+		input.Code = client.ReasonLogQuery
 	}
 	if syntax, ok := errors.AsType[*logql.Error](wrong.Cause); ok {
 		input.Line, input.Column = syntax.Line, syntax.Column

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/peer/quorum"
@@ -109,7 +109,7 @@ type decision struct {
 }
 
 // update runs a conditional write. The summary is for a write that was applied.
-func (a *API) update(w *answer, r *http.Request, req *coordinator.UpdateRequest) (decision, *apitypes.Appended, error) {
+func (a *API) update(w *answer, r *http.Request, req *coordinator.UpdateRequest) (decision, *client.Appended, error) {
 	if err := w.allowedToCompare(); err != nil { // again, since the body may have taken long
 		return decision{}, nil, err
 	}
@@ -126,7 +126,7 @@ func (a *API) update(w *answer, r *http.Request, req *coordinator.UpdateRequest)
 	if o.applied && o.version != "" {
 		w.Header().Set("ETag", entityTag(o.version))
 	}
-	return o, &apitypes.Appended{Timestamp: int64(result.Timestamp), Acks: result.Acks, Replicas: result.Replicas}, nil
+	return o, &client.Appended{Timestamp: int64(result.Timestamp), Acks: result.Acks, Replicas: result.Replicas}, nil
 }
 
 // serialReadOptions is readOptions for a read of one partition, which may also be linearizable.

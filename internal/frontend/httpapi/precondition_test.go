@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
@@ -248,7 +248,7 @@ func TestAConditionNeedsThePermissionToRead(t *testing.T) {
 
 func TestProblemsSayWhetherAConditionalWriteMayBeApplied(t *testing.T) {
 	timeout := &quorum.TimeoutError{Write: true, Need: 2, Got: 1}
-	for err, want := range map[error]apitypes.Problem{
+	for err, want := range map[error]client.Problem{
 		&coordinator.SerialError{Err: timeout}:                                     {Status: 504},
 		&coordinator.SerialError{Err: timeout, Proposed: true}:                     {Status: 504, MayHaveApplied: true},
 		&coordinator.SerialError{Err: &quorum.UnavailableError{Need: 2, Alive: 1}}: {Status: 503},

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
@@ -56,7 +56,7 @@ func (a *API) postPush(w *answer, r *http.Request) error {
 		return err
 	}
 	bulk.Tell = push.Response
-	bulk.TellError = func(p apitypes.Problem) (string, []byte) { return problemBody(r, p) }
+	bulk.TellError = func(p client.Problem) (string, []byte) { return problemBody(r, p) }
 	return a.serveBulk(w, r, http.NoBody, bulk)
 }
 

@@ -14,7 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
@@ -251,17 +251,17 @@ func valueResult(row *record.Row) ([]byte, error) {
 	return append(result, `"}}`...), nil
 }
 
-func failedResult(p apitypes.Problem, warning string) []byte {
+func failedResult(p client.Problem, warning string) []byte {
 	result, _ := json.Marshal(struct { // no field of a problem can fail
-		Status  int              `json:"status"`
-		Error   apitypes.Problem `json:"error"`
-		Warning string           `json:"warning,omitempty"`
+		Status  int            `json:"status"`
+		Error   client.Problem `json:"error"`
+		Warning string         `json:"warning,omitempty"`
 	}{p.Status, p, warning})
 	return result
 }
 
 // problemOfRead is the problem of one item.
-func (a *API) problemOfRead(err error) apitypes.Problem {
+func (a *API) problemOfRead(err error) client.Problem {
 	switch {
 	case errors.Is(err, readset.ErrFull):
 		return problem.New("overloaded", http.StatusServiceUnavailable, "the response has reached its limit of 4 MiB: ask for this item again")

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/describe"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -78,11 +78,11 @@ func (a *API) routes() []route {
 // load. A protected cluster tells only its users.
 func (a *API) getRoot(w *answer, r *http.Request) error {
 	root := struct {
-		Service   string           `json:"service"`
-		Version   string           `json:"version"`
-		API       string           `json:"api"`
-		Cluster   apitypes.Cluster `json:"cluster,omitzero"`
-		SizeLimit *bool            `json:"size_limit,omitempty"`
+		Service   string         `json:"service"`
+		Version   string         `json:"version"`
+		API       string         `json:"api"`
+		Cluster   client.Cluster `json:"cluster,omitzero"`
+		SizeLimit *bool          `json:"size_limit,omitempty"`
 	}{Service: "dunlin", Version: a.cfg.Version, API: "/v1/openapi.yaml"}
 	if a.env.Cluster != nil && a.isUser(w, r) {
 		root.Cluster = a.env.Cluster()

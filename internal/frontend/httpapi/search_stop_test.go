@@ -14,7 +14,6 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/client/apitypes"
 	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/query/running"
 	"github.com/dunlindb/dunlin/internal/test/kit"
@@ -90,7 +89,7 @@ func TestClientDoesNotRepeatACanceledQuery(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = c.QueryMetric(t.Context(), `count_over_time({stream="`+strings.Repeat("ü", 1500)+`"}[1m])`, client.QueryOptions{})
-	if p, ok := errors.AsType[*apitypes.Problem](err); !ok || p.Detail != running.ErrCanceled.Error() || runs.Load() != 1 {
+	if p, ok := errors.AsType[*client.Problem](err); !ok || p.Detail != running.ErrCanceled.Error() || runs.Load() != 1 {
 		t.Errorf("%v, after %d runs", err, runs.Load())
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
@@ -44,7 +44,7 @@ func (a *API) shipperRequest(r *http.Request, known ...string) (request, error) 
 
 // forSender gives the problem of an error the status that its sender should act on, and a
 // size that it can read.
-func forSender(r *http.Request, p apitypes.Problem, err error) apitypes.Problem {
+func forSender(r *http.Request, p client.Problem, err error) client.Problem {
 	if !ships(r) {
 		return p
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
@@ -98,13 +98,13 @@ func streamsAfter(q query) (string, error) {
 
 // streamsOf is the list as JSON has it.
 func streamsOf(t *schema.TableView, all []coordinator.Listed, details bool) (any, error) {
-	names, whole := make([]string, len(all)), make([]apitypes.Stream, len(all))
+	names, whole := make([]string, len(all)), make([]client.Stream, len(all))
 	for i := range all {
 		p := &all[i]
 		if names[i] = string(p.Name); !details {
 			continue
 		}
-		whole[i] = apitypes.Stream{Name: names[i], Events: p.Rows, Bytes: p.Bytes, About: p.About}
+		whole[i] = client.Stream{Name: names[i], Events: p.Rows, Bytes: p.Bytes, About: p.About}
 		if len(p.Last) == 0 {
 			continue // its events cannot be read at present
 		}
@@ -112,7 +112,7 @@ func streamsOf(t *schema.TableView, all []coordinator.Listed, details bool) (any
 		if err != nil {
 			return nil, fmt.Errorf("httpapi: the last event of a stream: %w", err)
 		}
-		whole[i].Last = apitypes.FormatTime(id.Time())
+		whole[i].Last = client.FormatTime(id.Time())
 	}
 	if details {
 		return whole, nil
@@ -150,7 +150,7 @@ func (a *API) deleteStream(w *answer, r *http.Request) error {
 		a.searches.described.Clear()
 		times := ""
 		if given {
-			times = "before " + apitypes.FormatTime(before)
+			times = "before " + client.FormatTime(before)
 		}
 		w.caller.AuditStreamDelete(string(q.stream), times, err)
 	}
@@ -182,7 +182,7 @@ func (a *API) deleteBound(q *request) (before time.Time, given bool, err error) 
 	}
 	if before.After(a.env.Physical()) && q.times.LacksYear(text) {
 		return before, true, problem.BadInput("before", fmt.Sprintf(
-			"is %s, which has no year, and would mean %s, in the future: give the year", problem.Quoted(text), apitypes.FormatTime(before)))
+			"is %s, which has no year, and would mean %s, in the future: give the year", problem.Quoted(text), client.FormatTime(before)))
 	}
 	return before, true, nil
 }

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 )
@@ -42,16 +42,16 @@ func New(clocks Clocks, catalog Catalog, sizes Sizes) *Confirmer {
 }
 
 // ConfirmClock returns the plan, and carries it out unless the request is a dry run.
-func (c *Confirmer) ConfirmClock(ctx context.Context, q apitypes.ClockConfirmation) (apitypes.ClockPlan, error) {
+func (c *Confirmer) ConfirmClock(ctx context.Context, q client.ClockConfirmation) (client.ClockPlan, error) {
 	v := c.catalog.View()
 	if v == nil {
-		return apitypes.ClockPlan{}, coordinator.ErrNoCatalog
+		return client.ClockPlan{}, coordinator.ErrNoCatalog
 	}
 	now, err := c.clocks.MachinesTime(ctx)
 	if err != nil {
-		return apitypes.ClockPlan{}, err
+		return client.ClockPlan{}, err
 	}
-	plan := apitypes.ClockPlan{Time: now, Confirmed: c.clocks.Confirmed(), Cutoffs: []apitypes.RisingCutoff{}, OfflineTables: []string{}}
+	plan := client.ClockPlan{Time: now, Confirmed: c.clocks.Confirmed(), Cutoffs: []client.RisingCutoff{}, OfflineTables: []string{}}
 	plan.Members = v.Ring.Members()
 	for _, t := range v.Tables() {
 		if err := c.addTable(ctx, &plan, t); err != nil {
@@ -64,7 +64,7 @@ func (c *Confirmer) ConfirmClock(ctx context.Context, q apitypes.ClockConfirmati
 	return plan, err
 }
 
-func (c *Confirmer) addTable(ctx context.Context, plan *apitypes.ClockPlan, t *schema.TableView) error {
+func (c *Confirmer) addTable(ctx context.Context, plan *client.ClockPlan, t *schema.TableView) error {
 	if t.Offline != nil {
 		if ends := t.Offline.Until; !ends.IsZero() && !ends.After(plan.Time) {
 			plan.OfflineTables = append(plan.OfflineTables, t.ClientName())
@@ -91,21 +91,21 @@ func (c *Confirmer) addTable(ctx context.Context, plan *apitypes.ClockPlan, t *s
 }
 
 // risingCutoffs lists the cutoffs of an online table that are higher by the time now.
-func risingCutoffs(t *schema.TableView, confirmed, now time.Time) (all []apitypes.RisingCutoff) {
+func risingCutoffs(t *schema.TableView, confirmed, now time.Time) (all []client.RisingCutoff) {
 	floor := t.RetiredAt(now)
 	if floor > t.Floor {
-		all = append(all, apitypes.RisingCutoff{Table: t.FullName(), Cause: "retention", Before: t.Shape.WindowStart(floor).UTC()})
+		all = append(all, client.RisingCutoff{Table: t.FullName(), Cause: "retention", Before: t.Shape.WindowStart(floor).UTC()})
 	}
 	if limit := t.SizeLimit; limit.InForce() {
 		was, _ := t.Shape.WindowAt(confirmed.Add(-limit.MinRetention.Duration()))
 		next, _ := t.Shape.WindowAt(now.Add(-limit.MinRetention.Duration()))
 		if next > floor && (next > was || confirmed.IsZero()) {
-			all = append(all, apitypes.RisingCutoff{Table: t.FullName(), Cause: "size_limit", Before: t.Shape.WindowStart(next).UTC()})
+			all = append(all, client.RisingCutoff{Table: t.FullName(), Cause: "size_limit", Before: t.Shape.WindowStart(next).UTC()})
 		}
 	}
 	for _, r := range t.StreamRules {
 		if cutoff := r.CutoffAt(now); cutoff > r.Cutoff {
-			all = append(all, apitypes.RisingCutoff{Table: t.FullName(), Cause: "rule", Streams: r.Prefix + "*", Before: time.Unix(cutoff, 0).UTC()})
+			all = append(all, client.RisingCutoff{Table: t.FullName(), Cause: "rule", Streams: r.Prefix + "*", Before: time.Unix(cutoff, 0).UTC()})
 		}
 	}
 	return all

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 // publish writes a file for the operator into the data directory. Without a text it removes it.
@@ -46,16 +46,16 @@ func (s *Issuer) PublishKey(host string, adminPort int, key string) error {
 		host = "127.0.0.1"
 	}
 	at := "http://" + net.JoinHostPort(host, strconv.Itoa(adminPort))
-	return errors.Join(s.publish(apitypes.URLFile, at+"\n"), s.publish(apitypes.KeyFile, key+"\n"))
+	return errors.Join(s.publish(client.URLFile, at+"\n"), s.publish(client.KeyFile, key+"\n"))
 }
 
 // WithdrawKey removes the key that PublishKey wrote.
-func (s *Issuer) WithdrawKey() error { return s.publish(apitypes.KeyFile, "") }
+func (s *Issuer) WithdrawKey() error { return s.publish(client.KeyFile, "") }
 
 // PublishCA is a job that keeps the file of what clients trust as the catalog has it.
 func (s *Issuer) PublishCA(context.Context) (idle bool, err error) {
 	if a, _ := s.Authority(); a.PEM != s.publishedCA { // an open cluster has none
-		if err = s.publish(apitypes.CAFile, a.PEM); err == nil {
+		if err = s.publish(client.CAFile, a.PEM); err == nil {
 			s.publishedCA = a.PEM
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/catalog"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/cluster/invite"
@@ -19,9 +19,9 @@ import (
 const firstInvitation = 24 * time.Hour
 
 // Init makes this node found a cluster. It has been started to join one, as all others were.
-func (s *Issuer) Init(ctx context.Context) (apitypes.Invitation, error) {
+func (s *Issuer) Init(ctx context.Context) (client.Invitation, error) {
 	if s.env.Catalog.Rejoining() {
-		return apitypes.Invitation{}, document.Conflictf("this node has started to join a cluster, and will continue as soon as a member responds")
+		return client.Invitation{}, document.Conflictf("this node has started to join a cluster, and will continue as soon as a member responds")
 	}
 	return s.Found(ctx, s.env.Seeds, true)
 }
@@ -29,12 +29,12 @@ func (s *Issuer) Init(ctx context.Context) (apitypes.Invitation, error) {
 // Found makes a cluster with this node as its first member, and an invitation for the others
 // if somebody is there to read it, or this node was given the token. A cluster that other
 // machines can reach is protected from its first version on.
-func (s *Issuer) Found(ctx context.Context, seeds []string, read bool) (apitypes.Invitation, error) {
+func (s *Issuer) Found(ctx context.Context, seeds []string, read bool) (client.Invitation, error) {
 	token, lasts, err := s.env.Token.Read()
 	if err != nil {
-		return apitypes.Invitation{}, err
+		return client.Invitation{}, err
 	}
-	i := apitypes.Invitation{Token: token}
+	i := client.Invitation{Token: token}
 	if lasts {
 		i.Token, i.TokenFile = "", s.env.Token.File
 	}
@@ -64,7 +64,7 @@ func (s *Issuer) Found(ctx context.Context, seeds []string, read bool) (apitypes
 		return i, err
 	}
 	if !i.Founded {
-		i = apitypes.Invitation{}
+		i = client.Invitation{}
 	}
 	s.address(&i)
 	if i.Founded && s.env.Exposed {
@@ -74,7 +74,7 @@ func (s *Issuer) Found(ctx context.Context, seeds []string, read bool) (apitypes
 }
 
 // address says in an invitation where it leads.
-func (s *Issuer) address(i *apitypes.Invitation) {
+func (s *Issuer) address(i *client.Invitation) {
 	d := s.env.Catalog.Document()
 	i.Cluster, i.Join, i.Insecure = d.Name, s.env.Internode, !d.Protected() && s.env.Reachable
 	i.Locations = locationsOf(d)
@@ -82,12 +82,12 @@ func (s *Issuer) address(i *apitypes.Invitation) {
 
 // publishFirstLogin puts a new cluster's secrets into a file, and only its name into the log: logs
 // are copied everywhere.
-func (s *Issuer) publishFirstLogin(i *apitypes.Invitation, p *protection) error {
-	i.First = &apitypes.FirstLogin{
+func (s *Issuer) publishFirstLogin(i *client.Invitation, p *protection) error {
+	i.First = &client.FirstLogin{
 		User: document.FirstAdministrator, Secret: p.secret,
-		File: filepath.Join(s.env.DataDir, apitypes.FirstLoginFile), CAFile: filepath.Join(s.env.DataDir, apitypes.CAFile),
+		File: filepath.Join(s.env.DataDir, client.FirstLoginFile), CAFile: filepath.Join(s.env.DataDir, client.CAFile),
 	}
-	if err := s.publish(apitypes.FirstLoginFile, i.Text()); err != nil {
+	if err := s.publish(client.FirstLoginFile, i.Text()); err != nil {
 		return err
 	}
 	s.env.Logger.Info("authentication is on: the administrator's credentials and the join command were written to a file", "file", i.First.File)
@@ -95,7 +95,7 @@ func (s *Issuer) publishFirstLogin(i *apitypes.Invitation, p *protection) error 
 }
 
 // invitation is what the catalog keeps of an invitation, which gets a token if it has none.
-func (s *Issuer) invitation(i *apitypes.Invitation, ttl time.Duration) (*document.Invitation, error) {
+func (s *Issuer) invitation(i *client.Invitation, ttl time.Duration) (*document.Invitation, error) {
 	if i.Token == "" {
 		var err error
 		if i.Token, err = invite.NewToken(s.env.Entropy); err != nil {
@@ -117,19 +117,19 @@ const (
 )
 
 // Invite lets other nodes join for a while.
-func (s *Issuer) Invite(ctx context.Context, ttl time.Duration) (apitypes.Invitation, error) {
+func (s *Issuer) Invite(ctx context.Context, ttl time.Duration) (client.Invitation, error) {
 	if s.env.Catalog.View() == nil {
-		return apitypes.Invitation{}, catalog.ErrNoCatalog
+		return client.Invitation{}, catalog.ErrNoCatalog
 	}
 	if ttl < invitationMin || ttl > invitationMax {
-		return apitypes.Invitation{}, fmt.Errorf("a join token cannot be valid for %s: give %s to %s",
+		return client.Invitation{}, fmt.Errorf("a join token cannot be valid for %s: give %s to %s",
 			units.FormatDuration(ttl), units.FormatDuration(invitationMin), units.FormatDuration(invitationMax))
 	}
-	var i apitypes.Invitation
+	var i client.Invitation
 	s.address(&i)
 	if d := s.env.Catalog.Document(); d.Replacing != nil {
 		dead, _ := d.Member(*d.Replacing)
-		i.Replaces = &apitypes.ReplacedMember{Node: dead.ID.String(), Zone: dead.Zone, Datacenter: dead.Datacenter}
+		i.Replaces = &client.ReplacedMember{Node: dead.ID.String(), Zone: dead.Zone, Datacenter: dead.Datacenter}
 	}
 	kept, err := s.invitation(&i, ttl)
 	if err != nil {
@@ -140,14 +140,14 @@ func (s *Issuer) Invite(ctx context.Context, ttl time.Duration) (apitypes.Invita
 
 // locationsOf lists the zones and datacenters that a new node has to choose from; nil if all members
 // are where a node goes by default. A node that does not choose would open a zone or datacenter of its own.
-func locationsOf(d *document.Document) *apitypes.Locations {
+func locationsOf(d *document.Document) *client.Locations {
 	var zones, datacenters []string
 	for _, m := range d.Layout.Members {
 		zones = append(zones, m.Zone)
 		datacenters = append(datacenters, m.Datacenter)
 	}
 	zone, datacenter := d.DefaultLocation()
-	l := &apitypes.Locations{Zones: unlessAllAre(zone, zones), Datacenters: unlessAllAre(datacenter, datacenters)}
+	l := &client.Locations{Zones: unlessAllAre(zone, zones), Datacenters: unlessAllAre(datacenter, datacenters)}
 	if l.Zones == nil && l.Datacenters == nil {
 		return nil
 	}

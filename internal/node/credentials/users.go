@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 )
 
 // Users lists all users.
-func (s *Issuer) Users() []apitypes.User {
-	all := []apitypes.User{}
+func (s *Issuer) Users() []client.User {
+	all := []client.User{}
 	if d := s.env.Catalog.Document(); d != nil {
 		for _, u := range d.Users {
 			all = append(all, shown(u))
@@ -23,8 +23,8 @@ func (s *Issuer) Users() []apitypes.User {
 	return all
 }
 
-func shown(u access.User) apitypes.User {
-	s := apitypes.User{Name: u.Name, Grants: append([]access.Grant{}, u.Grants...), Roles: u.Roles, NoLogin: u.NoLogin, WriteRate: u.WriteRate, Secrets: []string{}}
+func shown(u access.User) client.User {
+	s := client.User{Name: u.Name, Grants: append([]access.Grant{}, u.Grants...), Roles: u.Roles, NoLogin: u.NoLogin, WriteRate: u.WriteRate, Secrets: []string{}}
 	for _, h := range u.Secrets {
 		s.Secrets = append(s.Secrets, map[bool]string{false: "generated", true: "chosen"}[h.Slow()])
 	}
@@ -32,7 +32,7 @@ func shown(u access.User) apitypes.User {
 }
 
 // ChangeUser adds, changes or drops a user.
-func (s *Issuer) ChangeUser(ctx context.Context, c apitypes.UserChange) (done apitypes.AccessChanged, err error) {
+func (s *Issuer) ChangeUser(ctx context.Context, c client.UserChange) (done client.AccessChanged, err error) {
 	switch {
 	case c.NeedsSecret() && c.Password == "":
 		done.Secret, c.Secret = access.Generate()
@@ -45,7 +45,7 @@ func (s *Issuer) ChangeUser(ctx context.Context, c apitypes.UserChange) (done ap
 		err = s.env.Catalog.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) { return d.ChangeUser(&c.Change) })
 	}
 	if err != nil {
-		return apitypes.AccessChanged{}, err
+		return client.AccessChanged{}, err
 	}
 	d := s.env.Catalog.Document()
 	if at, found := d.Users.Find(c.Name); found {

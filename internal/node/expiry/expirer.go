@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
@@ -51,7 +51,7 @@ type Replica interface {
 
 // Groups finds the consumer groups that retention overtakes.
 type Groups interface {
-	AtRisk(ctx context.Context, prefix string, before time.Time, rules schema.StreamRules) apitypes.GroupsAtRisk
+	AtRisk(ctx context.Context, prefix string, before time.Time, rules schema.StreamRules) client.GroupsAtRisk
 	// Watch runs a change that leads to the next schema, and tells the groups that lose events by it.
 	Watch(ctx context.Context, next schema.Schema, change func() error) error
 }
@@ -65,7 +65,7 @@ type Env struct {
 	Coordinator rows.Coordinator
 	Groups      Groups
 	Examine     func(context.Context) (*doctor.Snapshot, error)
-	SizeLimit   func(*schema.Table) *apitypes.SizeLimit // nil for a table without one
+	SizeLimit   func(*schema.Table) *client.SizeLimit // nil for a table without one
 	Now         func() time.Time
 	Passed      func() time.Time               // the confirmed time; zero while there is none
 	Lag         func() time.Duration           // how far an outage or a leap has left the confirmed time behind

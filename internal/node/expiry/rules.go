@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -21,7 +21,7 @@ const (
 )
 
 // Rules lists the rules, and asks all members how far they have applied them.
-func (e *Expirer) Rules(ctx context.Context) (list apitypes.StreamRetention, err error) {
+func (e *Expirer) Rules(ctx context.Context) (list client.StreamRetention, err error) {
 	cluster, err := e.env.Examine(ctx)
 	if err != nil {
 		return list, err
@@ -30,7 +30,7 @@ func (e *Expirer) Rules(ctx context.Context) (list apitypes.StreamRetention, err
 	if err != nil {
 		return list, err
 	}
-	list.Rules = []apitypes.RetentionRule{}
+	list.Rules = []client.RetentionRule{}
 	list.TableRetentionSeconds = int64(t.RetentionPeriod().Duration() / time.Second)
 	list.TableRetentionSuspended = t.RetentionSuspended()
 	list.TableSizeLimit = e.env.SizeLimit(t.Table)
@@ -38,7 +38,7 @@ func (e *Expirer) Rules(ctx context.Context) (list apitypes.StreamRetention, err
 		list.TableCutoff = t.Shape.WindowStart(t.Cutoff())
 	}
 	for _, r := range t.StreamRules {
-		shown := apitypes.RetentionRule{Streams: r.Pattern(), Days: r.Days, Suspended: r.Suspended, Overridden: r.OverriddenBy(t.Table)}
+		shown := client.RetentionRule{Streams: r.Pattern(), Days: r.Days, Suspended: r.Suspended, Overridden: r.OverriddenBy(t.Table)}
 		if r.Cutoff > 0 {
 			shown.Cutoff = time.Unix(r.Cutoff, 0).UTC()
 		}
@@ -68,7 +68,7 @@ func (e *Expirer) Change(ctx context.Context, change schema.Change) error {
 
 // Preview works out what a change of a prefix's rule would delete; nil if no period gets shorter.
 // It refuses what Change would.
-func (e *Expirer) Preview(ctx context.Context, prefix string, change schema.Change) (*apitypes.StreamLoss, error) {
+func (e *Expirer) Preview(ctx context.Context, prefix string, change schema.Change) (*client.StreamLoss, error) {
 	doc := e.env.Catalog.Document()
 	next, err := doc.Clone().Define(change)
 	if errors.Is(err, schema.ErrUnchanged) {
@@ -84,7 +84,7 @@ func (e *Expirer) Preview(ctx context.Context, prefix string, change schema.Chan
 	}
 	// Cutoffs rise by the confirmed time, which only lags this node's: a preview never shows too little.
 	cutoff := max(rule.Cutoff, rule.CutoffAt(e.env.Now()))
-	loss := &apitypes.StreamLoss{Rule: rule.Pattern(), Days: rule.Days, Before: time.Unix(cutoff, 0).UTC(), Examples: []string{}}
+	loss := &client.StreamLoss{Rule: rule.Pattern(), Days: rule.Days, Before: time.Unix(cutoff, 0).UTC(), Examples: []string{}}
 	loss.GroupsAtRisk = e.env.Groups.AtRisk(ctx, prefix, loss.Before, rules)
 	ctx, cancel := context.WithTimeout(ctx, previewTime)
 	defer cancel()
@@ -94,7 +94,7 @@ func (e *Expirer) Preview(ctx context.Context, prefix string, change schema.Chan
 }
 
 // countLoss counts the affected streams of a prefix that have events before loss.Before.
-func (e *Expirer) countLoss(ctx context.Context, loss *apitypes.StreamLoss, prefix string, affected func(stream string) bool) error {
+func (e *Expirer) countLoss(ctx context.Context, loss *client.StreamLoss, prefix string, affected func(stream string) bool) error {
 	t, err := rows.Table(e.env.Catalog.View(), schema.EventsTable)
 	if err != nil {
 		return err

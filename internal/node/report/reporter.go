@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/antientropy"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/internal/cluster/copyguard"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
@@ -68,7 +68,7 @@ type Env struct {
 	Peers            func() []transport.PeerStatus
 	Gossip           func(ring.NodeID) membership.Status
 	Reachable, Alive func(ring.NodeID) bool
-	Progress         func(context.Context) (*apitypes.ChangeProgress, error)
+	Progress         func(context.Context) (*client.ChangeProgress, error)
 
 	// This node.
 	Moved       func() *document.Moved
@@ -96,7 +96,7 @@ type Env struct {
 	Cursor      func(lower, upper []byte) (*storage.Cursor, error)
 	Hints       func() []hinted.TargetStatus
 	Retention   func() doctor.Retention
-	Groups      func() []apitypes.Group
+	Groups      func() []client.Group
 	AntiEntropy func() antientropy.Status
 	Move        func() rebalance.State
 }

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 )
@@ -13,10 +13,10 @@ import (
 // Preview works out what a table's limit would drop if a document had the next schema. It goes by this
 // node's clock, and lists the windows even during a pause, so that it does not show too little.
 // So it does during a stop, which setting the limit ends.
-func (l *Limiter) Preview(ctx context.Context, doc *document.Document, next schema.Schema, table uint32) (*apitypes.SizeLimitPlan, error) {
+func (l *Limiter) Preview(ctx context.Context, doc *document.Document, next schema.Schema, table uint32) (*client.SizeLimitPlan, error) {
 	v := l.env.Catalog.View()
 	s := situation{tables: limited(&next), members: v.Ring.Members(), passed: l.env.Now()}
-	shown := &apitypes.SizeLimitPlan{Disks: []apitypes.LimitedDisk{}, Windows: []apitypes.LostWindow{}}
+	shown := &client.SizeLimitPlan{Disks: []client.LimitedDisk{}, Windows: []client.LostWindow{}}
 	for _, reply := range l.ask(ctx, v, request{Preview: idsOf(s.tables)}) {
 		d, err := reply.Get()
 		if err != nil || d.Total == 0 {
@@ -24,7 +24,7 @@ func (l *Limiter) Preview(ctx context.Context, doc *document.Document, next sche
 			continue
 		}
 		s.disks = append(s.disks, d)
-		shown.Disks = append(shown.Disks, apitypes.LimitedDisk{Node: reply.Member.String(), TotalBytes: d.Total, UsedBytes: d.Used, ReserveBytes: d.Reserve})
+		shown.Disks = append(shown.Disks, client.LimitedDisk{Node: reply.Member.String(), TotalBytes: d.Total, UsedBytes: d.Used, ReserveBytes: d.Reserve})
 	}
 	p := decide(s)
 	after, err := raiseCutoffs(p.drops, s.passed)(next)
@@ -51,14 +51,14 @@ func (l *Limiter) Preview(ctx context.Context, doc *document.Document, next sche
 }
 
 // listDrops adds a table's dropped windows to its preview, and the names of the other tables that lose any.
-func (p *plan) listDrops(to *apitypes.SizeLimitPlan, t *schema.Table) {
+func (p *plan) listDrops(to *client.SizeLimitPlan, t *schema.Table) {
 	shape := t.Shape()
 	for _, w := range p.drops {
 		if w.table.ID != t.ID {
 			to.OtherTables = append(to.OtherTables, w.table.FullName())
 			continue
 		}
-		lost := apitypes.LostWindow{Start: shape.WindowStart(w.number).UTC(), End: shape.WindowStart(w.number + 1).UTC()}
+		lost := client.LostWindow{Start: shape.WindowStart(w.number).UTC(), End: shape.WindowStart(w.number + 1).UTC()}
 		for _, l := range p.loads {
 			lost.Bytes += l.Windows[t.ID][w.number]
 		}

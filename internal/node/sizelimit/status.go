@@ -6,12 +6,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // Status describes a table's limit as this node sees it; nil: the table has none. It does no I/O.
-func (l *Limiter) Status(t *schema.Table) *apitypes.SizeLimit {
+func (l *Limiter) Status(t *schema.Table) *client.SizeLimit {
 	if !t.SizeLimit.IsSet() {
 		return nil
 	}
@@ -28,9 +28,9 @@ func (l *Limiter) Stopped() bool { return l.report.Load().Stopped }
 // The map is shared, and must not be changed.
 func (l *Limiter) Obstacles() map[uint32]string { return *l.obstacles.Load() }
 
-func describe(t *schema.Table, now time.Time) apitypes.SizeLimit {
+func describe(t *schema.Table, now time.Time) client.SizeLimit {
 	kept, _ := t.ShortenedTo(now)
-	return apitypes.SizeLimit{
+	return client.SizeLimit{
 		MaxDiskPercent:      t.SizeLimit.Percent,
 		MinRetentionSeconds: int64(t.SizeLimit.MinRetention.Duration() / time.Second),
 		Suspended:           t.SizeLimit.Suspended,

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/catalog"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/cluster/planning"
@@ -18,7 +18,7 @@ import (
 )
 
 // Plan says what a change of the layout would move.
-func (t *Manager) Plan(ctx context.Context, r apitypes.ChangeRequest) (apitypes.LayoutPlan, error) {
+func (t *Manager) Plan(ctx context.Context, r client.ChangeRequest) (client.LayoutPlan, error) {
 	plan, err := t.planMoves(ctx, r)
 	if err == nil && !plan.Done {
 		warnOfReduction(&plan, t.env.Catalog.View(), &r)
@@ -26,12 +26,12 @@ func (t *Manager) Plan(ctx context.Context, r apitypes.ChangeRequest) (apitypes.
 	return plan, err
 }
 
-func (t *Manager) planMoves(ctx context.Context, r apitypes.ChangeRequest) (apitypes.LayoutPlan, error) {
+func (t *Manager) planMoves(ctx context.Context, r client.ChangeRequest) (client.LayoutPlan, error) {
 	doc := t.env.Catalog.Document()
 	if doc == nil {
-		return apitypes.LayoutPlan{}, catalog.ErrNoCatalog
+		return client.LayoutPlan{}, catalog.ErrNoCatalog
 	}
-	plan := apitypes.LayoutPlan{Kind: planned(r), Nodes: []apitypes.NodePlan{}}
+	plan := client.LayoutPlan{Kind: planned(r), Nodes: []client.NodePlan{}}
 	doc, err := t.madeWay(doc, &r, &plan)
 	if err != nil {
 		return plan, err
@@ -48,7 +48,7 @@ func (t *Manager) planMoves(ctx context.Context, r apitypes.ChangeRequest) (apit
 			return plan, err
 		}
 		plan.Started, plan.Change = true, c.ID
-		plan.GivesUp = r.Kind == apitypes.KindRemove && slices.ContainsFunc(outline.Members, func(m rebalance.MemberOutline) bool {
+		plan.GivesUp = r.Kind == client.KindRemove && slices.ContainsFunc(outline.Members, func(m rebalance.MemberOutline) bool {
 			return m.ID.String() == r.Node && m.State != ring.Dead
 		})
 		if err := warnOfLostQuorums(&plan, doc, deadMembers(doc)); err != nil {
@@ -72,7 +72,7 @@ func (t *Manager) planMoves(ctx context.Context, r apitypes.ChangeRequest) (apit
 	if err := warnOfLostQuorums(&plan, doc, deadMembers(&next)); err != nil {
 		return plan, err
 	}
-	if r.Kind == apitypes.KindReplace {
+	if r.Kind == client.KindReplace {
 		plan.Warnings = append(plan.Warnings, "nothing moves until the new node is started with --join, in the same zone")
 	}
 	for _, few := range next.Shortages(true) {
@@ -82,7 +82,7 @@ func (t *Manager) planMoves(ctx context.Context, r apitypes.ChangeRequest) (apit
 }
 
 // madeWay is the document without a step of replication that a request would return to the queue.
-func (t *Manager) madeWay(doc *document.Document, r *apitypes.ChangeRequest, plan *apitypes.LayoutPlan) (*document.Document, error) {
+func (t *Manager) madeWay(doc *document.Document, r *client.ChangeRequest, plan *client.LayoutPlan) (*document.Document, error) {
 	next, err := doc.MakeWay(r, t.env.Alive)
 	if errors.Is(err, document.ErrUnchanged) {
 		return doc, nil
@@ -95,7 +95,7 @@ func (t *Manager) madeWay(doc *document.Document, r *apitypes.ChangeRequest, pla
 }
 
 // planReplication fills in the plan of a change of replication that may be queued.
-func (t *Manager) planReplication(ctx context.Context, with planning.Plan, r *apitypes.ChangeRequest, plan *apitypes.LayoutPlan) error {
+func (t *Manager) planReplication(ctx context.Context, with planning.Plan, r *client.ChangeRequest, plan *client.LayoutPlan) error {
 	forecast, err := with.Replication(r)
 	if errors.Is(err, document.ErrUnchanged) {
 		plan.Done = true
@@ -112,7 +112,7 @@ func (t *Manager) planReplication(ctx context.Context, with planning.Plan, r *ap
 }
 
 // changeFor is the id of the topology change that serves a request; 0 if none is in progress.
-func changeFor(d *document.Document, r *apitypes.ChangeRequest) uint64 {
+func changeFor(d *document.Document, r *client.ChangeRequest) uint64 {
 	c := d.Layout.Change
 	if c == nil {
 		return 0
@@ -127,7 +127,7 @@ func changeFor(d *document.Document, r *apitypes.ChangeRequest) uint64 {
 
 // losses is the data that goes with the members that are dead by the next document. If there
 // is any, they must be dead to all members, not only to this one.
-func (t *Manager) losses(ctx context.Context, doc, next *document.Document) ([]apitypes.Loss, error) {
+func (t *Manager) losses(ctx context.Context, doc, next *document.Document) ([]client.Loss, error) {
 	dead := deadMembers(next)
 	losses, err := doc.Losses(dead...)
 	if err != nil || len(losses) == 0 {
@@ -146,8 +146,8 @@ func deadMembers(d *document.Document) (dead []ring.NodeID) {
 }
 
 // warnOfLostQuorums tells a plan that gives up dead members in which ranges these hold a quorum.
-func warnOfLostQuorums(plan *apitypes.LayoutPlan, doc *document.Document, dead []ring.NodeID) error {
-	if plan.GivesUp || plan.Kind != apitypes.KindRemove && plan.Kind != apitypes.KindReplace {
+func warnOfLostQuorums(plan *client.LayoutPlan, doc *document.Document, dead []ring.NodeID) error {
+	if plan.GivesUp || plan.Kind != client.KindRemove && plan.Kind != client.KindReplace {
 		return nil
 	}
 	losses, ranges, err := doc.QuorumLosses(dead...)
@@ -161,24 +161,24 @@ func warnOfLostQuorums(plan *apitypes.LayoutPlan, doc *document.Document, dead [
 	return nil
 }
 
-func errQuorumLoss(losses []apitypes.QuorumLoss) error {
+func errQuorumLoss(losses []client.QuorumLoss) error {
 	return document.Conflictf("the dead nodes may have the only copies of writes that a quorum acknowledged, as in keyspace %s (the plan lists all): "+
 		"start one of them from its disk, or give up those writes with accept_data_loss (--accept-data-loss)", losses[0].Keyspace)
 }
 
 // planned names what is planned.
-func planned(r apitypes.ChangeRequest) string {
+func planned(r client.ChangeRequest) string {
 	switch {
-	case r.Kind != apitypes.KindJoin || len(r.Remove) == 0:
+	case r.Kind != client.KindJoin || len(r.Remove) == 0:
 		return r.Kind
 	case len(r.Add) == 0:
-		return apitypes.KindDecommission
+		return client.KindDecommission
 	}
-	return apitypes.KindJoin + ", " + apitypes.KindDecommission
+	return client.KindJoin + ", " + client.KindDecommission
 }
 
 // fill writes an outline into a plan, with the bytes that it is about.
-func (t *Manager) fill(ctx context.Context, plan *apitypes.LayoutPlan, o rebalance.Outline) error {
+func (t *Manager) fill(ctx context.Context, plan *client.LayoutPlan, o rebalance.Outline) error {
 	each, err := t.replicaBytes(ctx)
 	if err != nil {
 		return err
@@ -187,7 +187,7 @@ func (t *Manager) fill(ctx context.Context, plan *apitypes.LayoutPlan, o rebalan
 	for _, m := range o.Members {
 		bytes := uint64(float64(m.Gains) * each)
 		plan.BytesEstimate += bytes
-		plan.Nodes = append(plan.Nodes, apitypes.NodePlan{
+		plan.Nodes = append(plan.Nodes, client.NodePlan{
 			ID: m.ID.String(), Zone: m.Zone, New: m.Joins, Leaves: m.Leaves, Gains: m.Gains, Loses: m.Loses,
 			BytesIn: bytes, ReplicasBefore: m.Before, ReplicasAfter: m.After,
 		})
@@ -226,7 +226,7 @@ func meanReplica(v *schema.View, members []rebalance.MemberState) float64 {
 }
 
 // Change begins a change of the layout, or finds that it was begun or is done already.
-func (t *Manager) Change(ctx context.Context, r apitypes.ChangeRequest) (apitypes.LayoutPlan, error) {
+func (t *Manager) Change(ctx context.Context, r client.ChangeRequest) (client.LayoutPlan, error) {
 	plan, err := t.Plan(ctx, r)
 	if err != nil || plan.Done || plan.Started {
 		return plan, err
@@ -247,8 +247,8 @@ func (t *Manager) Change(ctx context.Context, r apitypes.ChangeRequest) (apitype
 }
 
 // warnOfReduction tells the plan of a change of replication which redundancy the change gives up.
-func warnOfReduction(plan *apitypes.LayoutPlan, v *schema.View, r *apitypes.ChangeRequest) {
-	if r.Kind != apitypes.KindReplication || v == nil {
+func warnOfReduction(plan *client.LayoutPlan, v *schema.View, r *client.ChangeRequest) {
+	if r.Kind != client.KindReplication || v == nil {
 		return
 	}
 	k := v.Keyspace(r.Keyspace)
@@ -262,6 +262,6 @@ func warnOfReduction(plan *apitypes.LayoutPlan, v *schema.View, r *apitypes.Chan
 }
 
 // Abort drops the change on its way, what Replace prepared, or the queued changes of replication.
-func (t *Manager) Abort(ctx context.Context) (apitypes.Aborted, error) {
+func (t *Manager) Abort(ctx context.Context) (client.Aborted, error) {
 	return t.env.Catalog.AbortPending(ctx)
 }

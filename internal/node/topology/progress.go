@@ -6,13 +6,13 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/rebalance"
 	"github.com/dunlindb/dunlin/ring"
 )
 
 // Progress is what the change on its way has done, on all nodes; nil if there is none.
-func (t *Manager) Progress(ctx context.Context) (*apitypes.ChangeProgress, error) {
+func (t *Manager) Progress(ctx context.Context) (*client.ChangeProgress, error) {
 	if t.env.Driver == nil {
 		return nil, nil
 	}
@@ -20,7 +20,7 @@ func (t *Manager) Progress(ctx context.Context) (*apitypes.ChangeProgress, error
 	if err != nil || r.Change == nil {
 		return nil, err
 	}
-	p := &apitypes.ChangeProgress{
+	p := &client.ChangeProgress{
 		ID: r.Change.ID, Kind: r.Change.Kind, Phase: string(r.Change.Phase), Since: r.Since, Waiting: r.Waiting,
 	}
 	if r.Driver != uuid.Nil {
@@ -42,7 +42,7 @@ func (t *Manager) Progress(ctx context.Context) (*apitypes.ChangeProgress, error
 		p.Ranges, p.Done = p.Ranges+m.Ranges, p.Done+m.Done
 		p.BytesDone, p.RowsDone = p.BytesDone+m.Bytes, p.RowsDone+m.Rows
 		if state := string(m.Member.State); m.Ranges > 0 || m.Member.State != ring.Normal {
-			p.Nodes = append(p.Nodes, apitypes.NodeProgress{ID: m.ID.String(), State: state, Ranges: m.Ranges, Done: m.Done, BytesDone: m.Bytes})
+			p.Nodes = append(p.Nodes, client.NodeProgress{ID: m.ID.String(), State: state, Ranges: m.Ranges, Done: m.Done, BytesDone: m.Bytes})
 		}
 	}
 	t.estimate(p, r.Members)
@@ -50,7 +50,7 @@ func (t *Manager) Progress(ctx context.Context) (*apitypes.ChangeProgress, error
 }
 
 // estimate adds how much there is to copy, about, and how long it takes.
-func (t *Manager) estimate(p *apitypes.ChangeProgress, members []rebalance.MemberState) {
+func (t *Manager) estimate(p *client.ChangeProgress, members []rebalance.MemberState) {
 	if p.Phase == string(ring.Flipped) {
 		p.BytesTotal = p.BytesDone
 		return
@@ -70,7 +70,7 @@ func (t *Manager) estimate(p *apitypes.ChangeProgress, members []rebalance.Membe
 
 // remainingSeconds estimates how long a change goes on streaming; 0 if that is unknown. The progress
 // so far says nothing about a change that is held up, for example by a node that is down.
-func remainingSeconds(p *apitypes.ChangeProgress, elapsed float64) float64 {
+func remainingSeconds(p *client.ChangeProgress, elapsed float64) float64 {
 	if len(p.Waiting) > 0 {
 		return 0
 	}

@@ -3,11 +3,11 @@ package topology
 import (
 	"testing"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 func TestHeldUpChangeHasNoRemainingTime(t *testing.T) {
-	p := apitypes.ChangeProgress{Ranges: 100, Done: 25, BytesTotal: 1000, BytesDone: 250}
+	p := client.ChangeProgress{Ranges: 100, Done: 25, BytesTotal: 1000, BytesDone: 250}
 	if got := remainingSeconds(&p, 10); got != 30 {
 		t.Errorf("%v s remain after a quarter took 10 s, want 30", got)
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/catalog"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/ring"
@@ -14,7 +14,7 @@ import (
 )
 
 // Recover makes survivors of a lost majority the only voters, or says what keeps it from that.
-func (t *Manager) Recover(ctx context.Context, r apitypes.RecoverRequest) error {
+func (t *Manager) Recover(ctx context.Context, r client.RecoverRequest) error {
 	survivors, err := t.survivorsOf(r)
 	if err != nil {
 		return err
@@ -27,14 +27,14 @@ func (t *Manager) Recover(ctx context.Context, r apitypes.RecoverRequest) error 
 }
 
 // PlanRecovery says what Recover would lose and suspend, or what keeps it from its work.
-func (t *Manager) PlanRecovery(ctx context.Context, r apitypes.RecoverRequest) (apitypes.RecoveryPlan, error) {
+func (t *Manager) PlanRecovery(ctx context.Context, r client.RecoverRequest) (client.RecoveryPlan, error) {
 	survivors, err := t.survivorsOf(r)
 	if err != nil {
-		return apitypes.RecoveryPlan{}, err
+		return client.RecoveryPlan{}, err
 	}
 	// The check also fetches the newest catalog of any survivor, from which the recovery would start.
 	if err := t.env.Catalog.Recovery.Check(ctx, survivors, r.Reason, t.env.Now(), t.env.Alive); err != nil {
-		return apitypes.RecoveryPlan{}, err
+		return client.RecoveryPlan{}, err
 	}
 	doc := t.env.Catalog.Document()
 	plan, err := doc.PlanRecovery(survivors)
@@ -48,7 +48,7 @@ func (t *Manager) PlanRecovery(ctx context.Context, r apitypes.RecoverRequest) (
 	return plan, nil
 }
 
-func (t *Manager) survivorsOf(r apitypes.RecoverRequest) (survivors []ring.NodeID, err error) {
+func (t *Manager) survivorsOf(r client.RecoverRequest) (survivors []ring.NodeID, err error) {
 	doc := t.env.Catalog.Document()
 	if doc == nil {
 		return nil, catalog.ErrNoCatalog
@@ -85,7 +85,7 @@ func (t *Manager) CountRecoveryLoss(ctx context.Context, count func(ranges int))
 }
 
 // ClearRecoveryLoss removes the catalog's record of the ranges that recoveries have lost.
-func (t *Manager) ClearRecoveryLoss(ctx context.Context) (apitypes.ClearedLoss, error) {
+func (t *Manager) ClearRecoveryLoss(ctx context.Context) (client.ClearedLoss, error) {
 	ranges, err := t.env.Catalog.ClearRecoveryLoss(ctx)
-	return apitypes.ClearedLoss{Ranges: ranges}, err
+	return client.ClearedLoss{Ranges: ranges}, err
 }

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/model/bulk"
 	"github.com/dunlindb/dunlin/internal/model/record"
@@ -44,7 +44,7 @@ var readAll = coordinator.ReadOptions{Level: quorum.All, Timeout: readTimeout}
 //
 // The write is stamped before anything is read, and only under the lease. So write fences refuse
 // it, and its hints, before a tombstone that the reads have missed can be collected (ADR 52).
-func (p *Policy) copyPage(ctx context.Context, at *cursor, done *apitypes.Merged) (more bool, err error) {
+func (p *Policy) copyPage(ctx context.Context, at *cursor, done *client.Merged) (more bool, err error) {
 	w, err := p.env.Coordinator.NewWrite(ctx, coordinator.WriteOptions{Level: quorum.All, Timeout: pageTimeout, MaxBytes: bulk.MutationMax})
 	if err != nil {
 		return false, err

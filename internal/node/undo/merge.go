@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -42,7 +42,7 @@ func (c cursor) String() string {
 	return base64.RawURLEncoding.EncodeToString(text)
 }
 
-func parseCursor(options apitypes.MergeOptions) (c cursor, err error) {
+func parseCursor(options client.MergeOptions) (c cursor, err error) {
 	if options.After == "" {
 		return cursor{Source: options.ID}, nil
 	}
@@ -55,7 +55,7 @@ func parseCursor(options apitypes.MergeOptions) (c cursor, err error) {
 
 // MergeStep copies the next rows of an offline "keyspace.table" into the table that has its name.
 // Rows keep their timestamps, so any step can be repeated.
-func (p *Policy) MergeStep(ctx context.Context, name string, options apitypes.MergeOptions) (done apitypes.Merged, err error) {
+func (p *Policy) MergeStep(ctx context.Context, name string, options client.MergeOptions) (done client.Merged, err error) {
 	at, err := parseCursor(options)
 	if err != nil {
 		return done, err
@@ -80,7 +80,7 @@ func (p *Policy) explainHold(source uint32, err error) error {
 }
 
 // step is MergeStep for the tables that it has chosen.
-func (p *Policy) step(ctx context.Context, l schema.Lineage, at cursor) (done apitypes.Merged, err error) {
+func (p *Policy) step(ctx context.Context, l schema.Lineage, at cursor) (done client.Merged, err error) {
 	if at.Target == 0 {
 		if err := p.awaitDelivery(ctx, l); err != nil {
 			return done, err
@@ -240,7 +240,7 @@ func (p *Policy) explainCopy(l schema.Lineage, err error) error {
 }
 
 // describeMerge fills in all of a result but its counts and its cursor.
-func describeMerge(done *apitypes.Merged, v *schema.View, l schema.Lineage) {
+func describeMerge(done *client.Merged, v *schema.View, l schema.Lineage) {
 	source, target := l.Source(), l.Target()
 	done.ID = source.ID
 	done.Table = target.FullName()

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -59,22 +59,22 @@ func (p *Policy) view() (*schema.View, error) {
 }
 
 // OfflineTables lists the tables that can be undropped, and those that restores fill.
-func (p *Policy) OfflineTables(ctx context.Context) (apitypes.OfflineTables, error) {
+func (p *Policy) OfflineTables(ctx context.Context) (client.OfflineTables, error) {
 	v, err := p.view()
 	if err != nil {
-		return apitypes.OfflineTables{}, err
+		return client.OfflineTables{}, err
 	}
 	return p.describeOffline(ctx, offline(v))
 }
 
-func (p *Policy) describeOffline(ctx context.Context, tables []*schema.TableView) (apitypes.OfflineTables, error) {
-	list := apitypes.OfflineTables{Tables: []apitypes.OfflineTable{}}
+func (p *Policy) describeOffline(ctx context.Context, tables []*schema.TableView) (client.OfflineTables, error) {
+	list := client.OfflineTables{Tables: []client.OfflineTable{}}
 	if len(tables) == 0 {
 		return list, nil
 	}
 	held := p.env.Catalog.View().Held()
 	for _, t := range tables {
-		list.Tables = append(list.Tables, apitypes.OfflineTable{
+		list.Tables = append(list.Tables, client.OfflineTable{
 			ID: t.ID, Table: t.ClientName(), Reason: string(t.Offline.Reason), Label: t.Offline.Label, Since: t.Offline.Since, Until: t.Offline.Until,
 			Merging: slices.Contains(held, t.ID),
 		})
@@ -95,14 +95,14 @@ func (p *Policy) describeOffline(ctx context.Context, tables []*schema.TableView
 }
 
 // Forget drops offline tables of "keyspace.table" or "keyspace" for good.
-func (p *Policy) Forget(ctx context.Context, name string, options apitypes.ForgetOptions) (apitypes.OfflineTables, error) {
+func (p *Policy) Forget(ctx context.Context, name string, options client.ForgetOptions) (client.OfflineTables, error) {
 	v, err := p.view()
 	if err != nil {
-		return apitypes.OfflineTables{}, err
+		return client.OfflineTables{}, err
 	}
 	tables, err := findOffline(v, name, options.ID)
 	if err != nil {
-		return apitypes.OfflineTables{}, err
+		return client.OfflineTables{}, err
 	}
 	list, err := p.describeOffline(ctx, tables)
 	if err != nil || options.DryRun {

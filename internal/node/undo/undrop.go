@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
@@ -34,7 +34,7 @@ type undropping struct {
 
 // Undrop undoes the DROP TABLE or TRUNCATE of "keyspace.table", or the DROP KEYSPACE of "keyspace",
 // in one catalog version.
-func (p *Policy) Undrop(ctx context.Context, name string, options apitypes.UndropOptions) (done apitypes.Undropped, err error) {
+func (p *Policy) Undrop(ctx context.Context, name string, options client.UndropOptions) (done client.Undropped, err error) {
 	v, err := p.view()
 	if err != nil {
 		return done, err
@@ -76,7 +76,7 @@ func (p *Policy) Undrop(ctx context.Context, name string, options apitypes.Undro
 		if online := p.env.Catalog.View().Table(u.table.ID); online != nil && online.SizeLimit.Suspended {
 			done.Warnings = append(done.Warnings, "the size limit is suspended until you set it again: "+doctor.SizeLimitCommand(online.Table))
 		}
-		done.Tables = append(done.Tables, apitypes.UndroppedTable{
+		done.Tables = append(done.Tables, client.UndroppedTable{
 			ID: u.table.ID, Table: u.to.Keyspace + "." + u.to.Name, Reason: string(u.table.Offline.Reason), Since: u.table.Offline.Since,
 			Replaced: p.replaced(ctx, u.holder),
 		})
@@ -160,7 +160,7 @@ func (p *Policy) firstWithRows(ctx context.Context, tables []*schema.TableView, 
 }
 
 // planUndrop finds a table's name, and refuses to take it from a table with rows unless asked to.
-func (p *Policy) planUndrop(ctx context.Context, v *schema.View, t *schema.TableView, name string, options apitypes.UndropOptions) (undropping, error) {
+func (p *Policy) planUndrop(ctx context.Context, v *schema.View, t *schema.TableView, name string, options client.UndropOptions) (undropping, error) {
 	keyspace, table, _ := strings.Cut(cmp.Or(options.As, name), ".")
 	u := undropping{table: t, to: schema.Naming{Keyspace: keyspace, Name: cmp.Or(table, t.Name)}}
 	u.holder = v.TableNamed(u.to.Keyspace, u.to.Name)
@@ -213,11 +213,11 @@ func (p *Policy) keepHolders(plan []undropping) {
 
 // replaced describes a table after it has lost its name; nil for nil. It takes no more writes, so
 // what is read of it now is final.
-func (p *Policy) replaced(ctx context.Context, holder *schema.TableView) *apitypes.ReplacedTable {
+func (p *Policy) replaced(ctx context.Context, holder *schema.TableView) *client.ReplacedTable {
 	if holder == nil {
 		return nil
 	}
-	replaced := &apitypes.ReplacedTable{ID: holder.ID}
+	replaced := &client.ReplacedTable{ID: holder.ID}
 	v := p.env.Catalog.View()
 	if t := v.Table(holder.ID); t != nil && t.Offline != nil {
 		replaced.Mergeable = v.Mergeable(t.ID)

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	api "github.com/dunlindb/dunlin/client"
 	dunlin "github.com/dunlindb/dunlin/client"
-	api "github.com/dunlindb/dunlin/client/apitypes"
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
 )

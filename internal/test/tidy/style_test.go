@@ -35,6 +35,24 @@ func TestSizes(t *testing.T) {
 	}
 }
 
+// TestGoDocShowsTheClientsFields: go doc prints a declaration as it is written, and does not follow
+// it into another package.
+func TestGoDocShowsTheClientsFields(t *testing.T) {
+	for _, f := range sources(t) {
+		if f.test || f.pkg != "client" {
+			continue
+		}
+		ast.Inspect(f.ast, func(n ast.Node) bool {
+			if spec, ok := n.(*ast.TypeSpec); ok && spec.Name.IsExported() {
+				if _, foreign := spec.Type.(*ast.SelectorExpr); foreign {
+					t.Errorf("%s: go doc shows no fields of client.%s: define the type in this package", f.at(spec.Pos()), spec.Name)
+				}
+			}
+			return true
+		})
+	}
+}
+
 func TestNoInitNoJunkDrawers(t *testing.T) {
 	banned := map[string]bool{
 		"common": true, "util": true, "utils": true, "types": true, "helpers": true, "misc": true,

@@ -31,8 +31,7 @@ func TestNoDecisionByWording(t *testing.T) {
 		for function, at := range searchesOfMessages(f) {
 			needed[function] = true
 			if readersOfMessages[function] == "" {
-				t.Errorf("%s: %s depends on the wording of a message; use a typed error or a reason code, "+
-					"and internal/input/oldtext for the messages of earlier releases", at, function)
+				t.Errorf("%s: %s depends on the wording of a message; use a typed error or a reason code", at, function)
 			}
 		}
 	}
@@ -124,7 +123,7 @@ func TestTheRuleOfWording(t *testing.T) {
 		`strings.TrimPrefix(err.Error(), "json")`: false,
 		`strings.Contains(name, ".")`:             false,
 		`slices.Contains(shown, c.Detail)`:        false,
-		`oldtext.DiskFull(v.Detail)`:              false,
+		`isRefusal(v.Detail)`:                     false,
 	} {
 		if _, refused := searchesOfMessages(fileWith(t, "any.go", expression))["f"]; refused != want {
 			t.Errorf("%s: refused is %t", expression, refused)

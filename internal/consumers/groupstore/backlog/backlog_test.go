@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
@@ -133,7 +133,7 @@ func (e *events) List(_ context.Context, q *coordinator.ListRequest) (*coordinat
 func (e *events) backlog(parts int) *Backlog {
 	start := cursor.At(0, cursor.Part{})
 	b := &Backlog{Source: e, Events: e.table, Now: now, Deadline: time.Now().Add(time.Hour)}
-	b.Group = group.New(apitypes.GroupConfig{Prefix: "g/", Parts: parts}, "", start.String(), group.Stamp{Now: now})
+	b.Group = group.New(client.GroupConfig{Prefix: "g/", Parts: parts}, "", start.String(), group.Stamp{Now: now})
 	for i := range parts {
 		b.Parts = append(b.Parts, i)
 	}
@@ -161,11 +161,11 @@ func TestCount(t *testing.T) {
 		{"an idle prefix needs no walk", 8, func(e *events, b *Backlog) {
 			e.add("other", "", 10, 0, time.Hour)
 			b.Deadline = time.Time{}
-		}, apitypes.WaitingCounted, 0, 0},
-		{"one append", 64, func(e *events, _ *Backlog) { e.add("g/1", "", 20_000, 0, time.Hour) }, apitypes.WaitingCounted, 20_000, 20_000},
-		{"one huge append", 8, func(e *events, _ *Backlog) { e.add("g/1", "", 1e6, 0, time.Hour) }, apitypes.WaitingAtLeast, 50_000, 1e6},
-		{"many streams", 8, func(e *events, _ *Backlog) { e.spread(2000, 500, "") }, apitypes.WaitingEstimated, 5e5, 2e6},
-		{"a few large streams", 8, func(e *events, _ *Backlog) { e.spread(20, 40_000, "") }, apitypes.WaitingAtLeast, 50_000, 8e5},
+		}, client.WaitingCounted, 0, 0},
+		{"one append", 64, func(e *events, _ *Backlog) { e.add("g/1", "", 20_000, 0, time.Hour) }, client.WaitingCounted, 20_000, 20_000},
+		{"one huge append", 8, func(e *events, _ *Backlog) { e.add("g/1", "", 1e6, 0, time.Hour) }, client.WaitingAtLeast, 50_000, 1e6},
+		{"many streams", 8, func(e *events, _ *Backlog) { e.spread(2000, 500, "") }, client.WaitingEstimated, 5e5, 2e6},
+		{"a few large streams", 8, func(e *events, _ *Backlog) { e.spread(20, 40_000, "") }, client.WaitingAtLeast, 50_000, 8e5},
 		{"a huge stream in the sample", 8, func(e *events, _ *Backlog) {
 			e.spread(2000, 1, "")
 			for i := 0; ; i++ {
@@ -175,12 +175,12 @@ func TestCount(t *testing.T) {
 					return
 				}
 			}
-		}, apitypes.WaitingAtLeast, 50_000, 82_000},
+		}, client.WaitingAtLeast, 50_000, 82_000},
 		{"a type", 8, func(e *events, b *Backlog) {
 			e.spread(2000, 500, "other")
 			e.spread(2000, 5, "wanted")
 			b.Group.Config.Type = "wanted"
-		}, apitypes.WaitingEstimated, 5000, 20_000},
+		}, client.WaitingEstimated, 5000, 20_000},
 		{"a type that the count does not reach", 8, func(e *events, b *Backlog) {
 			e.spread(2000, 500, "other")
 			b.Group.Config.Type = "wanted"
@@ -189,16 +189,16 @@ func TestCount(t *testing.T) {
 			e.spread(100, 100, "")
 			e.add("g/1", "", 7, 0, time.Second)
 			moveTo(b, ago(time.Minute), nil)
-		}, apitypes.WaitingCounted, 7, 7},
+		}, client.WaitingCounted, 7, 7},
 		{"the middle of a slice", 3, func(e *events, b *Backlog) {
 			e.spread(100, 10, "")
 			moveTo(b, ago(time.Minute), e.bursts[59].key)
 			e.add(string(e.bursts[0].Partition), "", 7, time.Hour, time.Second) // before the key, after the slice
-		}, apitypes.WaitingCounted, 407, 407},
+		}, client.WaitingCounted, 407, 407},
 		{"one part of many", 64, func(e *events, b *Backlog) {
 			e.spread(6400, 1000, "")
 			b.Parts = []int{17}
-		}, apitypes.WaitingEstimated, 50_000, 200_000},
+		}, client.WaitingEstimated, 50_000, 200_000},
 		{"a range without replicas", 8, func(e *events, _ *Backlog) { e.stalled.Add(5) }, unknown, 0, 0},
 		{"no time", 8, func(e *events, b *Backlog) {
 			e.spread(1, 1, "")
@@ -216,7 +216,7 @@ func TestCount(t *testing.T) {
 			c.prepare(e, b)
 			got := b.Count(t.Context())
 			if got == nil {
-				got = &apitypes.GroupWaiting{Accuracy: unknown}
+				got = &client.GroupWaiting{Accuracy: unknown}
 			}
 			if got.Accuracy != c.accuracy || got.Events < c.least || got.Events > c.most {
 				t.Errorf("%s %d, want %s %d to %d", got.Accuracy, got.Events, c.accuracy, c.least, c.most)
@@ -233,7 +233,7 @@ func TestABacklogThatFillsTheFirstRangeHasALargeBound(t *testing.T) {
 	for i := range 100 {
 		seen.streams[fmt.Sprint(i)] = 500
 	}
-	if events, accuracy := conclude(sample{}, seen, token.Ranges); events != 26e6 || accuracy != apitypes.WaitingAtLeast {
+	if events, accuracy := conclude(sample{}, seen, token.Ranges); events != 26e6 || accuracy != client.WaitingAtLeast {
 		t.Errorf("%s %d", accuracy, events)
 	}
 }

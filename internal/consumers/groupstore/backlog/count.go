@@ -5,7 +5,7 @@ import (
 	"maps"
 	"math"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/ring/token"
@@ -36,7 +36,7 @@ const (
 // 1, 4, 16, ... ranges, until it has all or reaches a limit. For example, if 64 of 1,024 ranges have
 // 20,000 events in many streams, about 320,000 wait. If those events are in one stream, the sample says
 // nothing of the other ranges, and at least 20,000 wait.
-func (b *Backlog) Count(ctx context.Context) *apitypes.GroupWaiting {
+func (b *Backlog) Count(ctx context.Context) *client.GroupWaiting {
 	all, err := b.slices(b.occupied(ctx, b.Group.Config.Prefix, quorum.One))
 	if err != nil {
 		return nil
@@ -52,13 +52,13 @@ func (b *Backlog) Count(ctx context.Context) *apitypes.GroupWaiting {
 		whole = sample{ranges: c.seen.ranges, streams: maps.Clone(c.seen.streams)}
 	}
 	events, accuracy := conclude(whole, c.seen, len(order))
-	if accuracy == apitypes.WaitingCounted && b.trailed {
-		accuracy = apitypes.WaitingAtLeast
+	if accuracy == client.WaitingCounted && b.trailed {
+		accuracy = client.WaitingAtLeast
 	}
-	if accuracy == apitypes.WaitingAtLeast && events == 0 {
+	if accuracy == client.WaitingAtLeast && events == 0 {
 		return nil
 	}
-	return &apitypes.GroupWaiting{Events: events, Accuracy: accuracy, CountedAt: b.Now.UTC()}
+	return &client.GroupWaiting{Events: events, Accuracy: accuracy, CountedAt: b.Now.UTC()}
 }
 
 // sampleOrder lists the ranges of some slices.
@@ -140,20 +140,20 @@ func (s sample) weigh() (events, streams float64) {
 func conclude(whole, seen sample, ranges int) (events int64, accuracy string) {
 	wholeEvents, wholeStreams := whole.weigh()
 	if whole.ranges == ranges {
-		return int64(wholeEvents), apitypes.WaitingCounted
+		return int64(wholeEvents), client.WaitingCounted
 	}
 	seenEvents, seenStreams := seen.weigh()
 	if wholeStreams >= estimateStreamsMin {
 		// An estimate below what was seen has missed a large stream.
 		if estimate := wholeEvents * float64(ranges) / float64(whole.ranges); estimate >= seenEvents {
-			return twoDigits(estimate), apitypes.WaitingEstimated
+			return twoDigits(estimate), client.WaitingEstimated
 		}
 	}
 	bound := int64(seenEvents)
 	if seenStreams >= boundStreamsMin {
 		bound = max(bound, twoDigits(seenEvents*float64(ranges)/float64(seen.ranges)/2))
 	}
-	return bound, apitypes.WaitingAtLeast
+	return bound, client.WaitingAtLeast
 }
 
 // twoDigits rounds a positive number, so that an estimate does not look exact.

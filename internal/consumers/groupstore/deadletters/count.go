@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
@@ -43,8 +43,8 @@ type Census struct {
 
 // Result is what a census has found.
 type Result struct {
-	Count  apitypes.DeadLetterCount
-	Newest []apitypes.DeadLetter
+	Count  client.DeadLetterCount
+	Newest []client.DeadLetter
 	// Unfinished says that the time has not sufficed for the older letters.
 	Unfinished bool
 	// Unnamed is the row's unnamed letter, and UnnamedIn the stream that has it; empty: none has.
@@ -65,12 +65,12 @@ func (c *Census) Run(ctx context.Context) (*Result, error) {
 		}
 		result.add(t, group.Retention(c.Events.Table, stream, c.Now))
 	}
-	slices.SortStableFunc(result.Newest, func(a, b apitypes.DeadLetter) int { return timeOf(b).Compare(timeOf(a)) })
+	slices.SortStableFunc(result.Newest, func(a, b client.DeadLetter) int { return timeOf(b).Compare(timeOf(a)) })
 	result.Newest = result.Newest[:min(len(result.Newest), newestMax)]
 	return result, nil
 }
 
-func timeOf(l apitypes.DeadLetter) time.Time {
+func timeOf(l client.DeadLetter) time.Time {
 	id, _ := event.ParseID(l.ID) // the tally has written it
 	return id.Time()
 }
@@ -137,8 +137,8 @@ const declareAdvice = `Name all its streams with "dunlin group set %s --dead-let
 
 // Describe returns what users see of a group's letters. result is nil if there is no recent count.
 // It never says that no letter waits unless it knows that.
-func Describe(name string, streams *group.LetterStreams, result *Result, now time.Time) *apitypes.GroupDeadLetters {
-	d := &apitypes.GroupDeadLetters{Streams: streams.Names()}
+func Describe(name string, streams *group.LetterStreams, result *Result, now time.Time) *client.GroupDeadLetters {
+	d := &client.GroupDeadLetters{Streams: streams.Names()}
 	switch {
 	case streams == nil:
 		d.Advice = fmt.Sprintf("No worker has said where its dead letters go, which needs workers and nodes of release 0.7. "+declareAdvice, name)
@@ -159,14 +159,14 @@ func Describe(name string, streams *group.LetterStreams, result *Result, now tim
 	}
 	d.Advice = strings.Join(advice, " ")
 	count := result.Count
-	count.Accuracy = apitypes.WaitingCounted
+	count.Accuracy = client.WaitingCounted
 	if d.Advice != "" {
-		count.Accuracy = apitypes.WaitingAtLeast
+		count.Accuracy = client.WaitingAtLeast
 	}
 	if count.Waiting > 0 {
 		count.OldestAgeSeconds = max(now.Sub(count.Oldest), 0).Round(time.Millisecond).Seconds()
 	}
-	if count.Waiting > 0 || count.Accuracy == apitypes.WaitingCounted {
+	if count.Waiting > 0 || count.Accuracy == client.WaitingCounted {
 		d.Count = &count
 	}
 	d.Newest = slices.Clone(result.Newest)

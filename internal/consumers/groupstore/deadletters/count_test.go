@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/client/groupsync"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
@@ -21,7 +21,7 @@ func TestTallyMatchesRecordsInAnyOrder(t *testing.T) {
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		got := &tally{group: "g", lists: true}
-		var want apitypes.DeadLetterCount
+		var want client.DeadLetterCount
 		at := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
 		for range rapid.IntRange(0, 80).Draw(t, "times") {
 			at = at.Add(-time.Microsecond)
@@ -59,7 +59,7 @@ func TestTallyMatchesRecordsInAnyOrder(t *testing.T) {
 func TestFailedReplaysKeepTheTimeOfTheFirstFailure(t *testing.T) {
 	first := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
 	id := func(n int) event.ID { return event.KeySeqID(first.Add(time.Duration(n)*time.Hour), []byte("k"), 0) }
-	for newest, want := range map[string]apitypes.DeadLetterCount{
+	for newest, want := range map[string]client.DeadLetterCount{
 		`{}`:                                {Written: 4, Failed: 3, Waiting: 1, Oldest: first},
 		fmt.Sprintf(`{"letter":%q}`, id(3)): {Written: 4, Failed: 3, Replayed: 1},
 		fmt.Sprintf(`{"letter":%q,"dismissed":true}`, id(3)): {Written: 4, Failed: 3, Dismissed: 1},
@@ -82,7 +82,7 @@ func TestOnlyACompleteCountSaysThatNoLetterWaits(t *testing.T) {
 	known := &group.LetterStreams{Streams: []group.LetterStream{{Name: "failed"}}}
 	unnamed := &group.Letter{Key: "k"}
 	doubtful := &group.LetterStreams{Streams: known.Streams, Unnamed: unnamed}
-	some := apitypes.DeadLetterCount{Waiting: 2}
+	some := client.DeadLetterCount{Waiting: 2}
 	for name, c := range map[string]struct {
 		streams          *group.LetterStreams
 		result           *Result
@@ -91,13 +91,13 @@ func TestOnlyACompleteCountSaysThatNoLetterWaits(t *testing.T) {
 		"an older group":              {nil, nil, "", "group set g --dead-letter"},
 		"a failed read":               {known, nil, "", "not been able to read"},
 		"an unnamed letter":           {doubtful, &Result{Unnamed: unnamed}, "", "group set g --dead-letter"},
-		"an unnamed letter and more":  {doubtful, &Result{Unnamed: unnamed, Count: some}, apitypes.WaitingAtLeast, "without naming"},
-		"an unnamed letter was found": {doubtful, &Result{Unnamed: unnamed, UnnamedIn: "failed"}, apitypes.WaitingCounted, ""},
+		"an unnamed letter and more":  {doubtful, &Result{Unnamed: unnamed, Count: some}, client.WaitingAtLeast, "without naming"},
+		"an unnamed letter was found": {doubtful, &Result{Unnamed: unnamed, UnnamedIn: "failed"}, client.WaitingCounted, ""},
 		"a letter after the count":    {doubtful, &Result{}, "", "without naming"},
 		"another letter was found":    {doubtful, &Result{Unnamed: &group.Letter{Key: "j"}, UnnamedIn: "failed"}, "", "without naming"},
 		"a long stream":               {known, &Result{Unfinished: true}, "", "Only the newest"},
-		"a long stream with letters":  {known, &Result{Unfinished: true, Count: some}, apitypes.WaitingAtLeast, "Only the newest"},
-		"no letters":                  {known, &Result{}, apitypes.WaitingCounted, ""},
+		"a long stream with letters":  {known, &Result{Unfinished: true, Count: some}, client.WaitingAtLeast, "Only the newest"},
+		"no letters":                  {known, &Result{}, client.WaitingCounted, ""},
 	} {
 		got := Describe("g", c.streams, c.result, time.Now())
 		if (got.Count == nil) != (c.accuracy == "") || (got.Count != nil && got.Count.Accuracy != c.accuracy) || !strings.Contains(got.Advice, c.advice) {

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/client/groupsync"
 	"github.com/dunlindb/dunlin/event"
 )
@@ -19,8 +19,8 @@ type tally struct {
 	group, stream string
 	lists         bool // the newest letters are wanted
 
-	count  apitypes.DeadLetterCount
-	newest []apitypes.DeadLetter
+	count  client.DeadLetterCount
+	newest []client.DeadLetter
 
 	time    time.Time
 	letters []letter
@@ -116,8 +116,8 @@ func (t *tally) list(l letter) {
 		Event struct{ Stream, ID string }
 	}
 	_ = json.Unmarshal(l.data, &stored) // a malformed letter is listed without its event, as by a replay
-	t.newest = append(t.newest, apitypes.DeadLetter{
-		ID: l.id.String(), Time: apitypes.FormatTime(t.time), DeadLetterStream: t.stream,
+	t.newest = append(t.newest, client.DeadLetter{
+		ID: l.id.String(), Time: client.FormatTime(t.time), DeadLetterStream: t.stream,
 		Error: shorten(stored.Error), Stream: shorten(stored.Event.Stream), EventID: shorten(stored.Event.ID),
 	})
 }

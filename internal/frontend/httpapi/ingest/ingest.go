@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
@@ -135,7 +135,7 @@ type Request struct {
 	// Tell makes the answer when all is decided; nil: the summary.
 	Tell func(*Result) (status int, media string, body []byte)
 	// TellError makes the response when not all is decided; nil: the summary.
-	TellError func(apitypes.Problem) (media string, body []byte)
+	TellError func(client.Problem) (media string, body []byte)
 }
 
 // watcher hears what a request with Refuse has lost.

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
@@ -52,7 +52,7 @@ type Result struct {
 	// Warnings name parameters that are probably missing, or have no effect.
 	Warnings []string `json:"warnings,omitempty"`
 	// Error is why the body was not read to its end.
-	Error *apitypes.Problem `json:"error,omitempty"`
+	Error *client.Problem `json:"error,omitempty"`
 }
 
 // report collects what becomes of lines and answers it in one of the forms. It
@@ -66,9 +66,9 @@ type report struct {
 	begun   bool // the header is sent
 	summary Result
 	request *Request
-	retry   *apitypes.Problem // of the first line that may be tried again
-	through int               // the last line whose fate is known
-	said    int               // the last through that was sent
+	retry   *client.Problem // of the first line that may be tried again
+	through int             // the last line whose fate is known
+	said    int             // the last through that was sent
 	saidAt  time.Time
 	buf     []byte
 	unsent  []string // warnings that wait for a line of the response
@@ -83,7 +83,7 @@ type report struct {
 	cutOff  bool        // because the client did not read
 
 	lastErr     error // whose problem is kept, since lines share errors
-	lastProblem apitypes.Problem
+	lastProblem client.Problem
 	lastText    []byte
 }
 
@@ -220,7 +220,7 @@ func (r *report) saySuperseded(newer hlc.Timestamp) {
 }
 
 // lineFailed notes or answers a line with an error.
-func (r *report) lineFailed(l *line, err error) *apitypes.Problem {
+func (r *report) lineFailed(l *line, err error) *client.Problem {
 	if r.lastErr == nil || r.lastErr != err {
 		r.lastErr, r.lastProblem = err, problem.OfWrite(err)
 		if r.request.Refuse {

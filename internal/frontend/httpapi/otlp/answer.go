@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
@@ -52,7 +52,7 @@ func response(json bool, result *ingest.Result, stream string) []byte {
 }
 
 // Status is a problem as a google.rpc.Status, which is the body of every error in OTLP.
-func Status(json bool, p apitypes.Problem) []byte {
+func Status(json bool, p client.Problem) []byte {
 	message := strings.ToValidUTF8(p.Detail, "\uFFFD")
 	if !json {
 		return appendNumberAndText(rpcCode(p), message)
@@ -77,7 +77,7 @@ const (
 )
 
 // rpcCode tells the cause, which the HTTP status does not: that is 503 for all that can be mended.
-func rpcCode(p apitypes.Problem) uint64 {
+func rpcCode(p client.Problem) uint64 {
 	switch strings.TrimPrefix(p.Type, problem.TypePrefix) {
 	case "bad-input", "media-type", "method-not-allowed":
 		return invalidArgument

@@ -5,13 +5,13 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 // InputError is a request refused because of one of its parts.
 type InputError struct {
 	Field, Reason string
-	Code          string // for apitypes.Problem.Reason; may be empty
+	Code          string // for client.Problem.Reason; may be empty
 	Line, Column  int    // of an error in a query; may be 0
 }
 
@@ -20,7 +20,7 @@ func BadInput(field, reason string) *InputError { return &InputError{Field: fiel
 
 func (e *InputError) Error() string { return e.Field + " " + e.Reason }
 
-func (e *InputError) problem(detail string) apitypes.Problem {
+func (e *InputError) problem(detail string) client.Problem {
 	p := New("bad-input", http.StatusBadRequest, detail)
 	p.Field, p.Reason = e.Field, e.Code
 	p.Line, p.Column = e.Line, e.Column

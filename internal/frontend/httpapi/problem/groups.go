@@ -3,7 +3,7 @@ package problem
 import (
 	"net/http"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 )
 
@@ -19,7 +19,7 @@ var groupProblems = map[group.Kind]struct {
 }
 
 // groupProblem maps a refused request about a consumer group.
-func groupProblem(err *group.Error) apitypes.Problem {
+func groupProblem(err *group.Error) client.Problem {
 	as := groupProblems[err.Kind]
 	p := New(as.kind, as.status, err.Detail)
 	p.Field = err.Field

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
@@ -24,7 +24,7 @@ import (
 )
 
 // Of maps every error to what the client is told.
-func Of(err error) apitypes.Problem {
+func Of(err error) client.Problem {
 	if p, ok := requestProblem(err); ok {
 		return p
 	}
@@ -44,7 +44,7 @@ func Of(err error) apitypes.Problem {
 }
 
 // requestProblem maps the faults of requests.
-func requestProblem(err error) (apitypes.Problem, bool) {
+func requestProblem(err error) (client.Problem, bool) {
 	var (
 		input    *InputError
 		field    *event.FieldError
@@ -59,15 +59,15 @@ func requestProblem(err error) (apitypes.Problem, bool) {
 		host     *UnknownHostError
 		skew     *coordinator.SkewedError
 	)
-	of := func(kind string, status int, field, detail string) (apitypes.Problem, bool) {
+	of := func(kind string, status int, field, detail string) (client.Problem, bool) {
 		p := New(kind, status, detail)
 		p.Field = field
 		return p, true
 	}
-	bad := func(field, detail string) (apitypes.Problem, bool) {
+	bad := func(field, detail string) (client.Problem, bool) {
 		return of("bad-input", http.StatusBadRequest, field, detail)
 	}
-	tooLarge := func(field string, limit int) (apitypes.Problem, bool) {
+	tooLarge := func(field string, limit int) (client.Problem, bool) {
 		p := New("too-large", http.StatusRequestEntityTooLarge, err.Error())
 		p.Field, p.Limit = field, limit
 		return p, true
@@ -112,11 +112,11 @@ func requestProblem(err error) (apitypes.Problem, bool) {
 		// Not 421: programs that ship events drop them at a 4xx, and a setting mends this.
 		return of("unknown-host", http.StatusServiceUnavailable, "Host", err.Error())
 	}
-	return apitypes.Problem{}, false
+	return client.Problem{}, false
 }
 
 // callerProblem maps why a caller is not let in.
-func callerProblem(err error) (apitypes.Problem, bool) {
+func callerProblem(err error) (client.Problem, bool) {
 	if limited, ok := errors.AsType[*usage.LimitError](err); ok {
 		p := New("overloaded", http.StatusTooManyRequests, err.Error()) // the type that programs already retry on
 		p.Title = "The user is over its write rate limit"
@@ -132,17 +132,17 @@ func callerProblem(err error) (apitypes.Problem, bool) {
 	case errors.As(err, new(*access.DeniedError)), errors.As(err, new(*tenancy.Error)):
 		return New("no-right", http.StatusForbidden, err.Error()), true
 	}
-	return apitypes.Problem{}, false
+	return client.Problem{}, false
 }
 
 // conditionProblem maps what only conditional writes and serial reads meet.
-func conditionProblem(err error) (apitypes.Problem, bool) {
+func conditionProblem(err error) (client.Problem, bool) {
 	if failed, ok := errors.AsType[*PreconditionError](err); ok {
 		p := New("condition-failed", http.StatusPreconditionFailed, err.Error())
 		p.Field, p.Version = failed.Header, failed.Version
 		return p, true
 	}
-	return apitypes.Problem{}, false
+	return client.Problem{}, false
 }
 
 // retrySoon is the pause before another try that overloaded nodes ask for when
@@ -150,7 +150,7 @@ func conditionProblem(err error) (apitypes.Problem, bool) {
 const retrySoon = time.Second
 
 // clusterProblem maps what went wrong beyond the request.
-func clusterProblem(err error) (apitypes.Problem, bool) {
+func clusterProblem(err error) (client.Problem, bool) {
 	var (
 		full        *bounds.FullError
 		overloaded  *quorum.OverloadedError
@@ -159,7 +159,7 @@ func clusterProblem(err error) (apitypes.Problem, bool) {
 		skew        *coordinator.SkewedError
 		unknown     *quorum.UnknownTableError
 	)
-	later := func(kind string, status int, pause time.Duration) (apitypes.Problem, bool) {
+	later := func(kind string, status int, pause time.Duration) (client.Problem, bool) {
 		p := New(kind, status, err.Error())
 		p.RetryAfter = max(1, int(math.Ceil(pause.Seconds())))
 		return p, true
@@ -193,7 +193,7 @@ func clusterProblem(err error) (apitypes.Problem, bool) {
 	case isCanceled(err):
 		return New("canceled", http.StatusServiceUnavailable, err.Error()), true
 	}
-	return apitypes.Problem{}, false
+	return client.Problem{}, false
 }
 
 func isCanceled(err error) bool {
@@ -202,7 +202,7 @@ func isCanceled(err error) bool {
 
 // OfWrite is the problem of a failed write: replicas may have applied it even
 // though it failed.
-func OfWrite(err error) apitypes.Problem {
+func OfWrite(err error) client.Problem {
 	p := Of(err)
 	var (
 		unavailable *quorum.UnavailableError

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 )
 
 // TypePrefix is what problems' types begin with; the rest names the kind.
@@ -39,16 +39,16 @@ var kinds = map[string]string{
 }
 
 // New makes a problem of a kind, the last part of its type.
-func New(kind string, status int, detail string) apitypes.Problem {
+func New(kind string, status int, detail string) client.Problem {
 	detail = strings.TrimPrefix(detail, "coordinator: ") // clients need not know our packages
-	return apitypes.Problem{Type: TypePrefix + kind, Title: kinds[kind], Status: status, Detail: detail}
+	return client.Problem{Type: TypePrefix + kind, Title: kinds[kind], Status: status, Detail: detail}
 }
 
 // Kinds returns the last parts of all problems' types.
 func Kinds() []string { return slices.Sorted(maps.Keys(kinds)) }
 
 // Retriable reports whether the request may succeed when it is tried again.
-func Retriable(p *apitypes.Problem) bool {
+func Retriable(p *client.Problem) bool {
 	return p.Status >= http.StatusInternalServerError || p.Status == http.StatusTooManyRequests
 }
 
@@ -67,7 +67,7 @@ func ForShipper(err error) int {
 
 // Shortened limits the texts of a problem that may repeat a request's, for a shipper that reads only
 // a few KiB of a response.
-func Shortened(p apitypes.Problem) apitypes.Problem {
+func Shortened(p client.Problem) client.Problem {
 	const detailBytes, fieldBytes = 1000, 200
 	p.Detail = shortened(p.Detail, detailBytes)
 	p.Field = shortened(p.Field, fieldBytes)

@@ -3,21 +3,21 @@ package problem
 import (
 	"encoding/json"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 )
 
 // NewReceipt is a receipt as clients see it; nil for nil.
-func NewReceipt(r *coordinator.Receipt) *apitypes.Receipt {
+func NewReceipt(r *coordinator.Receipt) *client.Receipt {
 	if r == nil {
 		return nil
 	}
-	out := &apitypes.Receipt{
+	out := &client.Receipt{
 		Version: r.Version, Timestamp: int64(r.Timestamp), Latency: float64(r.Latency.Microseconds()) / 1000,
-		Repaired: r.Repaired, Hinted: r.Hinted, Replicas: make([]apitypes.ReplicaReceipt, len(r.Replicas)),
+		Repaired: r.Repaired, Hinted: r.Hinted, Replicas: make([]client.ReplicaReceipt, len(r.Replicas)),
 	}
 	for i, replica := range r.Replicas {
-		out.Replicas[i] = apitypes.ReplicaReceipt{Node: replica.Node.String(), Outcome: replica.Outcome, Latency: float64(replica.Latency.Microseconds()) / 1000}
+		out.Replicas[i] = client.ReplicaReceipt{Node: replica.Node.String(), Outcome: replica.Outcome, Latency: float64(replica.Latency.Microseconds()) / 1000}
 	}
 	return out
 }

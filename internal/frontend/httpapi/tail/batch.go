@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
@@ -147,8 +147,8 @@ func (s standing) ranges() (all token.Set) {
 }
 
 // waiting says it to a client that wants some ranges; nil: they are all there.
-func (s standing) waiting(ranges token.Set) *apitypes.Standing {
-	w := apitypes.Standing{Nodes: []string{}}
+func (s standing) waiting(ranges token.Set) *client.Standing {
+	w := client.Standing{Nodes: []string{}}
 	for id, nodes := range s {
 		if !ranges.Has(id) {
 			continue

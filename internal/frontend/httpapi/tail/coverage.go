@@ -3,7 +3,7 @@ package tail
 import (
 	"slices"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/ring"
@@ -11,7 +11,7 @@ import (
 
 // uncovered lists the quorum writes that the watermarks of a level do not cover through this node; nil
 // if there are none. During a change of the replication, that is by the old factors and by the new.
-func (t *Tailer) uncovered(read quorum.Level) *apitypes.Uncovered {
+func (t *Tailer) uncovered(read quorum.Level) *client.Uncovered {
 	v := t.env.View()
 	if v == nil {
 		return nil
@@ -45,11 +45,11 @@ type asked struct {
 }
 
 // uncoveredBy lists the quorum writes, through nodes of some datacenters, that a read can miss.
-func uncoveredBy(read asked, replications []ring.Factors, datacenters []string) *apitypes.Uncovered {
+func uncoveredBy(read asked, replications []ring.Factors, datacenters []string) *client.Uncovered {
 	misses := func(write asked) bool {
 		return slices.ContainsFunc(replications, func(f ring.Factors) bool { return !overlap(read, write, f) })
 	}
-	var u apitypes.Uncovered
+	var u client.Uncovered
 	for _, level := range []quorum.Level{quorum.EachQuorum, quorum.Quorum} {
 		if misses(asked{level: level}) {
 			u.Levels = append(u.Levels, level.String())

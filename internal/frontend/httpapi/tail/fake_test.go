@@ -19,7 +19,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
@@ -221,10 +221,10 @@ type listener struct {
 	after  string         // the last mark's
 	events map[string]int // by id, that came before a mark
 	open   []string       // that came since
-	marks  []apitypes.Mark
+	marks  []client.Mark
 	slow   time.Duration // that a write waits for it
 	// onMark, if set, sees each watermark with the events before it, and reports whether the client hangs up.
-	onMark func(m apitypes.Mark, events []string) (hangUp bool)
+	onMark func(m client.Mark, events []string) (hangUp bool)
 
 	header http.Header
 	status int
@@ -268,7 +268,7 @@ func (l *listener) line(text []byte) (hangUp bool) {
 	}
 	var x struct {
 		ID string
-		apitypes.Mark
+		client.Mark
 	}
 	if err := json.Unmarshal(text, &x); err != nil {
 		panic(fmt.Sprintf("%s: %v", text, err))

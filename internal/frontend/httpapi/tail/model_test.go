@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/consumers/cursor"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
@@ -99,7 +99,7 @@ func (c *consumer) spans(text string) int {
 	return len(at.Spans)
 }
 
-func (c *consumer) mark(m apitypes.Mark, events []string) (hangUp bool) {
+func (c *consumer) mark(m client.Mark, events []string) (hangUp bool) {
 	if c.q.Batch > 0 && len(events) > c.q.Batch {
 		c.w.t.Errorf("%s got %d events between two watermarks", c, len(events))
 	}

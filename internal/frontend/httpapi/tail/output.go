@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/query/loki"
 )
@@ -141,7 +141,7 @@ func (o *output) tick() error {
 }
 
 // addMark adds a watermark.
-func (o *output) addMark(m *apitypes.Mark) error {
+func (o *output) addMark(m *client.Mark) error {
 	text, err := json.Marshal(m)
 	if err != nil {
 		return err

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/process/bounds"
 )
@@ -22,7 +22,7 @@ func TestSettledTailWaitsForEarlierAppends(t *testing.T) {
 		defer n.Stop()
 		s.write("s", "", 0)
 		var slow *written
-		l := &listener{q: Request{Settled: true}, onMark: func(apitypes.Mark, []string) bool {
+		l := &listener{q: Request{Settled: true}, onMark: func(client.Mark, []string) bool {
 			if slow == nil {
 				slow = s.write("s", "", time.Minute)
 			}
@@ -51,7 +51,7 @@ func TestPipelinesTakeTurns(t *testing.T) {
 		e := s.write("s", "", 0)
 		l := &listener{q: Request{Query: new(Query)}, logql: `{stream="s"}`}
 		waited := 0
-		l.onMark = func(_ apitypes.Mark, events []string) bool {
+		l.onMark = func(_ client.Mark, events []string) bool {
 			waited++
 			return slices.Contains(events, e.id.String())
 		}

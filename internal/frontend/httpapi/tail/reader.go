@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/consumers/cursor"
@@ -328,7 +328,7 @@ func (d *reader) addMark() error {
 	if d.out.sink != nil {
 		return d.out.tick()
 	}
-	m := apitypes.Mark{
+	m := client.Mark{
 		After:     d.hidden.censored(d.cursor).Bounded(d.alone.stalled.Or(d.standing.ranges())),
 		Waiting:   d.standing.waiting(d.ranges),
 		Uncovered: d.t.uncovered(d.q.Level),

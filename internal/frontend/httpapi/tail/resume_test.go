@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/client/apitypes"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/consumers/cursor"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
@@ -72,7 +72,7 @@ func TestWithBatchAWatermarkFollowsEachPage(t *testing.T) {
 		s := newSource(t)
 		n, registry := newNode(t, s, smallPages)
 		most := 0
-		l := &listener{q: Request{Batch: 1000}, onMark: func(_ apitypes.Mark, events []string) bool {
+		l := &listener{q: Request{Batch: 1000}, onMark: func(_ client.Mark, events []string) bool {
 			most = max(most, len(events))
 			return false
 		}}
@@ -96,7 +96,7 @@ func TestASmallBatchReadsLittle(t *testing.T) {
 		n, _ := newNode(t, s, nil)
 		s.burst()
 		time.Sleep(time.Minute)
-		l := &listener{q: Request{Batch: 1}, after: "start", onMark: func(apitypes.Mark, []string) bool { return true }}
+		l := &listener{q: Request{Batch: 1}, after: "start", onMark: func(client.Mark, []string) bool { return true }}
 		for range 10 {
 			l.mustListen(t, n, time.Second)
 		}

@@ -1,9 +1,6 @@
-package apitypes
+package client
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // GroupConfig defines a consumer group. Only its users and lease can be changed later.
 type GroupConfig struct {
@@ -212,9 +209,3 @@ type DeadLetter struct {
 
 	older []string
 }
-
-// OlderLetters returns the ids of earlier letters of the same event, which are replayed with this letter.
-func OlderLetters(l *DeadLetter) []string { return l.older }
-
-// Supersede makes a letter stand for an earlier one of its event.
-func Supersede(l, earlier *DeadLetter) { l.older = slices.Concat(earlier.older, []string{earlier.ID}) }

@@ -1,4 +1,4 @@
-package apitypes
+package client
 
 import (
 	"errors"
@@ -77,9 +77,3 @@ func (p *Problem) Retryable() bool {
 func (p *Problem) Denied() bool {
 	return p.Status == http.StatusUnauthorized || p.Status == http.StatusForbidden
 }
-
-// ForeignProblem makes the problem of a response that is no problem in JSON, and keeps that response.
-func ForeignProblem(detail string, body []byte) *Problem { return &Problem{Detail: detail, body: body} }
-
-// BodyOf returns the response of a ForeignProblem, or nil.
-func BodyOf(p *Problem) []byte { return p.body }
