@@ -139,6 +139,8 @@ func (e *Env) validate() error {
 
 // AntiEntropy keeps this node's ranges equal to its peers'. It is safe for concurrent use.
 type AntiEntropy struct {
+	Incoming Incoming
+
 	cfg       Config
 	env       Env
 	metrics   *metrics
@@ -172,7 +174,6 @@ type AntiEntropy struct {
 	parked    map[pair]*intake           // between two pulls of a peer
 	ticket    uint64                     // the last that one was given; those of an earlier start are others
 	requests  requests
-	come      come
 	pulled    map[uint32]amount // by table
 }
 
@@ -193,7 +194,8 @@ func New(cfg Config, env Env) (*AntiEntropy, error) {
 		return nil, err
 	}
 	a := &AntiEntropy{
-		cfg: cfg, env: env, metrics: newMetrics(env.Registerer, env.Pace),
+		Incoming: Incoming{self: env.Self},
+		cfg:      cfg, env: env, metrics: newMetrics(env.Registerer, env.Pace),
 		throttle: throttle{calm: float64(cfg.CalmBytes), urgent: moveCost * float64(cfg.UrgentBytes), pace: env.Pace},
 		serving:  make(chan struct{}, cfg.Serving), wake: make(chan struct{}, 1),
 		bulkWalks: bulkWalks{turn: make(chan struct{}, 1)},

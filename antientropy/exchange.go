@@ -62,7 +62,7 @@ func (s *session) compare(ctx context.Context, todo *agenda) (keys int, err erro
 		return 0, nil
 	}
 	var d compared
-	if !s.whole && s.a.mayComeAgain(s.change, ours.bytes) {
+	if !s.whole && s.a.Incoming.mayPullAgain(s.change, ours.bytes) {
 		d, err = s.takeAll(ctx, p, &ours)
 	} else {
 		d, err = s.a.compare(ctx, s.peer, s.subject, p, &ours)

@@ -228,7 +228,7 @@ func (h *headStart) chooseSources(ctx context.Context) (map[ring.NodeID]map[stri
 		for i := 0; member && name != "" && i < len(transfers); i++ {
 			id := transfers[i].Range
 			alive := slices.DeleteFunc(slices.Clone(transfers[i].Sources(me)), func(m uint16) bool { return !a.env.Alive(v.Ring.Member(m).ID) })
-			if len(alive) == 0 || !a.awaits(v, shared{name, id}) {
+			if len(alive) == 0 || !a.Incoming.awaits(v, shared{name, id}) {
 				continue
 			}
 			begun, err := h.hasOldRows(ctx, overlap.Range{Placement: placement, ID: id})

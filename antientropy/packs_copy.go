@@ -154,7 +154,7 @@ func (c *layerCopy) install(ctx context.Context, run Reception) error {
 	a.metrics.packsReceived.Add(float64(c.packs))
 	a.metrics.packBytesReceived.Add(float64(c.open.bytes))
 	a.metrics.packRowsReceived.Add(float64(c.open.rows))
-	a.moved(c.h.change.Number, c.open)
+	a.Incoming.notePacks(c.h.change.Number, c.open)
 	c.from, c.open, c.packs = append(last, 0), amount{}, 0
 	return nil
 }

@@ -188,7 +188,7 @@ func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message
 	}
 	// A peer whose full disk refuses a tombstone sends the shadowed rows in every session. A range that
 	// is new here is spared the lookups.
-	if !a.awaits(v, shared{about.Placement, about.ID}) {
+	if !a.Incoming.awaits(v, shared{about.Placement, about.ID}) {
 		answer.Rows = tree.WithoutShadowed(a.env.Engine, answer.Rows, about.Horizon)
 	}
 	if p.Checked, err = answer.Check(m.Parts, a.env.Clock.Confirmed().Seconds()); err != nil {

@@ -89,7 +89,7 @@ func (a *AntiEntropy) repeat(ctx context.Context, what string, piece func(contex
 func (a *AntiEntropy) meet(plan *schedule, v *schema.View) {
 	plan.meet(v, a.env.Self,
 		func(r shared, peer ring.NodeID) bool { return a.VerifiedBy(v, r.placement, r.id, peer) },
-		func(r shared) bool { return a.awaits(v, r) })
+		func(r shared) bool { return a.Incoming.awaits(v, r) })
 }
 
 // takeUp takes up what has become urgent.
@@ -229,77 +229,4 @@ func (a *AntiEntropy) root(ctx context.Context, v *schema.View, r shared) (*root
 		return nil, err
 	}
 	return &l.roots[placement], nil
-}
-
-// awaits reports whether a range is new here and has not come yet: what a peer asks or offers
-// meanwhile would have it come twice.
-func (a *AntiEntropy) awaits(v *schema.View, r shared) bool {
-	placement, ok := v.Ring.PlacementNamed(r.placement)
-	if c := v.Ring.Change(); !ok || c == nil || c.Phase != ring.Streaming || !overlap.Gains(v, overlap.Range{Placement: placement, ID: r.id}, a.env.Self) {
-		return false
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	_, come := a.come.ranges[r]
-	return a.come.change != v.ChangeNumber() || !come
-}
-
-// come is what has come of the ranges that are new here, in one change of the layout.
-type come struct {
-	change uint64 // schema.View.ChangeNumber
-	ranges map[shared]struct{}
-	amount
-	again uint64 // bytes that were pulled though they were here, at most
-}
-
-// againPart is which part of a change's bytes may be of rows that were here.
-const againPart = 100
-
-// mayComeAgain reports whether so many bytes of a new range are few enough to be pulled though
-// they are here. If so it counts them.
-func (a *AntiEntropy) mayComeAgain(change uint64, bytes int) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	may := a.come.change == change && a.come.again+uint64(bytes) <= a.come.bytes/againPart
-	if may {
-		a.come.again += uint64(bytes)
-	}
-	return may
-}
-
-// came notes that a range has.
-func (a *AntiEntropy) came(change uint64, r shared, got amount) {
-	if change == 0 {
-		return
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.come.count(change, got)
-	a.come.ranges[r] = struct{}{}
-}
-
-// moved counts what a head start has brought.
-func (a *AntiEntropy) moved(change uint64, got amount) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if change >= a.come.change { // that of an aborted change may end late
-		a.come.count(change, got)
-	}
-}
-
-func (c *come) count(change uint64, got amount) {
-	if c.change != change {
-		*c = come{change: change, ranges: map[shared]struct{}{}}
-	}
-	c.add(got)
-}
-
-// Moved is how many rows and bytes were pulled for a change of the layout since the start.
-func (a *AntiEntropy) Moved(change uint64) (rows, bytes uint64) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.come.change != change {
-		return 0, 0
-	}
-	return a.come.rows, a.come.bytes
 }

@@ -129,7 +129,7 @@ func (a *AntiEntropy) current(about *message.Subject) (*schema.View, error) {
 // admit checks that a range is shared, and can be compared here.
 func (a *AntiEntropy) admit(from ring.NodeID, about *message.Subject, parts ...message.Part) (*schema.View, overlap.Range, error) {
 	v, t, err := a.shares(from, about, parts...)
-	if err == nil && a.awaits(v, shared{about.Placement, about.ID}) {
+	if err == nil && a.Incoming.awaits(v, shared{about.Placement, about.ID}) {
 		err = refusal(reasonBusy, "range %d is new on this node and has not been transferred yet", about.ID)
 	}
 	return v, t, err
@@ -192,7 +192,7 @@ func (a *AntiEntropy) likeness(ctx context.Context, v *schema.View, from ring.No
 		return message.Elsewhere, err
 	}
 	alike := own.likeness(theirs.Sum, a.purge.Horizon(r.id), theirs.Horizon)
-	if alike != message.Alike && a.awaits(v, r) {
+	if alike != message.Alike && a.Incoming.awaits(v, r) {
 		return message.Elsewhere, nil
 	}
 	return alike, nil

@@ -40,7 +40,7 @@ func (a *AntiEntropy) converge(ctx context.Context, v *schema.View, t task) (err
 	s := session{a: a, peer: t.peer.id, subject: a.subject(v, t.of), change: v.ChangeNumber()}
 	s.subject.Urgent = t.urgent
 	s.full = t.full
-	s.whole = !a.awaits(v, t.of)
+	s.whole = !a.Incoming.awaits(v, t.of)
 	compared := true
 	if a.env.Tallies != nil && s.whole {
 		compared, err = s.runWithSums(ctx, v, t)
@@ -55,7 +55,7 @@ func (a *AntiEntropy) converge(ctx context.Context, v *schema.View, t task) (err
 	}
 	a.metrics.sessions.WithLabelValues(outcome(err)).Inc()
 	if came(err) {
-		a.came(s.change, t.of, s.pulled)
+		a.Incoming.noteArrived(s.change, t.of, s.pulled)
 	}
 	if placement, ok := v.Ring.PlacementNamed(t.of.placement); err == nil && ok {
 		a.ledger.Credit(v, overlap.Range{Placement: placement, ID: t.of.id}, t.peer.id, began)

@@ -122,7 +122,7 @@ func (a *AntiEntropy) readings(ctx context.Context, peer ring.NodeID, q *tally.Q
 	for i, r := range q.Ranges {
 		t := overlap.Range{Placement: placement, ID: r.ID}
 		both := known && overlap.Both(v, t, a.env.Self, peer)
-		if !both || v.Ring.ChangedAt(r.ID) != r.Changed || a.awaits(v, shared{q.Placement, r.ID}) || a.withholds(v, t, peer) {
+		if !both || v.Ring.ChangedAt(r.ID) != r.Changed || a.Incoming.awaits(v, shared{q.Placement, r.ID}) || a.withholds(v, t, peer) {
 			readings[i] = tally.Reading{}
 		}
 	}

@@ -20,7 +20,7 @@ func (n *Node) openRebalance() (err error) {
 	n.rebalance, err = rebalance.New(n.cfg.rebalance(), rebalance.Env{
 		Self: n.catalog.Self(), View: n.replica.View, FrozenFence: n.replica.Fence.Frozen, CleanUp: n.replica.Ownership.CleanUp, InQuarantine: n.replica.Quarantine.Has,
 		Engine: n.engine, Stored: n.rowBytes, Catalog: n.catalog, Ask: n.transport.ControlTo, Alive: n.peers.Alive,
-		Verified: n.Healing.antientropy.VerifiedBy, Moved: n.Healing.antientropy.Moved, Held: n.custody.Owed, Abstains: n.replica.Abstentions.Until,
+		Verified: n.Healing.antientropy.VerifiedBy, Moved: n.Healing.antientropy.Incoming.Moved, Held: n.custody.Owed, Abstains: n.replica.Abstentions.Until,
 		Logger: n.log, Registerer: n.env.Registry,
 	})
 	return err
