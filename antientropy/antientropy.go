@@ -157,6 +157,7 @@ type AntiEntropy struct {
 	bulk      *semaphore.Weighted // one permit: intake.bulk
 	bulkWalks bulkWalks
 	links     links
+	summaries summaryCache
 	recounts  recounts
 	distances distances
 	pulls     atomic.Int64 // that are being served
@@ -166,15 +167,14 @@ type AntiEntropy struct {
 	wake      chan struct{}             // one slot
 	hashing   hashing                   // belongs to Run's second goroutine
 
-	mu        sync.Mutex // guards the fields below
-	summaries [token.Ranges]*summary
-	busy      map[pair]struct{}          // ranges that are being changed on behalf of a peer
-	copied    map[token.RangeID]struct{} // ranges of which leaves are being copied whole
-	urged     []Scope                    // that Run has not taken up
-	parked    map[pair]*intake           // between two pulls of a peer
-	ticket    uint64                     // the last that one was given; those of an earlier start are others
-	requests  requests
-	pulled    map[uint32]amount // by table
+	mu       sync.Mutex                 // guards the fields below
+	busy     map[pair]struct{}          // ranges that are being changed on behalf of a peer
+	copied   map[token.RangeID]struct{} // ranges of which leaves are being copied whole
+	urged    []Scope                    // that Run has not taken up
+	parked   map[pair]*intake           // between two pulls of a peer
+	ticket   uint64                     // the last that one was given; those of an earlier start are others
+	requests requests
+	pulled   map[uint32]amount // by table
 }
 
 // pair is a range and a peer.
@@ -204,6 +204,7 @@ func New(cfg Config, env Env) (*AntiEntropy, error) {
 		busy: map[pair]struct{}{}, copied: map[token.RangeID]struct{}{}, pulled: map[uint32]amount{}, ledger: ledger.New(env.Self),
 	}
 	a.env.Call = a.distances.timed(env.Call, cfg.CallTimeout/10)
+	a.summaries.env = &a.env
 	a.rebuild = newRebuild(a, a)
 	a.hashing.rests = a.loadRests()
 	a.hashing.corrupt = map[record.Leaf]struct{}{}

@@ -117,7 +117,7 @@ func (a *AntiEntropy) do(ctx context.Context, plan *schedule, v *schema.View, t 
 		outcomes, err := a.compareRanges(ctx, v, t.peer.id, t.roots)
 		var summed map[shared]bool
 		if err == nil && t.urgent {
-			summed, err = a.summedRanges(ctx, v, t.roots)
+			summed, err = a.summaries.summedRanges(ctx, v, t.roots)
 		}
 		return func(now time.Time) {
 			if err != nil {
@@ -205,7 +205,7 @@ func (a *AntiEntropy) compareRoots(ctx context.Context, v *schema.View, peer rin
 			}
 			m.Placement = r.placement
 		}
-		root, err := a.root(ctx, v, r)
+		root, err := a.summaries.root(ctx, v, r)
 		if err != nil {
 			return nil, err
 		}
@@ -216,17 +216,4 @@ func (a *AntiEntropy) compareRoots(ctx context.Context, v *schema.View, peer rin
 		}
 	}
 	return alike, ask()
-}
-
-// root is the root of a range here.
-func (a *AntiEntropy) root(ctx context.Context, v *schema.View, r shared) (*root, error) {
-	placement, ok := v.Ring.PlacementNamed(r.placement)
-	if !ok {
-		return &root{}, nil
-	}
-	l, err := a.summary(ctx, v, r.id)
-	if err != nil {
-		return nil, err
-	}
-	return &l.roots[placement], nil
 }

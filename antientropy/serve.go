@@ -187,7 +187,7 @@ func (a *AntiEntropy) likeness(ctx context.Context, v *schema.View, from ring.No
 	if a.env.Gaps.Has(r.id) || a.withholds(v, t, from) { // a session has what can be read
 		return message.Unsettled, nil
 	}
-	own, err := a.root(ctx, v, r)
+	own, err := a.summaries.root(ctx, v, r)
 	if err != nil {
 		return message.Elsewhere, err
 	}

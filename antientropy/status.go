@@ -4,11 +4,9 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/antientropy/internal/ledger"
-	"github.com/dunlindb/dunlin/antientropy/internal/overlap"
 	"github.com/dunlindb/dunlin/antientropy/internal/purge"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // Status is what anti-entropy has done and has before it.
@@ -64,47 +62,16 @@ func (a *AntiEntropy) refresh(v *schema.View) {
 	_, all := a.counts(v)
 	a.metrics.oldest.Set(all.Oldest.Seconds())
 	a.metrics.never.Set(float64(all.Never))
-	a.mu.Lock()
-	defer a.mu.Unlock()
 	clean, dirty := 0, 0
-	for _, t := range a.leafCounts() {
+	for _, t := range a.summaries.leafCounts() {
 		clean, dirty = clean+t.clean, dirty+t.dirty
 	}
 	a.metrics.clean.Set(float64(clean))
 	a.metrics.dirty.Set(float64(dirty))
 	a.metrics.waiting.Set(0)
-	if oldest := a.oldestDeletion(v); oldest < record.Never {
+	if oldest := a.summaries.oldestDeletion(v); oldest < record.Never {
 		a.metrics.waiting.Set(max(0, a.env.Clock.Physical().Sub(time.Unix(oldest, 0)).Seconds()))
 	}
-}
-
-// oldestDeletion is the smallest deletion or expiry that is stored, in Unix seconds, as
-// ranges were last looked at; record.Never if there is none. a.mu is held.
-func (a *AntiEntropy) oldestDeletion(v *schema.View) int64 {
-	oldest := record.Never
-	for id, l := range a.summaries {
-		for p := 0; l != nil && l.view == v && p < len(l.roots); p++ {
-			if overlap.Holds(v, overlap.Range{Placement: p, ID: token.RangeID(id)}, a.env.Self) {
-				oldest = min(oldest, l.roots[p].oldest)
-			}
-		}
-	}
-	return oldest
-}
-
-// leafCounts adds the summaries up, by table. a.mu is held.
-func (a *AntiEntropy) leafCounts() map[uint32]tableSummary {
-	counts := map[uint32]tableSummary{}
-	for _, l := range a.summaries {
-		if l == nil {
-			continue
-		}
-		for _, t := range l.tables {
-			c := counts[t.table]
-			counts[t.table] = tableSummary{t.table, c.clean + t.clean, c.dirty + t.dirty}
-		}
-	}
-	return counts
 }
 
 // Status describes the work for people.
@@ -121,12 +88,12 @@ func (a *AntiEntropy) Status() Status {
 	if all.Round > 0 {
 		s.Remaining = time.Since(s.Started) * time.Duration(all.Ranges-all.Round) / time.Duration(all.Round)
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if oldest := a.oldestDeletion(v); oldest < record.Never {
+	if oldest := a.summaries.oldestDeletion(v); oldest < record.Never {
 		s.Waiting = time.Unix(oldest, 0)
 	}
-	counts := a.leafCounts()
+	counts := a.summaries.leafCounts()
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	for _, t := range v.OnlineTables() {
 		g, c, got := by[t.Placement], counts[t.ID], a.pulled[t.ID]
 		s.Tables = append(s.Tables, TableStatus{

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"sync"
 
 	"github.com/dunlindb/dunlin/antientropy/internal/overlap"
 	"github.com/dunlindb/dunlin/internal/model/record"
@@ -43,25 +44,92 @@ type tableSummary struct {
 	clean, dirty int
 }
 
-// summary returns what is known of a range, as of a moment after the call.
-func (a *AntiEntropy) summary(ctx context.Context, v *schema.View, id token.RangeID) (*summary, error) {
-	changes, _ := a.env.Marks.Activity(id)
-	a.mu.Lock()
-	known := a.summaries[id]
-	a.mu.Unlock()
+// summaryCache holds the last summary of each range. It is safe for concurrent use.
+type summaryCache struct {
+	env *Env
+
+	mu      sync.Mutex // guards byRange
+	byRange [token.Ranges]*summary
+}
+
+// of returns what is known of a range, as of a moment after the call.
+func (c *summaryCache) of(ctx context.Context, v *schema.View, id token.RangeID) (*summary, error) {
+	changes, _ := c.env.Marks.Activity(id)
+	c.mu.Lock()
+	known := c.byRange[id]
+	c.mu.Unlock()
 	if known != nil && known.view == v && known.changes == changes {
 		return known, nil
 	}
-	leaves, err := a.env.Marks.InRange(ctx, id)
+	leaves, err := c.env.Marks.InRange(ctx, id)
 	if err != nil {
 		return nil, err
 	}
 	l := newSummary(v, id, leaves)
 	l.changes = changes
-	a.mu.Lock()
-	a.summaries[id] = l
-	a.mu.Unlock()
+	c.mu.Lock()
+	c.byRange[id] = l
+	c.mu.Unlock()
 	return l, nil
+}
+
+// root is the root of a range here.
+func (c *summaryCache) root(ctx context.Context, v *schema.View, r shared) (*root, error) {
+	placement, ok := v.Ring.PlacementNamed(r.placement)
+	if !ok {
+		return &root{}, nil
+	}
+	l, err := c.of(ctx, v, r.id)
+	if err != nil {
+		return nil, err
+	}
+	return &l.roots[placement], nil
+}
+
+// summedRanges lists the ranges whose roots may rest on the sums of runs, here or on a peer.
+func (c *summaryCache) summedRanges(ctx context.Context, v *schema.View, ranges []shared) (summed map[shared]bool, err error) {
+	summed = map[shared]bool{}
+	for _, r := range ranges {
+		root, err := c.root(ctx, v, r)
+		if err != nil {
+			return nil, err
+		}
+		summed[r] = root.windows
+	}
+	return summed, nil
+}
+
+// oldestDeletion is the smallest deletion or expiry that is stored, in Unix seconds, as
+// ranges were last looked at; record.Never if there is none.
+func (c *summaryCache) oldestDeletion(v *schema.View) int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	oldest := record.Never
+	for id, l := range c.byRange {
+		for p := 0; l != nil && l.view == v && p < len(l.roots); p++ {
+			if overlap.Holds(v, overlap.Range{Placement: p, ID: token.RangeID(id)}, c.env.Self) {
+				oldest = min(oldest, l.roots[p].oldest)
+			}
+		}
+	}
+	return oldest
+}
+
+// leafCounts adds the summaries up, by table.
+func (c *summaryCache) leafCounts() map[uint32]tableSummary {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	counts := map[uint32]tableSummary{}
+	for _, l := range c.byRange {
+		if l == nil {
+			continue
+		}
+		for _, t := range l.tables {
+			sum := counts[t.table]
+			counts[t.table] = tableSummary{t.table, sum.clean + t.clean, sum.dirty + t.dirty}
+		}
+	}
+	return counts
 }
 
 // newSummary hashes the leaves of a range into its roots. Leaves of which nothing is

@@ -7,7 +7,6 @@ import (
 
 	"github.com/dunlindb/dunlin/antientropy/internal/message"
 	"github.com/dunlindb/dunlin/internal/model/record"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/storage"
 )
 
@@ -130,17 +129,4 @@ func distrustSums(leaves []record.LeafState) {
 	for i := range leaves {
 		leaves[i].Clean = leaves[i].Clean && !leaves[i].Summed
 	}
-}
-
-// summedRanges lists the ranges whose roots may rest on the sums of runs, here or on a peer.
-func (a *AntiEntropy) summedRanges(ctx context.Context, v *schema.View, ranges []shared) (summed map[shared]bool, err error) {
-	summed = map[shared]bool{}
-	for _, r := range ranges {
-		root, err := a.root(ctx, v, r)
-		if err != nil {
-			return nil, err
-		}
-		summed[r] = root.windows
-	}
-	return summed, nil
 }

@@ -193,7 +193,7 @@ func (a *AntiEntropy) comparePlacement(ctx context.Context, v *schema.View, peer
 	outcomes := make([]verify.Outcome, len(ranges))
 	var advances []tally.Advance
 	for i, r := range ranges {
-		root, err := a.root(ctx, v, r)
+		root, err := a.summaries.root(ctx, v, r)
 		if err != nil {
 			return nil, err
 		}
@@ -223,7 +223,7 @@ func (a *AntiEntropy) active(ctx context.Context, v *schema.View, peer ring.Node
 		wanted = a.env.WantedBaselines(peer, ranges[0].placement)
 	}
 	for _, r := range ranges {
-		root, err := a.root(ctx, v, r)
+		root, err := a.summaries.root(ctx, v, r)
 		if err != nil {
 			return nil, err
 		}

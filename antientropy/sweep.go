@@ -44,7 +44,7 @@ func droppedColumns(v *schema.View, l record.Leaf) record.Columns {
 
 // purgeable reports whether clean leaves of a range have something that may go.
 func (a *AntiEntropy) purgeable(ctx context.Context, v *schema.View, id token.RangeID) (bool, error) {
-	l, err := a.summary(ctx, v, id)
+	l, err := a.summaries.of(ctx, v, id)
 	if err != nil {
 		return false, err
 	}
