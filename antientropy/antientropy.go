@@ -15,7 +15,6 @@ import (
 	"github.com/dunlindb/dunlin/antientropy/internal/ledger"
 	"github.com/dunlindb/dunlin/antientropy/internal/message"
 	"github.com/dunlindb/dunlin/antientropy/internal/purge"
-	"github.com/dunlindb/dunlin/antientropy/tree"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
@@ -147,7 +146,6 @@ type AntiEntropy struct {
 	throttle  throttle
 	purge     *purge.Keeper
 	ledger    *ledger.Ledger
-	walks     sync.Pool           // of *tree.Walker
 	pages     sync.Pool           // of *[]byte: room for the rows of an answer
 	serving   chan struct{}       // slots of answers that read rows
 	kept      atomic.Int64        // bytes in all intakes
@@ -155,10 +153,9 @@ type AntiEntropy struct {
 	atRisk    atomic.Int64        // Status.PossiblyLostRanges
 	large     chan struct{}       // slots of intakes that keep much
 	bulk      *semaphore.Weighted // one permit: intake.bulk
-	bulkWalks bulkWalks
 	links     links
+	reader    *leafReader
 	summaries summaryCache
-	recounts  recounts
 	distances distances
 	pulls     atomic.Int64 // that are being served
 	granted   atomic.Int64 // bytes of the large pages of packs that are being served
@@ -198,9 +195,8 @@ func New(cfg Config, env Env) (*AntiEntropy, error) {
 		cfg:      cfg, env: env, metrics: newMetrics(env.Registerer, env.Pace),
 		throttle: throttle{calm: float64(cfg.CalmBytes), urgent: moveCost * float64(cfg.UrgentBytes), pace: env.Pace},
 		serving:  make(chan struct{}, cfg.Serving), wake: make(chan struct{}, 1),
-		bulkWalks: bulkWalks{turn: make(chan struct{}, 1)},
-		bulk:      semaphore.NewWeighted(1),
-		large:     make(chan struct{}, largeMax), parked: map[pair]*intake{}, ticket: uint64(time.Now().UnixNano()),
+		bulk:  semaphore.NewWeighted(1),
+		large: make(chan struct{}, largeMax), parked: map[pair]*intake{}, ticket: uint64(time.Now().UnixNano()),
 		busy: map[pair]struct{}{}, copied: map[token.RangeID]struct{}{}, pulled: map[uint32]amount{}, ledger: ledger.New(env.Self),
 	}
 	a.env.Call = a.distances.timed(env.Call, cfg.CallTimeout/10)
@@ -213,7 +209,13 @@ func New(cfg Config, env Env) (*AntiEntropy, error) {
 		Self: env.Self, View: env.Replica.View, Fences: env.Fence, Hints: env.Hints, Rounds: a.ledger, Meta: env.Engine.Meta(), Clock: env.Clock,
 		Call: a.call, Alive: env.Alive, Logger: env.Logger, Registerer: env.Registerer,
 	})
-	return a, err
+	if err != nil {
+		return nil, err
+	}
+	a.reader = &leafReader{
+		cfg: &a.cfg, env: &a.env, metrics: a.metrics, throttle: &a.throttle, purge: a.purge, bulkWalks: bulkWalks{turn: make(chan struct{}, 1)},
+	}
+	return a, nil
 }
 
 // Scope is what Urge makes urgent. Zero values mean all.
@@ -270,63 +272,6 @@ func (a *AntiEntropy) end(p pair) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.busy, p)
-}
-
-// walk visits the keys of a span with a pooled walker, within a piece, counts them, and
-// pays for it. It ends before a gap, and fails with storage.ErrGap at one.
-func (a *AntiEntropy) walk(ctx context.Context, urgent bool, s tree.Span, f tree.Form, see tree.Visit) (tree.Walked, error) {
-	w, ok := a.walks.Get().(*tree.Walker)
-	if !ok {
-		w = tree.NewWalker(a.env.Engine)
-	}
-	defer a.walks.Put(w)
-	limits := tree.Limits{Rows: a.cfg.PieceRows, Time: a.cfg.PieceTime}
-	if f.Expired > 0 {
-		limits.Purgeable = purgeableMax
-	}
-	v := a.env.Replica.View()
-	f.Now, f.Dropped = a.env.Clock.Confirmed().Seconds(), droppedColumns(v, s.Leaf)
-	// A hash must count whatever the purge beside it keeps, by the view in which the leaf was begun.
-	f.Kept = max(f.Kept, v.KeptTombstones(s.Leaf.Table, f.Horizon))
-	s.Gap = a.gap(s, f.Past)
-	read := 0
-	leave, err := a.bulkWalks.enter(ctx, s.Leaf.Table)
-	if err != nil {
-		return tree.Walked{}, err
-	}
-	at, err := w.Walk(s, f, limits, func(key, fragment []byte, sum record.Digest, counts bool) bool {
-		read += len(key) + len(fragment) + rowCost
-		a.bulkWalks.note(s.Leaf.Table, len(fragment))
-		return see(key, fragment, sum, counts)
-	})
-	leave()
-	if err == nil && s.Gap == nil && a.gap(s, f.Past) != nil {
-		err = storage.ErrGap // what is missing may have gone under the walk
-	}
-	a.metrics.rowsRead.Add(float64(at.Rows))
-	if errors.Is(err, storage.ErrCorrupt) {
-		a.metrics.corrupt.Inc()
-		if a.env.OnCorrupt != nil {
-			a.env.OnCorrupt(s.Leaf.Range, err)
-		}
-	}
-	if err == nil {
-		err = a.throttle.spend(ctx, urgent, read)
-	}
-	return at, err
-}
-
-// gap is where something is missing in a span; nil: nothing is.
-func (a *AntiEntropy) gap(s tree.Span, past tree.Past) []byte {
-	if past == tree.AllGaps {
-		return nil
-	}
-	lower, upper := s.Bounds()
-	part, met := a.env.Gaps.Before(storage.Span{Lower: lower, Upper: upper}, past == tree.DroppedGaps)
-	if !met {
-		return nil
-	}
-	return part.Upper
 }
 
 // pullCalls is how many calls a pull has time for: the peer may have to fetch a large row in pieces.

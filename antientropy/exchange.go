@@ -53,7 +53,7 @@ func (s *session) exchange(ctx context.Context, todo agenda) error {
 func (s *session) compare(ctx context.Context, todo *agenda) (keys int, err error) {
 	p := todo.open[0]
 	todo.open = todo.open[1:]
-	ours, err := s.a.list(ctx, s.subject.Urgent, p, s.ownForm())
+	ours, err := s.a.reader.list(ctx, s.subject.Urgent, p, s.ownForm())
 	if err != nil {
 		return 0, err
 	}

@@ -135,7 +135,7 @@ func (a *AntiEntropy) lacks(ctx context.Context, peer ring.NodeID, about message
 func (a *AntiEntropy) differ(ctx context.Context, peer ring.NodeID, about message.Subject, p message.Part) (compared, error) {
 	f := form(&about)
 	f.Past = tree.AllGaps
-	ours, err := a.list(ctx, true, p, f)
+	ours, err := a.reader.list(ctx, true, p, f)
 	if err != nil {
 		return compared{}, err
 	}

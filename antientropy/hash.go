@@ -221,7 +221,7 @@ func (a *AntiEntropy) unreadable(err error) error {
 func (a *AntiEntropy) hashPiece(ctx context.Context) error {
 	h := &a.hashing
 	c := h.current
-	at, err := a.walk(ctx, false, tree.Span{Leaf: c.Leaf, After: h.after}, h.form, func(key, fragment []byte, sum record.Digest, counts bool) bool {
+	at, err := a.reader.walk(ctx, false, tree.Span{Leaf: c.Leaf, After: h.after}, h.form, func(key, fragment []byte, sum record.Digest, counts bool) bool {
 		c.Bytes += uint64(len(key) + len(fragment))
 		if counts {
 			c.LeafContent.Add(sum)
@@ -264,7 +264,7 @@ func (a *AntiEntropy) hashedPiece() {
 		}
 	}
 	if h.summed != nil {
-		a.recounts.judge(h.current, h.summed)
+		a.reader.recounts.judge(h.current, h.summed)
 	}
 	h.rests.begin(time.Now(), h.current)
 	h.unsaved += h.current.Keys

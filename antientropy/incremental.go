@@ -139,14 +139,6 @@ func (s *session) awaitWrites(ctx context.Context) error {
 	return conc.Sleep(ctx, s.a.cfg.Settle/40)
 }
 
-// withoutKnown drops the pulled rows that are here already. The two sides of an incremental session
-// list different supersets of what is new, so many keys only seem to differ.
-func (a *AntiEntropy) withoutKnown(rows []byte) ([]byte, error) {
-	news, read, err := tree.WithoutKnown(a.env.Engine, rows)
-	a.metrics.rowsRead.Add(float64(read))
-	return news, err
-}
-
 // notePurged has the tokens from one key through another compared with all other replicas, in
 // leaves of one table and range.
 func (a *AntiEntropy) notePurged(leaves []record.Leaf, first, last []byte) {

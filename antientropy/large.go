@@ -5,10 +5,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"sync"
 
 	"github.com/dunlindb/dunlin/antientropy/internal/message"
-	"github.com/dunlindb/dunlin/internal/model/bulk"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -68,7 +66,7 @@ func (a *AntiEntropy) servePiece(ctx context.Context, from ring.NodeID, body []b
 	var answer message.RowsAnswer
 	for p.After != nil && answer.Rows == nil {
 		var unreadable error
-		at, err := a.walk(ctx, m.Urgent, span(&p), f, func(key, fragment []byte, _ record.Digest, _ bool) bool {
+		at, err := a.reader.walk(ctx, m.Urgent, span(&p), f, func(key, fragment []byte, _ record.Digest, _ bool) bool {
 			if len(fragment) > 0 && bytes.Equal(key, m.Key) {
 				answer.Rows, answer.Through, unreadable = record.Piece(p.Leaf.Space, fragment, m.From, message.FragmentMax)
 				answer.Rows = bytes.Clone(answer.Rows)
@@ -85,29 +83,4 @@ func (a *AntiEntropy) servePiece(ctx context.Context, from ring.NodeID, body []b
 		return nil, err
 	}
 	return answer.Encode(), nil
-}
-
-// bulkWalks lets one walk at a time into the tables in which a bulk row has been seen. Each walk
-// holds a few copies of the row at hand, and dozens of sessions may be walking.
-type bulkWalks struct {
-	tables sync.Map      // their ids
-	turn   chan struct{} // one slot
-}
-
-func (b *bulkWalks) note(table uint32, fragmentBytes int) {
-	if fragmentBytes > bulk.Threshold {
-		b.tables.Store(table, nil)
-	}
-}
-
-func (b *bulkWalks) enter(ctx context.Context, table uint32) (leave func(), err error) {
-	if _, seen := b.tables.Load(table); !seen {
-		return func() {}, nil
-	}
-	select {
-	case b.turn <- struct{}{}:
-		return func() { <-b.turn }, nil
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
 }

@@ -92,10 +92,10 @@ func (rs *recounts) isMiscounted(l record.Leaf) bool {
 }
 
 // beginRecount does nothing unless the leaf is clean by its sums, and has nothing to purge at a horizon.
-func (a *AntiEntropy) beginRecount(ctx context.Context, r *recount, horizon int64) {
+func (lr *leafReader) beginRecount(ctx context.Context, r *recount, horizon int64) {
 	l := r.Leaf
 	state := func() *record.LeafState {
-		leaves, _ := a.env.Marks.InRange(ctx, l.Range) // without them there is no recount
+		leaves, _ := lr.env.Marks.InRange(ctx, l.Range) // without them there is no recount
 		if s := findLeaf(leaves, l); s != nil && s.Clean && s.Summed && s.Oldest > horizon {
 			return s
 		}
@@ -104,7 +104,7 @@ func (a *AntiEntropy) beginRecount(ctx context.Context, r *recount, horizon int6
 	if state() == nil { // the cut of a dirty leaf would spoil that of hashing
 		return
 	}
-	ticket, err := a.env.Marks.BeginHash(ctx, l)
+	ticket, err := lr.env.Marks.BeginHash(ctx, l)
 	s := state() // a write may have come before the cut
 	if err != nil || s == nil {
 		return
@@ -114,23 +114,23 @@ func (a *AntiEntropy) beginRecount(ctx context.Context, r *recount, horizon int6
 }
 
 // readAndRecount is read for a comparison, which goes through a leaf in order and may step back.
-func (a *AntiEntropy) readAndRecount(ctx context.Context, urgent bool, p message.Part, f tree.Form, see tree.Visit) (through []byte, err error) {
-	if p.Leaf.Space != record.SpaceWindows || f.Since != 0 || f.Past != tree.NoGap || a.env.Replica.View() == nil {
-		return a.read(ctx, urgent, p, f, see)
+func (lr *leafReader) readAndRecount(ctx context.Context, urgent bool, p message.Part, f tree.Form, see tree.Visit) (through []byte, err error) {
+	if p.Leaf.Space != record.SpaceWindows || f.Since != 0 || f.Past != tree.NoGap || lr.env.Replica.View() == nil {
+		return lr.read(ctx, urgent, p, f, see)
 	}
-	r := a.recounts.take(p.Leaf, p.After)
+	r := lr.recounts.take(p.Leaf, p.After)
 	if r == nil {
-		return a.read(ctx, urgent, p, f, see)
+		return lr.read(ctx, urgent, p, f, see)
 	}
 	goesOn := false
-	defer func() { a.recounts.release(r, goesOn) }()
+	defer func() { lr.recounts.release(r, goesOn) }()
 	if !r.begun {
-		a.beginRecount(ctx, r, f.Horizon)
+		lr.beginRecount(ctx, r, f.Horizon)
 	}
 	if !r.begun || r.Oldest <= f.Horizon {
-		return a.read(ctx, urgent, p, f, see)
+		return lr.read(ctx, urgent, p, f, see)
 	}
-	through, err = a.read(ctx, urgent, p, f, func(key, fragment []byte, sum record.Digest, counts bool) bool {
+	through, err = lr.read(ctx, urgent, p, f, func(key, fragment []byte, sum record.Digest, counts bool) bool {
 		if bytes.Compare(key, r.through) > 0 {
 			r.through = append(r.through[:0], key...)
 			r.Bytes += uint64(len(key) + len(fragment))
@@ -144,7 +144,7 @@ func (a *AntiEntropy) readAndRecount(ctx context.Context, urgent bool, p message
 		return nil, err
 	}
 	if through == nil && p.Through == nil {
-		return nil, a.keepRecount(ctx, r)
+		return nil, lr.keepRecount(ctx, r)
 	}
 	if through == nil && bytes.Compare(p.Through, r.through) > 0 {
 		r.through = append(r.through[:0], p.Through...)
@@ -154,10 +154,10 @@ func (a *AntiEntropy) readAndRecount(ctx context.Context, urgent bool, p message
 }
 
 // keepRecount records the hash, unless the leaf was written meanwhile. A failure only costs another read.
-func (a *AntiEntropy) keepRecount(ctx context.Context, r *recount) error {
-	if kept, _ := a.env.Marks.RecordHashes(ctx, []record.LeafCut{r.LeafCut}); kept > 0 {
-		a.recounts.judge(&r.LeafCut, &r.summed)
-		a.metrics.recounted.Inc()
+func (lr *leafReader) keepRecount(ctx context.Context, r *recount) error {
+	if kept, _ := lr.env.Marks.RecordHashes(ctx, []record.LeafCut{r.LeafCut}); kept > 0 {
+		lr.recounts.judge(&r.LeafCut, &r.summed)
+		lr.metrics.recounted.Inc()
 	}
 	return ctx.Err()
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/dunlindb/dunlin/antientropy/internal/message"
 	"github.com/dunlindb/dunlin/antientropy/internal/order"
 	"github.com/dunlindb/dunlin/antientropy/tree"
-	"github.com/dunlindb/dunlin/internal/model/bulk"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
@@ -30,46 +29,6 @@ func form(m *message.Subject) tree.Form {
 
 func span(p *message.Part) tree.Span {
 	return tree.Span{Leaf: p.Leaf, After: p.After, Through: p.Through}
-}
-
-// namesMax bounds the keys in one list, in bytes.
-const namesMax = 1 << 20
-
-// compareRows is how many rows are read for one list, or for the answer to one, in as many pieces
-// as it takes: on a busy machine these are short, and there would be a question for each.
-const compareRows = 4096
-
-// read shows the next keys of a part until see has enough, compareRows were read, or that takes long.
-// through is the last one; nil: the part is over.
-func (a *AntiEntropy) read(ctx context.Context, urgent bool, p message.Part, f tree.Form, see tree.Visit) (through []byte, err error) {
-	more, until := true, time.Now().Add(a.cfg.CallTimeout/10)
-	for rows := 0; ; p.After = through {
-		at, err := a.walk(ctx, urgent, span(&p), f, func(key, fragment []byte, sum record.Digest, counts bool) bool {
-			more = see(key, fragment, sum, counts)
-			return more
-		})
-		switch {
-		case err != nil && rows > 0 && ctx.Err() == nil:
-			return through, nil // who goes on from there hears of it
-		case err != nil:
-			return nil, err
-		}
-		through = at.Through
-		if rows += at.Rows; !more || through == nil || rows >= min(compareRows, a.cfg.PieceRows) || time.Now().After(until) {
-			return through, nil
-		}
-	}
-}
-
-// list digests the next keys of a part here.
-func (a *AntiEntropy) list(ctx context.Context, urgent bool, p message.Part, f tree.Form) (k keys, err error) {
-	k.through, err = a.readAndRecount(ctx, urgent, p, f, func(key, fragment []byte, sum record.Digest, counts bool) bool {
-		if counts {
-			k.add(key, fragment, sum)
-		}
-		return len(k.names) < namesMax
-	})
-	return k, err
 }
 
 // differing are keys that differ, in order: as a peer has them, and as this node has.
@@ -182,7 +141,7 @@ func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message
 		return p, err
 	}
 	if about.Since != 0 {
-		if answer.Rows, err = a.withoutKnown(answer.Rows); err != nil {
+		if answer.Rows, err = a.reader.withoutKnown(answer.Rows); err != nil {
 			return p, err
 		}
 	}
@@ -313,31 +272,4 @@ func (a *AntiEntropy) count(table uint32, got amount) {
 	p := a.pulled[table]
 	p.add(got)
 	a.pulled[table] = p
-}
-
-// copyRows appends rows of a part to an answer, until that is full or a piece was read.
-// through is the last key that was looked at; whole says that it was the part's last.
-func (a *AntiEntropy) copyRows(ctx context.Context, about *message.Subject, p *message.Part, answer *message.RowsAnswer) (through []byte, whole bool, err error) {
-	wants := p.Wants()
-	var last []byte // the key of the last row that was looked at
-	full := false
-	f := form(about)
-	f.Strip = true // what a deletion hides must not outlive it at the peer
-	at, err := a.walk(ctx, about.Urgent, span(p), f, func(key, fragment []byte, _ record.Digest, _ bool) bool {
-		if len(fragment) > 0 && wants(key) {
-			if full = len(answer.Rows) > 0 && len(answer.Rows)+len(key)+len(fragment) > a.cfg.AnswerBytes; full {
-				return false
-			}
-			if len(fragment) > bulk.Threshold {
-				fragment = nil // it is asked for in pieces, when the peer has memory for it
-			}
-			answer.Rows = record.AppendEntry(answer.Rows, key, fragment)
-		}
-		last = append(last[:0], key...)
-		return true
-	})
-	if full {
-		return last, false, err
-	}
-	return at.Through, at.Through == nil, err
 }

@@ -246,7 +246,7 @@ func (a *AntiEntropy) serveLeaves(ctx context.Context, from ring.NodeID, body []
 			break
 		}
 		if sums {
-			if err := a.sumDirty(ctx, &m.Subject, &leaves[i]); err != nil {
+			if err := a.reader.sumDirty(ctx, &m.Subject, &leaves[i]); err != nil {
 				return nil, err
 			}
 		}
@@ -268,7 +268,7 @@ func (a *AntiEntropy) serveCompare(ctx context.Context, from ring.NodeID, body [
 		return nil, err
 	}
 	match := message.NewMatcher(&m)
-	through, err := a.readAndRecount(ctx, m.Urgent, m.Part, form(&m.Subject), func(key, _ []byte, sum record.Digest, counts bool) bool {
+	through, err := a.reader.readAndRecount(ctx, m.Urgent, m.Part, form(&m.Subject), func(key, _ []byte, sum record.Digest, counts bool) bool {
 		return !counts || match.Add(message.DigestOf(key, sum)) < listMax
 	})
 	if err != nil {
@@ -295,7 +295,7 @@ func (a *AntiEntropy) serveRows(ctx context.Context, from ring.NodeID, body []by
 	until := time.Now().Add(a.cfg.CallTimeout / 10) // a part may be long to read, and add little to the answer
 	for i := range m.Parts {
 		before := len(answer.Rows)
-		through, whole, err := a.copyRows(ctx, &m.Subject, &m.Parts[i], &answer)
+		through, whole, err := a.reader.copyRows(ctx, &m.Subject, &m.Parts[i], &answer)
 		if err != nil && i == 0 {
 			return nil, err
 		}

@@ -19,23 +19,23 @@ const unsummedMax = 1 << 20
 
 // sumLeaf returns the content of a leaf by its sums. usable is false if the leaf must be read: its sums
 // are unknown, some of it may be missing, or it has something to purge.
-func (a *AntiEntropy) sumLeaf(ctx context.Context, urgent bool, l record.Leaf) (sum storage.LeafSum, usable bool, err error) {
-	v := a.env.Replica.View()
-	if l.Space != record.SpaceWindows || v == nil || a.env.Gaps.Has(l.Range) {
+func (lr *leafReader) sumLeaf(ctx context.Context, urgent bool, l record.Leaf) (sum storage.LeafSum, usable bool, err error) {
+	v := lr.env.Replica.View()
+	if l.Space != record.SpaceWindows || v == nil || lr.env.Gaps.Has(l.Range) {
 		return sum, false, nil
 	}
-	sum, known, err := a.env.Engine.Sealed.SumLeaf(l, unsummedMax)
+	sum, known, err := lr.env.Engine.Sealed.SumLeaf(l, unsummedMax)
 	if err != nil {
 		return sum, false, err
 	}
-	a.metrics.rowsRead.Add(float64(sum.Read))
-	a.metrics.sealedRead.Add(float64(sum.ReadSealed))
+	lr.metrics.rowsRead.Add(float64(sum.Read))
+	lr.metrics.sealedRead.Add(float64(sum.ReadSealed))
 
 	dropped := droppedColumns(v, l)
-	now := max(a.env.Clock.Physical().Unix(), a.purge.Horizon(l.Range), a.purge.Expired())
+	now := max(lr.env.Clock.Physical().Unix(), lr.purge.Horizon(l.Range), lr.purge.Expired())
 	sum.Dropped = uint64(len(dropped))
-	usable = known && !hasGarbage(&sum, now, dropped) && !a.env.Gaps.Has(l.Range)
-	return sum, usable, a.throttle.spend(ctx, urgent, sum.ReadBytes+(sum.Read+sum.Runs)*rowCost)
+	usable = known && !hasGarbage(&sum, now, dropped) && !lr.env.Gaps.Has(l.Range)
+	return sum, usable, lr.throttle.spend(ctx, urgent, sum.ReadBytes+(sum.Read+sum.Runs)*rowCost)
 }
 
 // hasGarbage reports whether something of a leaf may be dropped at a Unix second. Sums count all that
@@ -48,7 +48,7 @@ func hasGarbage(sum *storage.LeafSum, now int64, dropped record.Columns) bool {
 func (a *AntiEntropy) hashBySums(ctx context.Context) (ended bool, err error) {
 	h := &a.hashing
 	c := h.current
-	sum, usable, err := a.sumLeaf(ctx, false, c.Leaf)
+	sum, usable, err := a.reader.sumLeaf(ctx, false, c.Leaf)
 	h.summed = nil
 	switch {
 	case err != nil:
@@ -57,7 +57,7 @@ func (a *AntiEntropy) hashBySums(ctx context.Context) (ended bool, err error) {
 		h.current = nil // the next pass comes back to the leaf
 	case !usable:
 		return false, nil
-	case a.recounts.isMiscounted(c.Leaf):
+	case a.reader.recounts.isMiscounted(c.Leaf):
 		h.summed = &sum.LeafContent
 		return false, nil
 	default:
@@ -73,11 +73,11 @@ func (a *AntiEntropy) hashBySums(ctx context.Context) (ended bool, err error) {
 }
 
 // sumDirty gives a dirty leaf its present content, if its sums are usable at a horizon.
-func (a *AntiEntropy) sumDirty(ctx context.Context, about *message.Subject, l *record.LeafState) error {
+func (lr *leafReader) sumDirty(ctx context.Context, about *message.Subject, l *record.LeafState) error {
 	if l.Clean {
 		return nil
 	}
-	sum, usable, err := a.sumLeaf(ctx, about.Urgent, l.Leaf)
+	sum, usable, err := lr.sumLeaf(ctx, about.Urgent, l.Leaf)
 	if usable && sum.Oldest > about.Horizon {
 		l.LeafContent, l.Clean = sum.LeafContent, true
 	}
@@ -104,7 +104,7 @@ func (s *session) withoutEqualSums(ctx context.Context, rows []difference) ([]di
 	for _, d := range rows {
 		own, peer := findLeaf(ours, d.Leaf), findLeaf(theirs, d.Leaf)
 		if unhashed(d) && own != nil && peer != nil && peer.Clean {
-			if err := s.a.sumDirty(ctx, &s.subject, own); err != nil {
+			if err := s.a.reader.sumDirty(ctx, &s.subject, own); err != nil {
 				return nil, err
 			}
 			if own.Clean && own.Equal(&peer.LeafContent) {

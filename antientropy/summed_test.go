@@ -105,7 +105,7 @@ func TestRowCountedTwiceHidesNoOther(t *testing.T) {
 func TestRepairReadsWhatOnlyThePeerHasSummed(t *testing.T) {
 	sealed(t, func(t *testing.T, c *cluster, a, b *node) {
 		leaf, _ := record.LeafOf(eventKey(t, "s", 0))
-		a.ae.recounts.judge(&record.LeafCut{Leaf: leaf}, &record.LeafContent{Keys: 1}) // a hashes by reading
+		a.ae.reader.recounts.judge(&record.LeafCut{Leaf: leaf}, &record.LeafContent{Keys: 1}) // a hashes by reading
 		a.alone(t, 2*time.Minute)
 		b.alone(t, 2*time.Minute)
 		c.run(t, time.Minute)

@@ -96,7 +96,7 @@ func (a *AntiEntropy) sweepPiece(ctx context.Context) error {
 		return a.purgeHeads(ctx)
 	}
 	span := tree.Span{Leaf: s.leaves[0], After: s.after, Partitions: s.partitions, End: s.end}
-	at, err := a.walk(ctx, false, span, a.hashing.form, visitAll)
+	at, err := a.reader.walk(ctx, false, span, a.hashing.form, visitAll)
 	if err != nil {
 		return err
 	}
@@ -170,7 +170,7 @@ func (a *AntiEntropy) purgeableNeighbors(ctx context.Context, swept *tree.Span, 
 		return nil
 	}
 	following := tree.Span{Leaf: swept.Leaf, After: at.Purgeable[len(at.Purgeable)-1]}
-	ahead, err := a.walk(ctx, false, following, a.hashing.form, visitAll)
+	ahead, err := a.reader.walk(ctx, false, following, a.hashing.form, visitAll)
 	if err != nil {
 		return nil // the neighbors' own sweeps will meet the error
 	}
