@@ -160,16 +160,15 @@ type AntiEntropy struct {
 	pulls     atomic.Int64 // that are being served
 	granted   atomic.Int64 // bytes of the large pages of packs that are being served
 	rebuild   *rebuild
-	headStart atomic.Pointer[headStart] // of the topology change that is streaming; Run replaces it
-	wake      chan struct{}             // one slot
-	hashing   hashing                   // belongs to Run's second goroutine
+	headStart currentHeadStart // Run replaces it
+	wake      chan struct{}    // one slot
+	hasher    *hasher
 
-	mu       sync.Mutex                 // guards the fields below
-	busy     map[pair]struct{}          // ranges that are being changed on behalf of a peer
-	copied   map[token.RangeID]struct{} // ranges of which leaves are being copied whole
-	urged    []Scope                    // that Run has not taken up
-	parked   map[pair]*intake           // between two pulls of a peer
-	ticket   uint64                     // the last that one was given; those of an earlier start are others
+	mu       sync.Mutex        // guards the fields below
+	busy     map[pair]struct{} // ranges that are being changed on behalf of a peer
+	urged    []Scope           // that Run has not taken up
+	parked   map[pair]*intake  // between two pulls of a peer
+	ticket   uint64            // the last that one was given; those of an earlier start are others
 	requests requests
 	pulled   map[uint32]amount // by table
 }
@@ -197,13 +196,11 @@ func New(cfg Config, env Env) (*AntiEntropy, error) {
 		serving:  make(chan struct{}, cfg.Serving), wake: make(chan struct{}, 1),
 		bulk:  semaphore.NewWeighted(1),
 		large: make(chan struct{}, largeMax), parked: map[pair]*intake{}, ticket: uint64(time.Now().UnixNano()),
-		busy: map[pair]struct{}{}, copied: map[token.RangeID]struct{}{}, pulled: map[uint32]amount{}, ledger: ledger.New(env.Self),
+		busy: map[pair]struct{}{}, pulled: map[uint32]amount{}, ledger: ledger.New(env.Self),
 	}
 	a.env.Call = a.distances.timed(env.Call, cfg.CallTimeout/10)
 	a.summaries.env = &a.env
 	a.rebuild = newRebuild(a, a)
-	a.hashing.rests = a.loadRests()
-	a.hashing.corrupt = map[record.Leaf]struct{}{}
 	var err error
 	a.purge, err = purge.New(cfg.Purge, purge.Env{
 		Self: env.Self, View: env.Replica.View, Fences: env.Fence, Hints: env.Hints, Rounds: a.ledger, Meta: env.Engine.Meta(), Clock: env.Clock,
@@ -215,6 +212,12 @@ func New(cfg Config, env Env) (*AntiEntropy, error) {
 	a.reader = &leafReader{
 		cfg: &a.cfg, env: &a.env, metrics: a.metrics, throttle: &a.throttle, purge: a.purge, bulkWalks: bulkWalks{turn: make(chan struct{}, 1)},
 	}
+	a.hasher = &hasher{
+		cfg: &a.cfg, env: &a.env, metrics: a.metrics, purge: a.purge, ledger: a.ledger,
+		reader: a.reader, summaries: &a.summaries, links: &a.links, copiesPacks: a.headStart.copiesPacks,
+		copied: map[token.RangeID]struct{}{}, corrupt: map[record.Leaf]struct{}{},
+	}
+	a.hasher.rests = a.hasher.loadRests()
 	return a, nil
 }
 
@@ -237,7 +240,7 @@ type Scope struct {
 func (a *AntiEntropy) Urge(s Scope) {
 	for id := range token.RangeID(token.Ranges) {
 		if s.Full && (s.Ranges == nil || slices.Contains(s.Ranges, id)) {
-			a.hashing.endRests[id].Store(true)
+			a.hasher.endRests[id].Store(true)
 		}
 	}
 	a.mu.Lock()

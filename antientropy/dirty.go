@@ -24,22 +24,21 @@ type sealWait struct {
 }
 
 // findDirty looks at some ranges for dirty leaves that have settled. looked is false when the pass is over.
-func (a *AntiEntropy) findDirty(ctx context.Context, v *schema.View) (looked bool, err error) {
-	h := &a.hashing
+func (h *hasher) findDirty(ctx context.Context, v *schema.View) (looked bool, err error) {
 	if h.left == 0 {
 		if time.Now().Before(h.pass) {
 			return false, nil
 		}
-		h.left, h.pass = token.Ranges, time.Now().Add(a.cfg.Settle/2)
-		h.heads = a.nextInterruption()
+		h.left, h.pass = token.Ranges, time.Now().Add(h.cfg.Settle/2)
+		h.heads = h.nextInterruption()
 	}
 	for looks := 0; h.left > 0 && looks < looksAtAll && len(h.todo) == 0; h.left-- {
 		id := h.id
 		h.id = (h.id + 1) % token.Ranges
-		worth, err := a.worthALook(ctx, v, id)
+		worth, err := h.worthALook(ctx, v, id)
 		if worth {
 			looks++
-			err = a.findDueLeaves(ctx, v, id)
+			err = h.findDueLeaves(ctx, v, id)
 		}
 		if err != nil {
 			return true, err
@@ -49,15 +48,14 @@ func (a *AntiEntropy) findDirty(ctx context.Context, v *schema.View) (looked boo
 }
 
 // worthALook reports whether this pass reads the leaves of a range.
-func (a *AntiEntropy) worthALook(ctx context.Context, v *schema.View, id token.RangeID) (bool, error) {
-	h := &a.hashing
-	if a.isCopied(id) {
+func (h *hasher) worthALook(ctx context.Context, v *schema.View, id token.RangeID) (bool, error) {
+	if h.isCopied(id) {
 		return false, nil // what is dirty now will be known when the copy ends
 	}
-	_, dirty := a.env.Marks.Activity(id)
+	_, dirty := h.env.Marks.Activity(id)
 	if dirty == 0 {
 		h.awaited[id] = false
-		return a.purgeable(ctx, v, id)
+		return h.purgeable(ctx, v, id)
 	}
 	wait := &h.waits[id]
 	if wait.passes > 0 && wait.dirty == dirty && !h.full && !h.endRests[id].Load() {
@@ -68,14 +66,13 @@ func (a *AntiEntropy) worthALook(ctx context.Context, v *schema.View, id token.R
 	return true, nil
 }
 
-// findDueLeaves adds to hashing.todo, which is empty.
-func (a *AntiEntropy) findDueLeaves(ctx context.Context, v *schema.View, id token.RangeID) error {
-	h := &a.hashing
-	leaves, err := a.env.Marks.InRange(ctx, id)
+// findDueLeaves adds to hasher.todo, which is empty.
+func (h *hasher) findDueLeaves(ctx context.Context, v *schema.View, id token.RangeID) error {
+	leaves, err := h.env.Marks.InRange(ctx, id)
 	if err != nil {
 		return err
 	}
-	hot := a.hot(id)
+	hot := h.hotLeavesDue(id)
 	rested := h.endRests[id].Swap(false)
 	h.awaited[id] = h.awaited[id] || rested
 	waits := false
@@ -85,9 +82,9 @@ func (a *AntiEntropy) findDueLeaves(ctx context.Context, v *schema.View, id toke
 			delete(h.rests, l.Leaf)
 		}
 		switch {
-		case !h.awaited[id] && a.leftToSeal(v, l):
+		case !h.awaited[id] && h.leftToSeal(v, l):
 			waits = true
-		case a.due(v, l, hot):
+		case h.due(v, l, hot):
 			h.todo = append(h.todo, l.Leaf)
 		}
 	}

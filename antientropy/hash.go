@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/dunlindb/dunlin/antientropy/internal/ledger"
 	"github.com/dunlindb/dunlin/antientropy/internal/overlap"
+	"github.com/dunlindb/dunlin/antientropy/internal/purge"
 	"github.com/dunlindb/dunlin/antientropy/tree"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -24,8 +27,22 @@ const (
 	corruptMax = 1024 // leaves that are remembered not to be reported twice
 )
 
-// hashing finds leaves that were written and have settled, and hashes them.
-type hashing struct {
+// hasher finds leaves that were written and have settled, hashes them, and drops their garbage on the
+// way. It belongs to one goroutine of Run, except for copying and endRests.
+type hasher struct {
+	cfg         *Config
+	env         *Env
+	metrics     *metrics
+	purge       *purge.Keeper
+	ledger      *ledger.Ledger
+	reader      *leafReader
+	summaries   *summaryCache
+	links       *links
+	copiesPacks func() bool
+
+	mu     sync.Mutex                 // guards copied
+	copied map[token.RangeID]struct{} // ranges of which leaves are being copied whole
+
 	id      token.RangeID // that comes next
 	left    int           // ranges, of this pass
 	pass    time.Time     // when the next one may begin
@@ -63,82 +80,80 @@ const (
 	plainRest = 5
 )
 
-// tend does one piece of what is to be done without any peer: hashing, and now and then
+// step does one piece of what is to be done without any peer: hashing, and now and then
 // something that begins a new period. idle is how long there is nothing to do.
-func (a *AntiEntropy) tend(ctx context.Context) (idle time.Duration, err error) {
-	h, v, now := &a.hashing, a.env.Replica.View(), time.Now()
+func (h *hasher) step(ctx context.Context) (idle time.Duration, err error) {
+	v, now := h.env.Replica.View(), time.Now()
 	switch {
 	case v == nil:
-		return a.cfg.Settle / 10, nil
+		return h.cfg.Settle / 10, nil
 	case !now.Before(h.rotate):
-		h.rotate = now.Add(a.cfg.Settle)
-		a.refresh(v)
-		return 0, errors.Join(a.env.Marks.Rotate(ctx), a.saveRests(v))
+		h.rotate = now.Add(h.cfg.Settle)
+		h.setGauges(v)
+		return 0, errors.Join(h.env.Marks.Rotate(ctx), h.saveRests(v))
 	}
-	h.full = a.env.Engine.Disk.Shortfall() > 0
-	worked, err := a.hash(ctx, v)
+	h.full = h.env.Engine.Disk.Shortfall() > 0
+	worked, err := h.hash(ctx, v)
 	if worked || err != nil {
 		return 0, err
 	}
-	return a.cfg.Settle / 10, nil
+	return h.cfg.Settle / 10, nil
 }
 
 // hash does one piece of hashing; worked is false if there is nothing to do.
-func (a *AntiEntropy) hash(ctx context.Context, v *schema.View) (worked bool, err error) {
-	h := &a.hashing
+func (h *hasher) hash(ctx context.Context, v *schema.View) (worked bool, err error) {
 	if len(h.hashed) >= keepAt || len(h.hashed) > 0 && time.Since(h.since) >= keepWithin {
-		return true, a.keep(ctx)
+		return true, h.keep(ctx)
 	}
 	if h.current == nil && len(h.todo) == 0 {
-		looked, err := a.findDirty(ctx, v)
+		looked, err := h.findDirty(ctx, v)
 		if err != nil {
 			return true, err
 		}
 		if len(h.todo) == 0 {
 			if !looked && len(h.hashed) > 0 {
-				return true, a.keep(ctx)
+				return true, h.keep(ctx)
 			}
 			return looked, nil
 		}
 	}
 	if h.current == nil {
-		leaf, err := a.nextLeaf(ctx, v)
+		leaf, err := h.nextLeaf(ctx, v)
 		if err != nil {
 			return true, err
 		}
-		if !a.wanted(v, leaf) || a.isCopied(leaf.Range) {
+		if !h.wanted(v, leaf) || h.isCopied(leaf.Range) {
 			return true, nil // not any more, or its hash comes with its rows
 		}
-		if !h.full && a.env.Engine.Sealed.IsSealing(leaf) {
+		if !h.full && h.env.Engine.Sealed.IsSealing(leaf) {
 			return true, nil // the next pass finds the seal's sum, and need not hash the rows a second time
 		}
-		ticket, err := a.env.Marks.BeginHash(ctx, leaf)
+		ticket, err := h.env.Marks.BeginHash(ctx, leaf)
 		if err != nil {
 			return true, err
 		}
 		h.current, h.after, h.sweep = &record.LeafCut{Leaf: leaf, Ticket: ticket}, nil, sweep{}
 		h.current.Oldest, h.current.Expires, h.begun = record.Never, record.Never, time.Now()
-		h.form = tree.Form{PurgeForm: a.purgeForm(v, leaf)}
+		h.form = tree.Form{PurgeForm: h.purgeForm(v, leaf)}
 		h.current.Dropped = uint64(len(h.form.Dropped))
-		if ended, err := a.hashBySums(ctx); ended {
-			return true, a.unreadable(err)
+		if ended, err := h.hashBySums(ctx); ended {
+			return true, h.unreadable(err)
 		}
 	}
 	if len(h.sweep.heads) > 0 {
-		err = a.sweepPiece(ctx)
+		err = h.sweepPiece(ctx)
 	} else {
-		err = a.hashPiece(ctx)
+		err = h.hashPiece(ctx)
 	}
-	return true, a.unreadable(err)
+	return true, h.unreadable(err)
 }
 
 // nextLeaf takes one from todo, which is not empty. A pass over a large store can take hours, and
 // deleted partitions must not wait for it. So the urgent leaves that are due go first now and then.
-func (a *AntiEntropy) nextLeaf(ctx context.Context, v *schema.View) (record.Leaf, error) {
-	h := &a.hashing
+func (h *hasher) nextLeaf(ctx context.Context, v *schema.View) (record.Leaf, error) {
 	if h.ahead == 0 && time.Now().After(h.heads) {
-		h.heads = a.nextInterruption()
-		due, err := a.urgentLeaves(ctx, v)
+		h.heads = h.nextInterruption()
+		due, err := h.urgentLeaves(ctx, v)
 		if err != nil {
 			return record.Leaf{}, err
 		}
@@ -146,7 +161,7 @@ func (a *AntiEntropy) nextLeaf(ctx context.Context, v *schema.View) (record.Leaf
 	}
 	if h.ahead > 0 {
 		h.ahead--
-		h.heads = a.nextInterruption() // rows get their turn too
+		h.heads = h.nextInterruption() // rows get their turn too
 	}
 	leaf := h.todo[0]
 	h.todo = h.todo[1:]
@@ -154,18 +169,18 @@ func (a *AntiEntropy) nextLeaf(ctx context.Context, v *schema.View) (record.Leaf
 }
 
 // nextInterruption is when a long pass is next interrupted for urgent leaves.
-func (a *AntiEntropy) nextInterruption() time.Time {
-	if a.hashing.full {
-		return time.Now().Add(min(a.cfg.Settle, a.cfg.Purge.Every))
+func (h *hasher) nextInterruption() time.Time {
+	if h.full {
+		return time.Now().Add(min(h.cfg.Settle, h.cfg.Purge.Every))
 	}
-	return time.Now().Add(a.cfg.Purge.Every)
+	return time.Now().Add(h.cfg.Purge.Every)
 }
 
 // urgentLeaves lists the due leaves of all ranges that must not wait for a long pass: those of
 // partition headers, and on a full disk those whose rows these headers may shadow.
-func (a *AntiEntropy) urgentLeaves(ctx context.Context, v *schema.View) (due []record.Leaf, err error) {
+func (h *hasher) urgentLeaves(ctx context.Context, v *schema.View) (due []record.Leaf, err error) {
 	for id := range token.RangeID(token.Ranges) {
-		leaves, err := a.env.Marks.InRange(ctx, id)
+		leaves, err := h.env.Marks.InRange(ctx, id)
 		if err != nil {
 			return nil, err
 		}
@@ -173,8 +188,8 @@ func (a *AntiEntropy) urgentLeaves(ctx context.Context, v *schema.View) (due []r
 		for i := range leaves {
 			l := &leaves[i]
 			isHeads := l.Space == record.SpaceHeads
-			urgent := isHeads || a.hashing.full && slices.ContainsFunc(heads, l.HasRowsOf)
-			if !urgent || !a.due(v, l, false) {
+			urgent := isHeads || h.full && slices.ContainsFunc(heads, l.HasRowsOf)
+			if !urgent || !h.due(v, l, false) {
 				continue
 			}
 			due = append(due, l.Leaf)
@@ -187,18 +202,17 @@ func (a *AntiEntropy) urgentLeaves(ctx context.Context, v *schema.View) (due []r
 }
 
 // due reports whether a leaf is to be read now. hot says that it need not have settled.
-func (a *AntiEntropy) due(v *schema.View, l *record.LeafState, hot bool) bool {
+func (h *hasher) due(v *schema.View, l *record.LeafState, hot bool) bool {
 	due := hot || !l.Recent
 	if l.Clean {
-		due = a.purgeableLeaf(v, l)
+		due = h.purgeableLeaf(v, l)
 	}
-	return due && a.wanted(v, l.Leaf) && a.worthReading(v, l)
+	return due && h.wanted(v, l.Leaf) && h.worthReading(v, l)
 }
 
 // unreadable leaves a leaf that cannot be read or purged as it was; it is tried
 // again in the next pass.
-func (a *AntiEntropy) unreadable(err error) error {
-	h := &a.hashing
+func (h *hasher) unreadable(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -212,16 +226,15 @@ func (a *AntiEntropy) unreadable(err error) error {
 	}
 	if _, told := h.corrupt[c.Leaf]; !told && len(h.corrupt) < corruptMax {
 		h.corrupt[c.Leaf] = struct{}{}
-		a.env.Logger.Error("anti-entropy: skipped an unreadable Merkle leaf", "table", c.Table, "range", c.Range, "error", err)
+		h.env.Logger.Error("anti-entropy: skipped an unreadable Merkle leaf", "table", c.Table, "range", c.Range, "error", err)
 	}
 	return nil
 }
 
 // hashPiece reads one piece of the current leaf, and drops what may go of it.
-func (a *AntiEntropy) hashPiece(ctx context.Context) error {
-	h := &a.hashing
+func (h *hasher) hashPiece(ctx context.Context) error {
 	c := h.current
-	at, err := a.reader.walk(ctx, false, tree.Span{Leaf: c.Leaf, After: h.after}, h.form, func(key, fragment []byte, sum record.Digest, counts bool) bool {
+	at, err := h.reader.walk(ctx, false, tree.Span{Leaf: c.Leaf, After: h.after}, h.form, func(key, fragment []byte, sum record.Digest, counts bool) bool {
 		c.Bytes += uint64(len(key) + len(fragment))
 		if counts {
 			c.LeafContent.Add(sum)
@@ -233,7 +246,7 @@ func (a *AntiEntropy) hashPiece(ctx context.Context) error {
 	}
 	delete(h.corrupt, c.Leaf)
 	if c.Space == record.SpaceWindows {
-		a.metrics.sealedRead.Add(float64(at.Rows))
+		h.metrics.sealedRead.Add(float64(at.Rows))
 	}
 	c.Oldest, c.Expires = min(c.Oldest, at.Oldest), min(c.Expires, at.Expires)
 	h.after = at.Through
@@ -241,16 +254,15 @@ func (a *AntiEntropy) hashPiece(ctx context.Context) error {
 		if h.sweep = (sweep{keys: at.Purgeable, heads: at.Heads}); len(at.Heads) > 0 {
 			return nil // first the rows that they hide
 		}
-	} else if err := a.purgeRows(ctx, c, at.Purgeable); err != nil {
+	} else if err := h.purgeRows(ctx, c, at.Purgeable); err != nil {
 		return err
 	}
-	a.hashedPiece()
+	h.hashedPiece()
 	return nil
 }
 
 // hashedPiece ends a piece, and the leaf if it was the last.
-func (a *AntiEntropy) hashedPiece() {
-	h := &a.hashing
+func (h *hasher) hashedPiece() {
 	if h.after != nil {
 		return
 	}
@@ -260,53 +272,42 @@ func (a *AntiEntropy) hashedPiece() {
 	if now, id := time.Now(), h.current.Range; now.Before(h.hot[id]) {
 		h.hot[id] = h.hot[id].Add(hotRest * now.Sub(h.begun))
 		if h.current.Oldest == record.Never {
-			h.hot[id] = h.hot[id].Add(plainRest * a.cfg.Purge.Pace)
+			h.hot[id] = h.hot[id].Add(plainRest * h.cfg.Purge.Pace)
 		}
 	}
 	if h.summed != nil {
-		a.reader.recounts.judge(h.current, h.summed)
+		h.reader.recounts.judge(h.current, h.summed)
 	}
 	h.rests.begin(time.Now(), h.current)
 	h.unsaved += h.current.Keys
 	h.hashed, h.current = append(h.hashed, *h.current), nil
-	a.metrics.leaves.Inc()
+	h.metrics.leaves.Inc()
 }
 
 // isCopied reports whether leaves of a range are being copied whole. To hash one meanwhile would be in
 // vain, and end what is known of the copy.
-func (a *AntiEntropy) isCopied(id token.RangeID) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	_, copied := a.copied[id]
+func (h *hasher) isCopied(id token.RangeID) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	_, copied := h.copied[id]
 	return copied
 }
 
 // copying begins the copy of a range's leaves; what it returns ends it.
-func (a *AntiEntropy) copying(id token.RangeID) (end func()) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.copied[id] = struct{}{}
+func (h *hasher) copying(id token.RangeID) (end func()) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.copied[id] = struct{}{}
 	return func() {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		delete(a.copied, id)
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		delete(h.copied, id)
 	}
-}
-
-// keepCopies records leaves that were copied whole.
-func (a *AntiEntropy) keepCopies(ctx context.Context, c copies) error {
-	cuts := make([]record.LeafCut, 0, len(c.leaves))
-	for l, content := range c.leaves {
-		cuts = append(cuts, record.LeafCut{Leaf: l, LeafContent: *content, Ticket: c.ticket})
-	}
-	_, err := a.env.Marks.RecordHashes(ctx, cuts)
-	return err
 }
 
 // keep records what was hashed.
-func (a *AntiEntropy) keep(ctx context.Context) error {
-	h := &a.hashing
-	_, err := a.env.Marks.RecordHashes(ctx, h.hashed)
+func (h *hasher) keep(ctx context.Context) error {
+	_, err := h.env.Marks.RecordHashes(ctx, h.hashed)
 	if err == nil || len(h.hashed) >= 4*keepAt {
 		h.hashed = nil // else once more, when the committers have room
 	}
@@ -314,11 +315,60 @@ func (a *AntiEntropy) keep(ctx context.Context) error {
 }
 
 // wanted reports whether this node compares a leaf with anybody.
-func (a *AntiEntropy) wanted(v *schema.View, l record.Leaf) bool {
+func (h *hasher) wanted(v *schema.View, l record.Leaf) bool {
 	table := v.Table(l.Table)
 	if table == nil {
 		return false
 	}
 	t := overlap.Range{Placement: table.Placement, ID: l.Range}
-	return overlap.Covers(v, t, l) && overlap.Holds(v, t, a.env.Self) && !a.awaitsPacks(v, t, l)
+	return overlap.Covers(v, t, l) && overlap.Holds(v, t, h.env.Self) && !h.awaitsPacks(v, t, l)
+}
+
+// hashBySums ends the current leaf, which has just been cut, unless the leaf must be read.
+func (h *hasher) hashBySums(ctx context.Context) (ended bool, err error) {
+	c := h.current
+	sum, usable, err := h.reader.sumLeaf(ctx, false, c.Leaf)
+	h.summed = nil
+	switch {
+	case err != nil:
+		return true, err
+	case sum.Busy && !h.full: // on a full disk no seal comes, and the leaf's garbage must go
+		h.current = nil // the next pass comes back to the leaf
+	case !usable:
+		return false, nil
+	case h.reader.recounts.isMiscounted(c.Leaf):
+		h.summed = &sum.LeafContent
+		return false, nil
+	default:
+		c.LeafContent = sum.LeafContent
+		h.hashedPiece()
+		h.metrics.summed.Inc()
+	}
+	// The rest follows what was read, and not the size of the leaf.
+	read := record.LeafCut{Leaf: c.Leaf}
+	read.Keys, read.Dropped = uint64(sum.Read+sum.Runs), sum.Dropped
+	h.rests.begin(time.Now(), &read)
+	return true, nil
+}
+
+// awaitsPacks reports whether a head start may yet add to a leaf, whose hash would then be in vain.
+func (h *hasher) awaitsPacks(v *schema.View, t overlap.Range, l record.Leaf) bool {
+	return h.copiesPacks() && l.Space == record.SpaceWindows && overlap.Gains(v, t, h.env.Self)
+}
+
+// setGauges exports how far hashing and verification are.
+func (h *hasher) setGauges(v *schema.View) {
+	_, all := h.ledger.CountAll(v)
+	h.metrics.oldest.Set(all.Oldest.Seconds())
+	h.metrics.never.Set(float64(all.Never))
+	clean, dirty := 0, 0
+	for _, t := range h.summaries.leafCounts() {
+		clean, dirty = clean+t.clean, dirty+t.dirty
+	}
+	h.metrics.clean.Set(float64(clean))
+	h.metrics.dirty.Set(float64(dirty))
+	h.metrics.waiting.Set(0)
+	if oldest := h.summaries.oldestDeletion(v); oldest < record.Never {
+		h.metrics.waiting.Set(max(0, h.env.Clock.Physical().Sub(time.Unix(oldest, 0)).Seconds()))
+	}
 }

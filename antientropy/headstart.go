@@ -123,10 +123,13 @@ func (a *AntiEntropy) packsCameFrom(r shared, peer ring.NodeID) bool {
 	return ok && source == peer
 }
 
-// awaitsPacks reports whether a head start may yet add to a leaf, whose hash would then be in vain.
-func (a *AntiEntropy) awaitsPacks(v *schema.View, t overlap.Range, l record.Leaf) bool {
-	h := a.headStart.Load()
-	return h != nil && !h.over.Load() && l.Space == record.SpaceWindows && overlap.Gains(v, t, a.env.Self)
+// currentHeadStart is that of the topology change that is streaming; nil: there is none.
+type currentHeadStart struct{ atomic.Pointer[headStart] }
+
+// copiesPacks reports whether it may yet add to the windows of new ranges.
+func (c *currentHeadStart) copiesPacks() bool {
+	h := c.Load()
+	return h != nil && !h.over.Load()
 }
 
 func (h *headStart) run(ctx context.Context) error {

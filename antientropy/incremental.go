@@ -8,7 +8,6 @@ import (
 	"github.com/dunlindb/dunlin/antientropy/internal/message"
 	"github.com/dunlindb/dunlin/antientropy/internal/verify"
 	"github.com/dunlindb/dunlin/antientropy/tree"
-	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/tally"
 	"github.com/dunlindb/dunlin/internal/process/conc"
@@ -33,7 +32,7 @@ func (s *session) runWithSums(ctx context.Context, v *schema.View, t task) (comp
 	a.links.unlock()
 	if compared && reasonOf(err) == reasonFailed {
 		// Without new hashes, the next session would read again what this session has repaired.
-		a.hashing.endRests[t.of.id].Store(true)
+		a.hasher.endRests[t.of.id].Store(true)
 	}
 	return compared, err
 }
@@ -137,28 +136,4 @@ func (s *session) awaitWrites(ctx context.Context) error {
 		return nil
 	}
 	return conc.Sleep(ctx, s.a.cfg.Settle/40)
-}
-
-// notePurged has the tokens from one key through another compared with all other replicas, in
-// leaves of one table and range.
-func (a *AntiEntropy) notePurged(leaves []record.Leaf, first, last []byte) {
-	v := a.env.Replica.View()
-	table := v.Table(leaves[0].Table)
-	if table == nil || a.env.Tallies == nil {
-		return
-	}
-	from, _ := record.KeyToken(first)
-	to, _ := record.KeyToken(last)
-	r := shared{v.Ring.PlacementName(table.Placement), leaves[0].Range}
-	for _, m := range v.Ring.Writers(table.Placement, r.id) {
-		peer := v.Ring.Member(m).ID
-		if peer == a.env.Self {
-			continue
-		}
-		link := a.links.lock(v, r, peer)
-		for _, leaf := range leaves {
-			link.Purged(leaf, from, to)
-		}
-		a.links.unlock()
-	}
 }

@@ -94,50 +94,49 @@ func decodeRests(b []byte, now time.Time, budget int) rests {
 }
 
 // loadRests does without those that cannot be read: their leaves are hashed sooner.
-func (a *AntiEntropy) loadRests() rests {
-	saved, _, _ := a.env.Engine.Meta().Get(restsKey)
-	return decodeRests(saved, time.Now(), a.cfg.CalmBytes)
+func (h *hasher) loadRests() rests {
+	saved, _, _ := h.env.Engine.Meta().Get(restsKey)
+	return decodeRests(saved, time.Now(), h.cfg.CalmBytes)
 }
 
 // saveRests stores them if enough rows were read since the last time.
-func (a *AntiEntropy) saveRests(v *schema.View) error {
-	h := &a.hashing
-	if a.env.Tallies == nil || len(h.rests) == 0 || h.unsaved < rowsPerSavedRest*uint64(len(h.rests)) {
+func (h *hasher) saveRests(v *schema.View) error {
+	if h.env.Tallies == nil || len(h.rests) == 0 || h.unsaved < rowsPerSavedRest*uint64(len(h.rests)) {
 		return nil
 	}
 	h.unsaved = 0 // also after a failure, which must not hold up hashing
-	if err := a.env.Engine.Meta().Set(restsKey, h.rests.encode(time.Now(), a.cfg.CalmBytes)); err != nil {
+	if err := h.env.Engine.Meta().Set(restsKey, h.rests.encode(time.Now(), h.cfg.CalmBytes)); err != nil {
 		return fmt.Errorf("save when leaves were hashed: %w", err)
 	}
 	return nil
 }
 
 // worthReading reports whether a leaf that is dirty, or has something to purge, is to be read now.
-func (a *AntiEntropy) worthReading(v *schema.View, l *record.LeafState) bool {
-	if a.env.Tallies == nil {
+func (h *hasher) worthReading(v *schema.View, l *record.LeafState) bool {
+	if h.env.Tallies == nil {
 		return true
 	}
-	garbage := a.mayHaveGarbage(v, l)
+	garbage := h.mayHaveGarbage(v, l)
 	if l.Recent && !garbage {
 		return false // its hash would not be kept
 	}
 	// Only a reading drops the rows that a tombstone shadows, so a full disk cannot wait for a rest.
 	// Nor can it wait for tombstone GC, which stops while this node cannot take the rows that it missed.
-	if garbage && a.hashing.full {
+	if garbage && h.full {
 		return true
 	}
-	return a.hashing.rests[l.Leaf].over(time.Now(), garbage)
+	return h.rests[l.Leaf].over(time.Now(), garbage)
 }
 
 // mayHaveGarbage reports whether a reading may drop something of a leaf that is dirty, or has something to purge.
-func (a *AntiEntropy) mayHaveGarbage(v *schema.View, l *record.LeafState) bool {
-	expired := max(a.purge.Expired(), a.purge.Horizon(l.Range))
-	droppedSince := int(a.hashing.rests[l.Leaf].dropped) != len(droppedColumns(v, l.Leaf))
-	return l.Clean || droppedSince || a.env.Marks.MayHaveGarbage(l.Leaf, expired)
+func (h *hasher) mayHaveGarbage(v *schema.View, l *record.LeafState) bool {
+	expired := max(h.purge.Expired(), h.purge.Horizon(l.Range))
+	droppedSince := int(h.rests[l.Leaf].dropped) != len(droppedColumns(v, l.Leaf))
+	return l.Clean || droppedSince || h.env.Marks.MayHaveGarbage(l.Leaf, expired)
 }
 
 // leftToSeal reports whether a leaf waits for the seal of its rows. That seal stores their sum, so a
 // reading would hash them twice. Meanwhile the sums of writes verify the range.
-func (a *AntiEntropy) leftToSeal(v *schema.View, l *record.LeafState) bool {
-	return !l.Clean && a.env.Tallies != nil && !a.mayHaveGarbage(v, l) && a.env.Engine.Sealed.AwaitsSeal(l.Leaf)
+func (h *hasher) leftToSeal(v *schema.View, l *record.LeafState) bool {
+	return !l.Clean && h.env.Tallies != nil && !h.mayHaveGarbage(v, l) && h.env.Engine.Sealed.AwaitsSeal(l.Leaf)
 }

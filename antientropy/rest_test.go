@@ -168,7 +168,7 @@ func TestFullDiskFreesDeletedPartition(t *testing.T) {
 			}
 
 			n.ae.throttle.calm = 40 << 10
-			n.ae.hashing.id = id + 1
+			n.ae.hasher.id = id + 1
 			for p := range backlog {
 				rows = rows[:0]
 				for number := range 2 {

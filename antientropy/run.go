@@ -20,7 +20,7 @@ import (
 func (a *AntiEntropy) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
-	work.Go(func() { a.repeat(ctx, "hash leaves", a.tend) })
+	work.Go(func() { a.repeat(ctx, "hash leaves", a.hasher.step) })
 	work.Go(func() { a.repeat(ctx, "restore damaged data", a.rebuild.step) })
 	work.Go(func() { a.repeat(ctx, "discard abandoned pulls", a.abandon) })
 	if a.env.Tallies != nil {

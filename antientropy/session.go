@@ -215,7 +215,7 @@ func (s *session) copy(ctx context.Context, missing []message.Part) (err error) 
 	if len(missing) == 0 {
 		return nil
 	}
-	defer s.a.copying(s.subject.ID)()
+	defer s.a.hasher.copying(s.subject.ID)()
 	leaves := make([]record.Leaf, len(missing))
 	s.copies.leaves = make(map[record.Leaf]*record.LeafContent, len(missing))
 	for i := range missing {
@@ -356,4 +356,14 @@ func outcome(err error) string {
 		return "timeout"
 	}
 	return reasonOf(err)
+}
+
+// keepCopies records leaves that were copied whole.
+func (a *AntiEntropy) keepCopies(ctx context.Context, c copies) error {
+	cuts := make([]record.LeafCut, 0, len(c.leaves))
+	for l, content := range c.leaves {
+		cuts = append(cuts, record.LeafCut{Leaf: l, LeafContent: *content, Ticket: c.ticket})
+	}
+	_, err := a.env.Marks.RecordHashes(ctx, cuts)
+	return err
 }

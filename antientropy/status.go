@@ -3,10 +3,8 @@ package antientropy
 import (
 	"time"
 
-	"github.com/dunlindb/dunlin/antientropy/internal/ledger"
 	"github.com/dunlindb/dunlin/antientropy/internal/purge"
 	"github.com/dunlindb/dunlin/internal/model/record"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // Status is what anti-entropy has done and has before it.
@@ -46,41 +44,13 @@ type TableStatus struct {
 	Rows, Bytes uint64
 }
 
-// counts are what the ledger says of the placements of a view.
-func (a *AntiEntropy) counts(v *schema.View) (by []ledger.Count, all ledger.Count) {
-	for p := range v.Ring.Placements() {
-		c := a.ledger.Count(v, p)
-		by = append(by, c)
-		all.Ranges, all.Never, all.Round = all.Ranges+c.Ranges, all.Never+c.Never, all.Round+c.Round
-		all.Oldest = max(all.Oldest, c.Oldest)
-	}
-	return by, all
-}
-
-// refresh sets the gauges.
-func (a *AntiEntropy) refresh(v *schema.View) {
-	_, all := a.counts(v)
-	a.metrics.oldest.Set(all.Oldest.Seconds())
-	a.metrics.never.Set(float64(all.Never))
-	clean, dirty := 0, 0
-	for _, t := range a.summaries.leafCounts() {
-		clean, dirty = clean+t.clean, dirty+t.dirty
-	}
-	a.metrics.clean.Set(float64(clean))
-	a.metrics.dirty.Set(float64(dirty))
-	a.metrics.waiting.Set(0)
-	if oldest := a.summaries.oldestDeletion(v); oldest < record.Never {
-		a.metrics.waiting.Set(max(0, a.env.Clock.Physical().Sub(time.Unix(oldest, 0)).Seconds()))
-	}
-}
-
 // Status describes the work for people.
 func (a *AntiEntropy) Status() Status {
 	v := a.env.Replica.View()
 	if v == nil {
 		return Status{}
 	}
-	by, all := a.counts(v)
+	by, all := a.ledger.CountAll(v)
 	s := Status{Purge: a.purge.Status(), Verified: all.Round, Ranges: all.Ranges, LostRanges: int(a.lost.Load())}
 	s.Requested = a.requested()
 	s.PossiblyLostRanges = int(a.atRisk.Load())

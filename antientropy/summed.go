@@ -3,7 +3,6 @@ package antientropy
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/dunlindb/dunlin/antientropy/internal/message"
 	"github.com/dunlindb/dunlin/internal/model/record"
@@ -42,34 +41,6 @@ func (lr *leafReader) sumLeaf(ctx context.Context, urgent bool, l record.Leaf) (
 // is stored, which is not the canonical form then.
 func hasGarbage(sum *storage.LeafSum, now int64, dropped record.Columns) bool {
 	return min(sum.Oldest, sum.Expires) <= now || sum.MayHave(dropped)
-}
-
-// hashBySums ends the current leaf, which has just been cut, unless the leaf must be read.
-func (a *AntiEntropy) hashBySums(ctx context.Context) (ended bool, err error) {
-	h := &a.hashing
-	c := h.current
-	sum, usable, err := a.reader.sumLeaf(ctx, false, c.Leaf)
-	h.summed = nil
-	switch {
-	case err != nil:
-		return true, err
-	case sum.Busy && !h.full: // on a full disk no seal comes, and the leaf's garbage must go
-		h.current = nil // the next pass comes back to the leaf
-	case !usable:
-		return false, nil
-	case a.reader.recounts.isMiscounted(c.Leaf):
-		h.summed = &sum.LeafContent
-		return false, nil
-	default:
-		c.LeafContent = sum.LeafContent
-		a.hashedPiece()
-		a.metrics.summed.Inc()
-	}
-	// The rest follows what was read, and not the size of the leaf.
-	read := record.LeafCut{Leaf: c.Leaf}
-	read.Keys, read.Dropped = uint64(sum.Read+sum.Runs), sum.Dropped
-	h.rests.begin(time.Now(), &read)
-	return true, nil
 }
 
 // sumDirty gives a dirty leaf its present content, if its sums are usable at a horizon.

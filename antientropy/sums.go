@@ -204,7 +204,7 @@ func (a *AntiEntropy) comparePlacement(ctx context.Context, v *schema.View, peer
 
 		outcomes[i] = outcome
 		if outcome.EndRests {
-			a.hashing.endRests[r.id].Store(true)
+			a.hasher.endRests[r.id].Store(true)
 		}
 		if !outcome.BySums.IsZero() {
 			a.creditSums(v, r, peer, outcome.BySums)

@@ -29,9 +29,9 @@ type sweep struct {
 }
 
 // purgeForm says what may go of a leaf at present.
-func (a *AntiEntropy) purgeForm(v *schema.View, l record.Leaf) record.PurgeForm {
-	horizon := a.purge.Horizon(l.Range)
-	return record.PurgeForm{Horizon: horizon, Expired: a.purge.Expired(), Dropped: droppedColumns(v, l), Kept: v.KeptTombstones(l.Table, horizon)}
+func (h *hasher) purgeForm(v *schema.View, l record.Leaf) record.PurgeForm {
+	horizon := h.purge.Horizon(l.Range)
+	return record.PurgeForm{Horizon: horizon, Expired: h.purge.Expired(), Dropped: droppedColumns(v, l), Kept: v.KeptTombstones(l.Table, horizon)}
 }
 
 // droppedColumns are those of a leaf's table, as far as a view knows.
@@ -43,67 +43,66 @@ func droppedColumns(v *schema.View, l record.Leaf) record.Columns {
 }
 
 // purgeable reports whether clean leaves of a range have something that may go.
-func (a *AntiEntropy) purgeable(ctx context.Context, v *schema.View, id token.RangeID) (bool, error) {
-	l, err := a.summaries.of(ctx, v, id)
+func (h *hasher) purgeable(ctx context.Context, v *schema.View, id token.RangeID) (bool, error) {
+	l, err := h.summaries.of(ctx, v, id)
 	if err != nil {
 		return false, err
 	}
 	for p := range v.Ring.Placements() {
-		if l.purgeable(p, a.purge.Horizon(id), a.purge.ExpiredBefore()) {
+		if l.purgeable(p, h.purge.Horizon(id), h.purge.ExpiredBefore()) {
 			return true, nil
 		}
 	}
 	return false, nil
 }
 
-// hot reports whether leaves of a range are due that do not settle: there is a horizon, and
+// hotLeavesDue reports whether leaves of a range are due that do not settle: there is a horizon, and
 // they were left alone for long enough.
-func (a *AntiEntropy) hot(id token.RangeID) bool {
-	h := &a.hashing
-	if now := time.Now(); now.Before(h.hot[id]) || a.purge.Horizon(id) == 0 {
+func (h *hasher) hotLeavesDue(id token.RangeID) bool {
+	if now := time.Now(); now.Before(h.hot[id]) || h.purge.Horizon(id) == 0 {
 		return false
 	}
-	h.hot[id] = time.Now().Add(a.cfg.Purge.Pace)
+	h.hot[id] = time.Now().Add(h.cfg.Purge.Pace)
 	return true
 }
 
-func (a *AntiEntropy) purgeableLeaf(v *schema.View, l *record.LeafState) bool {
+func (h *hasher) purgeableLeaf(v *schema.View, l *record.LeafState) bool {
 	t := v.Table(l.Table)
-	return t != nil && (l.Oldest <= a.purge.Horizon(l.Range) || l.Expires <= a.purge.ExpiredBefore())
+	return t != nil && (l.Oldest <= h.purge.Horizon(l.Range) || l.Expires <= h.purge.ExpiredBefore())
 }
 
 // purgeRows drops what may go of rows of the current leaf.
-func (a *AntiEntropy) purgeRows(ctx context.Context, c *record.LeafCut, keys [][]byte) error {
+func (h *hasher) purgeRows(ctx context.Context, c *record.LeafCut, keys [][]byte) error {
 	if len(keys) == 0 {
 		return nil
 	}
-	done, err := a.env.Purger.PurgeRows(ctx, c.Range, keys, a.hashing.form.PurgeForm)
-	a.notePurged([]record.Leaf{c.Leaf}, keys[0], keys[len(keys)-1])
+	done, err := h.env.Purger.PurgeRows(ctx, c.Range, keys, h.form.PurgeForm)
+	h.notePurged([]record.Leaf{c.Leaf}, keys[0], keys[len(keys)-1])
 	c.Bytes -= min(c.Bytes, uint64(done.Bytes))
 	return err
 }
 
 // sweepPiece drops a piece of what the first heads hide; when all of it is gone, what may go of
 // those heads.
-func (a *AntiEntropy) sweepPiece(ctx context.Context) error {
-	s := &a.hashing.sweep
+func (h *hasher) sweepPiece(ctx context.Context) error {
+	s := &h.sweep
 	if len(s.partitions) == 0 {
-		if err := a.beginSweep(ctx); err != nil {
+		if err := h.beginSweep(ctx); err != nil {
 			return err
 		}
 	}
 	if len(s.leaves) == 0 {
-		return a.purgeHeads(ctx)
+		return h.purgeHeads(ctx)
 	}
 	span := tree.Span{Leaf: s.leaves[0], After: s.after, Partitions: s.partitions, End: s.end}
-	at, err := a.reader.walk(ctx, false, span, a.hashing.form, visitAll)
+	at, err := h.reader.walk(ctx, false, span, h.form, visitAll)
 	if err != nil {
 		return err
 	}
 	if len(at.Purgeable) > 0 {
-		keys := append(at.Purgeable, a.purgeableNeighbors(ctx, &span, &at)...)
-		_, err := a.env.Purger.PurgeRows(ctx, span.Leaf.Range, keys, a.hashing.form.PurgeForm)
-		a.notePurged([]record.Leaf{span.Leaf}, keys[0], keys[len(keys)-1])
+		keys := append(at.Purgeable, h.purgeableNeighbors(ctx, &span, &at)...)
+		_, err := h.env.Purger.PurgeRows(ctx, span.Leaf.Range, keys, h.form.PurgeForm)
+		h.notePurged([]record.Leaf{span.Leaf}, keys[0], keys[len(keys)-1])
 		if err != nil {
 			return err
 		}
@@ -117,9 +116,9 @@ func (a *AntiEntropy) sweepPiece(ctx context.Context) error {
 func visitAll([]byte, []byte, record.Digest, bool) bool { return true }
 
 // beginSweep chooses the heads that are swept together, and finds the leaves of their rows.
-func (a *AntiEntropy) beginSweep(ctx context.Context) error {
-	s, c := &a.hashing.sweep, a.hashing.current
-	leaves, err := a.env.Marks.InRange(ctx, c.Range)
+func (h *hasher) beginSweep(ctx context.Context) error {
+	s, c := &h.sweep, h.current
+	leaves, err := h.env.Marks.InRange(ctx, c.Range)
 	if err != nil {
 		return err
 	}
@@ -135,7 +134,7 @@ func (a *AntiEntropy) beginSweep(ctx context.Context) error {
 	s.all = append(slices.Clone(s.leaves), c.Leaf)
 	// A daily delete of a stream's oldest events must not cost a read of all its later events.
 	s.end = nil
-	if t := a.env.Replica.View().Table(c.Table); t != nil && t.Windowed() {
+	if t := h.env.Replica.View().Table(c.Table); t != nil && t.Windowed() {
 		s.end = shadowEnd(s.heads[:count])
 		first, last := t.Shape.WindowBounds(nil, s.end)
 		s.leaves = slices.DeleteFunc(s.leaves, func(l record.Leaf) bool { return l.Window < first || l.Window > last })
@@ -165,12 +164,12 @@ func shadowEnd(heads [][]byte) (end []byte) {
 // purgeableNeighbors returns the purgeable rows of the piece that follows a finished walk. Where
 // several partitions were deleted from, their neighbors probably were too, and a pack that they
 // share should be rewritten once.
-func (a *AntiEntropy) purgeableNeighbors(ctx context.Context, swept *tree.Span, at *tree.Walked) [][]byte {
+func (h *hasher) purgeableNeighbors(ctx context.Context, swept *tree.Span, at *tree.Walked) [][]byte {
 	if swept.Leaf.Space != record.SpaceWindows || len(swept.Partitions) == 1 || at.Through != nil {
 		return nil
 	}
 	following := tree.Span{Leaf: swept.Leaf, After: at.Purgeable[len(at.Purgeable)-1]}
-	ahead, err := a.reader.walk(ctx, false, following, a.hashing.form, visitAll)
+	ahead, err := h.reader.walk(ctx, false, following, h.form, visitAll)
 	if err != nil {
 		return nil // the neighbors' own sweeps will meet the error
 	}
@@ -178,12 +177,11 @@ func (a *AntiEntropy) purgeableNeighbors(ctx context.Context, swept *tree.Span, 
 }
 
 // purgeHeads drops what may go of the heads whose rows were swept.
-func (a *AntiEntropy) purgeHeads(ctx context.Context) error {
-	h := &a.hashing
+func (h *hasher) purgeHeads(ctx context.Context) error {
 	s, c := &h.sweep, h.current
 	for range s.partitions {
-		done, err := a.env.Purger.PurgeHead(ctx, c.Range, s.keys[0], s.heads[0], h.form.PurgeForm)
-		a.notePurged(s.all, s.keys[0], s.keys[0])
+		done, err := h.env.Purger.PurgeHead(ctx, c.Range, s.keys[0], s.heads[0], h.form.PurgeForm)
+		h.notePurged(s.all, s.keys[0], s.keys[0])
 		if err != nil {
 			return err
 		}
@@ -192,7 +190,31 @@ func (a *AntiEntropy) purgeHeads(ctx context.Context) error {
 	}
 	s.partitions = nil
 	if len(s.heads) == 0 {
-		a.hashedPiece()
+		h.hashedPiece()
 	}
 	return nil
+}
+
+// notePurged has the tokens from one key through another compared with all other replicas, in
+// leaves of one table and range.
+func (h *hasher) notePurged(leaves []record.Leaf, first, last []byte) {
+	v := h.env.Replica.View()
+	table := v.Table(leaves[0].Table)
+	if table == nil || h.env.Tallies == nil {
+		return
+	}
+	from, _ := record.KeyToken(first)
+	to, _ := record.KeyToken(last)
+	r := shared{v.Ring.PlacementName(table.Placement), leaves[0].Range}
+	for _, m := range v.Ring.Writers(table.Placement, r.id) {
+		peer := v.Ring.Member(m).ID
+		if peer == h.env.Self {
+			continue
+		}
+		link := h.links.lock(v, r, peer)
+		for _, leaf := range leaves {
+			link.Purged(leaf, from, to)
+		}
+		h.links.unlock()
+	}
 }

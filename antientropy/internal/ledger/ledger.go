@@ -155,6 +155,17 @@ func (l *Ledger) Count(v *schema.View, placement int) (c Count) {
 	return c
 }
 
+// CountAll counts the ranges of each placement of a view, and of all together.
+func (l *Ledger) CountAll(v *schema.View) (by []Count, all Count) {
+	for p := range v.Ring.Placements() {
+		c := l.Count(v, p)
+		by = append(by, c)
+		all.Ranges, all.Never, all.Round = all.Ranges+c.Ranges, all.Never+c.Never, all.Round+c.Round
+		all.Oldest = max(all.Oldest, c.Oldest)
+	}
+	return by, all
+}
+
 // each shows when the ranges that this node holds were last verified, with every other
 // replica. l.mu is held.
 func (l *Ledger) each(v *schema.View, placement int, see func(id token.RangeID, at time.Duration, ok bool)) {
