@@ -95,7 +95,7 @@ go_license
 ((!cgo)) || c_libraries
 section "The web console's libraries"
 cat internal/frontend/console/static/licenses.txt
-section "Mozilla's root certificates and the Public Suffix List"
-echo "The modules golang.org/x/crypto/x509roots/fallback and golang.org/x/net contain this data, which is"
+section "Mozilla's root certificates"
+echo "The module golang.org/x/crypto/x509roots/fallback contains this data, which is"
 echo "under the Mozilla Public License, version 2.0: https://mozilla.org/MPL/2.0/."
 modules

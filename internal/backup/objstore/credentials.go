@@ -2,163 +2,175 @@ package objstore
 
 import (
 	"cmp"
-	"crypto/tls"
+	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials/endpointcreds"
+	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
+	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
+	"github.com/aws/smithy-go/logging"
 )
 
 const howToGiveCredentials = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE"
 
-// findCredentials looks where the AWS tools do: variables, the profile, then the role of the
-// pod, container or instance. minio-go's own chain would go on anonymously when all fail, and
-// the user would see only "access denied".
-func findCredentials(p profile) (*credentials.Credentials, error) {
-	fromVariables := credentials.NewEnvAWS()
-	value, _ := fromVariables.GetWithContext(nil) // reading variables does not fail
-	switch {
-	case value.AccessKeyID != "" && value.SecretAccessKey != "":
-		return fromVariables, nil
-	case value.AccessKeyID != "" || value.SecretAccessKey != "":
-		return nil, errors.New("incomplete S3 credentials: set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
-	case p.settings["role_arn"] != "":
-		return nil, fmt.Errorf(`the AWS profile %q assumes a role, which Dunlin cannot do: run eval "$(aws configure export-credentials --format env)" first`, p.name)
-	}
-
-	fromProfile := credentials.New(&renewing{source: &credentials.FileAWSCredentials{Profile: p.name}, now: time.Now})
-	value, err := fromProfile.GetWithContext(nil)
-	if err == nil && value.AccessKeyID != "" {
-		return fromProfile, nil
-	}
-	cause := cmp.Or(errors.Unwrap(err), errors.New("it has no keys"))
-	if len(strings.Fields(p.settings["credential_process"])) == 1 {
-		cause = fmt.Errorf(`%v; a credential_process without arguments must be written as "env PROGRAM"`, cause)
-	}
-	if p.named {
-		return nil, fmt.Errorf("no S3 credentials in the profile %q that AWS_PROFILE names: %v", p.name, cause)
-	}
-	// The machine's role is another identity than the profile asks for.
-	if source := p.credentialSource(); source != "" {
-		return nil, fmt.Errorf("no S3 credentials from %s in the default AWS profile: %v. Correct the profile, or remove its credentials to use the machine's role", source, cause)
-	}
-	return roleCredentials(p)
-}
-
-// credentialSource names the setting by which a profile gives credentials; empty: it gives none.
-func (p profile) credentialSource() string {
-	for _, name := range []string{"aws_access_key_id", "aws_secret_access_key", "sso_role_name", "sso_account_id", "credential_process", "login_session"} {
-		if p.settings[name] != "" {
-			return name
-		}
-	}
-	return ""
-}
-
-func roleCredentials(p profile) (*credentials.Credentials, error) {
-	// The metadata service is never behind a proxy, and outside a cloud nothing answers there.
-	transport := &http.Transport{DialContext: (&net.Dialer{Timeout: 2 * time.Second}).DialContext}
-	role := &credentials.IAM{Client: &http.Client{Transport: roleTransport{transport}, Timeout: 10 * time.Second}}
-	switch {
-	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
-		roots, err := stsRoots(p.setting("ca_bundle"))
-		if err != nil {
-			return nil, err
-		}
-		transport.TLSClientConfig = &tls.Config{RootCAs: roots}
-		transport.Proxy = http.ProxyFromEnvironment
-		role.Endpoint = p.stsEndpoint()
-	case os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "", os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != "":
-	case strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true"):
-		return nil, errors.New("no S3 credentials: " + howToGiveCredentials)
-	default:
-		role.Endpoint = strings.TrimSuffix(p.setting("ec2_metadata_service_endpoint"), "/")
-	}
-	fromRole := credentials.New(&renewing{source: role, now: time.Now})
-	_, err := fromRole.GetWithContext(nil)
-	if err != nil && !isBusy(err) { // a busy service exists, and the first request will wait for it
-		return nil, fmt.Errorf("no S3 credentials: %s (looking for a role failed: %v)", howToGiveCredentials, errors.Unwrap(err))
-	}
-	return fromRole, nil
-}
-
-// stsRoots adds a bundle to the system's CAs, since it may be meant for a private S3 server
-// alone. Nil stands for the system's.
-func stsRoots(caBundle string) (*x509.CertPool, error) {
-	if caBundle == "" {
-		return nil, nil
-	}
-	roots, err := x509.SystemCertPool()
-	if err != nil {
-		roots = x509.NewCertPool()
-	}
-	return roots, addCABundle(roots, caBundle)
-}
-
-var errBusy = errors.New("the service is unavailable")
-
-// roleTransport reports a temporary failure as errBusy. minio-go's errors lose the status.
-type roleTransport struct{ next http.RoundTripper }
-
-func (t roleTransport) RoundTrip(request *http.Request) (*http.Response, error) {
-	response, err := t.next.RoundTrip(request)
-	if err != nil || !isTemporaryStatus(response.StatusCode) {
-		return response, err
-	}
-	_ = response.Body.Close() // it was not even read
-	return nil, fmt.Errorf("%w (%s)", errBusy, response.Status)
-}
-
-func isBusy(err error) bool {
-	refusal, _ := errors.AsType[credentials.ErrorResponse](err)
-	return errors.Is(err, errBusy) || slices.Contains(temporaryCodes, refusal.STSError.Code)
-}
-
-// renewalError is a failure to get credentials from their source.
-type renewalError struct{ cause error }
-
-func (e *renewalError) Error() string { return "cannot renew the S3 credentials: " + e.cause.Error() }
-func (e *renewalError) Unwrap() error { return e.cause }
-
 const (
-	// renewalPause is the time between attempts to renew credentials that are still valid.
-	renewalPause = 30 * time.Second
-	// expiryMargin is how long credentials must still be valid to sign a request.
-	expiryMargin = 10 * time.Second
+	// credentialsTimeout limits one request for credentials. The SDK hides the caller's deadline from it.
+	credentialsTimeout = 10 * time.Second
+	// renewalMargin is how long before their end credentials are renewed.
+	renewalMargin = 5 * time.Minute
 )
 
-// renewing keeps valid credentials in use while their renewal fails. minio-go renews them at 80 %
-// of their life, and serializes the calls.
-type renewing struct {
-	source credentials.Provider
-	now    func() time.Time
-
-	last      credentials.Value
-	keepUntil time.Time // after a failed renewal
+// loadConfig has the SDK read the variables and the profile. It also fetches the credentials once,
+// so that a command without any ends before it has begun.
+func loadConfig(p profile) (aws.Config, error) {
+	source, err := p.credentialSource()
+	if err != nil {
+		return aws.Config{}, err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), defaultPatience.total)
+	defer cancel()
+	options := p.loadOptions()
+	if source != "" { // else the SDK would prefer a pod's web identity
+		options = append(options, config.WithSharedConfigProfile(p.name))
+	}
+	if _, err := exec.LookPath("sh"); err != nil && source == "credential_process" { // the SDK needs a shell, and Dunlin's image has none
+		words := strings.Fields(p.settings[source])
+		command := func(ctx context.Context) (*exec.Cmd, error) {
+			return exec.CommandContext(ctx, words[0], words[1:]...), nil
+		}
+		options = append(options, config.WithCredentialsProvider(processcreds.NewProviderCommand(processcreds.NewCommandBuilderFunc(command))))
+	}
+	cfg, err := config.LoadDefaultConfig(ctx, options...)
+	if err != nil {
+		return cfg, fmt.Errorf("correct the AWS variables or the profile %q: %v", p.name, err)
+	}
+	_, err = cfg.Credentials.Retrieve(ctx)
+	response, responded := responseOf(err)
+	switch {
+	case err == nil, responded && isTemporary(response): // a busy service exists, and the first request will wait for it
+		return cfg, nil
+	case source != "":
+		return cfg, fmt.Errorf("no S3 credentials from %s in the AWS profile %q: %v", source, p.name, withoutSecrets(err))
+	}
+	return cfg, fmt.Errorf("no S3 credentials: %s (looking for a role failed: %v)", howToGiveCredentials, err)
 }
 
-func (r *renewing) IsExpired() bool { return r.source.IsExpired() && !r.now().Before(r.keepUntil) }
-
-func (r *renewing) Retrieve() (credentials.Value, error) { return r.RetrieveWithCredContext(nil) }
-
-func (r *renewing) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
-	value, err := r.source.RetrieveWithCredContext(cc)
-	if err == nil {
-		r.last = value
-		return value, nil
+// credentialSource names the setting by which the profile gives the credentials; empty: it does not.
+// It refuses settings after which the SDK would go on to the machine's role, which is another identity.
+func (p profile) credentialSource() (string, error) {
+	id := cmp.Or(os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_ACCESS_KEY"))
+	secret := cmp.Or(os.Getenv("AWS_SECRET_ACCESS_KEY"), os.Getenv("AWS_SECRET_KEY"))
+	sources := []string{"role_arn", "aws_access_key_id", "sso_role_name", "sso_account_id", "login_session", "credential_process"}
+	found := slices.IndexFunc(sources, func(name string) bool { return p.settings[name] != "" })
+	switch {
+	case id != "" && secret != "":
+		return "", nil
+	case id != "" || secret != "":
+		return "", errors.New("incomplete S3 credentials: set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	case (p.settings["aws_access_key_id"] == "") != (p.settings["aws_secret_access_key"] == ""):
+		return "", fmt.Errorf("incomplete S3 credentials in the AWS profile %q: set both aws_access_key_id and aws_secret_access_key", p.name)
+	case found >= 0:
+		return sources[found], nil
+	case p.named:
+		return "", fmt.Errorf("no S3 credentials in the profile %q that AWS_PROFILE names", p.name)
 	}
-	now := r.now()
-	usableUntil := r.last.Expiration.Add(-expiryMargin)
-	if !now.Before(usableUntil) {
+	return "", nil
+}
+
+// loadOptions say how to reach the services that issue credentials.
+func (p profile) loadOptions() []func(*config.LoadOptions) error {
+	client := awshttp.NewBuildableClient().WithTimeout(credentialsTimeout).WithTransportOptions(func(t *http.Transport) {
+		t.Proxy = proxyUnlessMetadata
+		if p.setting("ca_bundle") != "" { // it may be meant for a private S3 server alone, so the SDK adds it to these
+			t.TLSClientConfig.RootCAs, _ = x509.SystemCertPool() // without them, only the bundle counts
+		}
+	})
+	return []func(*config.LoadOptions) error{
+		config.WithSharedConfigFiles([]string{p.configFile}),
+		config.WithSharedCredentialsFiles([]string{p.secretsFile}),
+		config.WithDefaultRegion(noRegion),
+		config.WithLogger(logging.Nop{}),
+		config.WithHTTPClient(client),
+		config.WithEndpointCredentialOptions(func(o *endpointcreds.Options) { o.HTTPClient = client }),
+		config.WithWebIdentityRoleCredentialOptions(func(o *stscreds.WebIdentityRoleOptions) {
+			if c, ok := o.Client.(*sts.Client); ok {
+				o.Client = sts.New(c.Options(), p.chooseSTS)
+			}
+		}),
+		config.WithAssumeRoleCredentialOptions(func(o *stscreds.AssumeRoleOptions) {
+			if c, ok := o.Client.(*sts.Client); ok {
+				o.Client = sts.New(c.Options(), p.chooseSTS)
+			}
+		}),
+		config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = renewalMargin }),
+		config.WithRetryer(func() aws.Retryer { // the long waits are those of s3Store.retry
+			return retry.AddWithMaxBackoffDelay(retry.NewStandard(), defaultPatience.firstPause)
+		}),
+	}
+}
+
+// chooseSTS applies the endpoint for all services. The SDK makes its client for STS before it has
+// read that setting, and would send a private server's token to Amazon.
+func (p profile) chooseSTS(o *sts.Options) {
+	configured := cmp.Or(aws.ToString(o.BaseEndpoint), p.setting("endpoint_url"))
+	if configured == "" || strings.EqualFold(p.setting("ignore_configured_endpoint_urls"), "true") {
+		return
+	}
+	o.BaseEndpoint = aws.String(withScheme(configured))
+	o.EndpointOptions.UseDualStackEndpoint = aws.DualStackEndpointStateDisabled
+	o.EndpointOptions.UseFIPSEndpoint = aws.FIPSEndpointStateDisabled
+}
+
+// proxyUnlessMetadata keeps the credentials of an instance or container from a proxy.
+func proxyUnlessMetadata(request *http.Request) (*url.URL, error) {
+	host := request.URL.Hostname()
+	if net.ParseIP(host).IsLinkLocalUnicast() || strings.HasPrefix(host, "fd00:ec2:") {
+		return nil, nil
+	}
+	return http.ProxyFromEnvironment(request)
+}
+
+// renewalError is a failure to get credentials from their source. It does not wrap
+// its cause, so that a response of that source cannot pass for one of S3.
+type renewalError struct{ cause error }
+
+func (e *renewalError) Error() string {
+	return "cannot renew the S3 credentials: " + withoutSecrets(e.cause)
+}
+
+// withoutSecrets cuts off the output of a credential_process, which the SDK quotes if it is malformed.
+func withoutSecrets(err error) string {
+	text, _, _ := strings.Cut(err.Error(), " of process output:")
+	return text
+}
+
+// retrieveCredentials is the client's aws.CredentialsProvider.
+func (s *s3Store) retrieveCredentials(ctx context.Context) (aws.Credentials, error) {
+	value, err := s.credentials.Retrieve(ctx)
+	if err != nil {
 		return value, &renewalError{err}
 	}
-	r.keepUntil = now.Add(min(renewalPause, usableUntil.Sub(now)))
-	return r.last, nil
+	return value, nil
+}
+
+// expireCredentials makes the next request fetch new credentials, and reports whether their source has any.
+func (s *s3Store) expireCredentials(ctx context.Context) bool {
+	value, err := s.credentials.Retrieve(ctx)
+	s.credentials.Invalidate()
+	return err != nil || value.CanExpire
 }

@@ -1,40 +1,93 @@
 package objstore
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
-func TestOnlyAProfileWithoutCredentialsUsesTheRole(t *testing.T) {
-	role := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprint(w, `{"AccessKeyId":"ROLE","SecretAccessKey":"secret","Expiration":"2199-01-01T00:00:00Z"}`)
+// issuer is a container's service for credentials, and an STS. The keys say how they were asked for.
+func issuer(t *testing.T, life func() time.Duration) (url string) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		end := time.Now().Add(life()).UTC().Format(time.RFC3339)
+		action := r.FormValue("Action")
+		if action == "" {
+			fmt.Fprintf(w, `{"AccessKeyId":"ROLE","SecretAccessKey":"secret","Expiration":%q}`, end)
+			return
+		}
+		fmt.Fprintf(w, `<%[1]sResponse><%[1]sResult><Credentials><AccessKeyId>%[1]s</AccessKeyId><SecretAccessKey>s</SecretAccessKey>
+			<SessionToken>t</SessionToken><Expiration>%s</Expiration></Credentials></%[1]sResult></%[1]sResponse>`, action, end)
 	}))
-	defer role.Close()
-	for settings, want := range map[string]string{
-		"":                                    "ROLE",
-		"region = eu-west-1":                  "ROLE",
-		"sso_session = only-for-tokens":       "ROLE",
-		"aws_access_key_id = KEY":             "from aws_access_key_id in the default",
-		"credential_process = false --failed": "from credential_process in the default AWS profile: exit status 1",
-		"credential_process = false":          `"env PROGRAM"`,
-		"sso_role_name = r\nsso_account_id = 1\nsso_start_url = https://sso.test": "aws sso login",
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func anHour() time.Duration { return time.Hour }
+
+// identity returns the id of the key that a store would sign with, or why there is none.
+func identity(t *testing.T) string {
+	store, err := Open("s3://backups", S3Options{Endpoint: "http://s3.test"})
+	if err != nil {
+		if !errors.As(err, new(CredentialsError)) {
+			t.Errorf("%v is no CredentialsError", err)
+		}
+		return err.Error()
+	}
+	value, err := store.(*s3Store).credentials.Retrieve(t.Context())
+	succeed(t, err)
+	return "key " + value.AccessKeyID + "."
+}
+
+func TestOnlyAProfileWithoutCredentialsUsesTheRole(t *testing.T) {
+	url, token := issuer(t, anHour), filepath.Join(t.TempDir(), "token")
+	succeed(t, os.WriteFile(token, []byte("token"), 0o600))
+	const keys = "aws_access_key_id = KEY\naws_secret_access_key = hush"
+	for variables, role := range map[string]string{
+		"AWS_CONTAINER_CREDENTIALS_FULL_URI=" + url:                  "key ROLE.",
+		"AWS_ROLE_ARN=arn:role AWS_WEB_IDENTITY_TOKEN_FILE=" + token: "key AssumeRoleWithWebIdentity.",
 	} {
-		configure(t, "AWS_EC2_METADATA_DISABLED=true AWS_CONTAINER_CREDENTIALS_FULL_URI="+role.URL, "[default]\n"+settings)
-		p, err := readProfile()
-		if err != nil {
-			t.Fatal(err)
+		for settings, want := range map[string]string{
+			"":                               role,
+			"region = eu-west-1":             role,
+			keys:                             "key KEY.",
+			"aws_access_key_id = KEY":        "set both aws_access_key_id and",
+			"credential_process = false":     `from credential_process in the AWS profile "default"`,
+			"credential_process = echo hush": "parse failed",
+			"role_arn = arn:role\nsource_profile = base\n[profile base]\n" + keys:                             "key AssumeRole.",
+			"sso_role_name = r\nsso_account_id = 1\nsso_start_url = https://sso.test\nsso_region = eu-west-1": "SSO session has expired",
+		} {
+			configure(t, variables+" AWS_ENDPOINT_URL_STS="+url, "[default]\n"+settings)
+			if got := identity(t); !strings.Contains(got, want) || strings.Contains(got, "hush") {
+				t.Errorf("%s, %q: %s, want %s", variables, settings, got, want)
+			}
 		}
-		found, err := findCredentials(p)
-		got := fmt.Sprint(err)
-		if err == nil {
-			value, _ := found.GetWithContext(nil)
-			got = value.AccessKeyID
-		}
-		if !strings.Contains(got, want) {
-			t.Errorf("%q: %s, want %s", settings, got, want)
-		}
+	}
+}
+
+func TestACredentialProcessNeedsNoShell(t *testing.T) {
+	configure(t, "PATH="+t.TempDir(), `[default]
+credential_process = /bin/echo {"Version":1,"AccessKeyId":"KEY","SecretAccessKey":"s"}`)
+	if got := identity(t); got != "key KEY." {
+		t.Error(got)
+	}
+}
+
+func TestCredentialsAreRenewedBeforeTheyEnd(t *testing.T) {
+	lives := make(chan time.Duration, 10)
+	lives <- renewalMargin / 2
+	for range cap(lives) - 1 {
+		lives <- time.Hour
+	}
+	configure(t, "AWS_CONTAINER_CREDENTIALS_FULL_URI="+issuer(t, func() time.Duration { return <-lives }), "")
+	store := mustOpen(t, "s3://backups", fakeS3(t, nil))
+	succeed(t, store.Put(t.Context(), "a", nil), store.Put(t.Context(), "b", nil))
+	if issued := cap(lives) - len(lives); issued != 2 {
+		t.Errorf("%d credentials were issued", issued)
 	}
 }

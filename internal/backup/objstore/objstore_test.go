@@ -171,7 +171,7 @@ func TestBrokenDownloadsAreRepeated(t *testing.T) {
 func TestOnlyTheFirstResponseMustBePrompt(t *testing.T) {
 	isolate(t)
 	useKeys(t)
-	for _, region := range []string{"", "eu-west-3"} { // without one, the client first asks for it
+	for _, region := range []string{"", "eu-west-3"} {
 		t.Setenv("AWS_REGION", region)
 		var delay atomic.Int64
 		store := mustOpen(t, "s3://backups", fakeS3(t, func(_ http.ResponseWriter, r *http.Request) bool {
@@ -182,7 +182,7 @@ func TestOnlyTheFirstResponseMustBePrompt(t *testing.T) {
 			return false
 		})).(*s3Store)
 		list := func(timeout, serverDelay time.Duration) error {
-			store.patience.contact = timeout
+			store.transport.contact = timeout
 			delay.Store(int64(serverDelay))
 			_, err := store.List(t.Context(), "")
 			return err
@@ -233,6 +233,7 @@ func TestCredentialsAreFoundInTheUsualOrder(t *testing.T) {
 			fmt.Fprintf(w, `{"Code":"Success","AccessKeyId":"ROLEKEY","SecretAccessKey":"secret","Expiration":%q}`, time.Now().Add(time.Hour).Format(time.RFC3339))
 			return
 		}
+		w.Header().Set("X-Aws-Ec2-Metadata-Token-Ttl-Seconds", "60")
 		fmt.Fprint(w, "role") // the token, and the list of roles
 	}))
 	defer metadata.Close()
@@ -242,7 +243,7 @@ func TestCredentialsAreFoundInTheUsualOrder(t *testing.T) {
 
 	for name, content := range map[string]string{
 		"credentials": "[default]\r\naws_access_key_id = DEFAULTKEY\r\naws_secret_access_key = s\r\n[prod]\r\naws_access_key_id=PRODKEY\r\naws_secret_access_key=s\r\n",
-		"config":      "[profile prod]\nregion = eu-north-1\n[profile assumed]\nrole_arn = arn:aws:iam::1:role/r\n",
+		"config":      "[profile prod]\nregion = eu-north-1\n[profile keyless]\nregion = eu-north-1\n",
 	} {
 		if err := Dir(home).Put(t.Context(), ".aws/"+name, []byte(content)); err != nil {
 			t.Fatal(err)
@@ -251,8 +252,8 @@ func TestCredentialsAreFoundInTheUsualOrder(t *testing.T) {
 	signsWith("DEFAULTKEY")
 	t.Setenv("AWS_PROFILE", "mistyped")
 	fails(`the profile "mistyped"`)
-	t.Setenv("AWS_PROFILE", "assumed")
-	fails("assumes a role")
+	t.Setenv("AWS_PROFILE", "keyless")
+	fails(`no S3 credentials in the profile "keyless"`)
 	t.Setenv("AWS_PROFILE", "prod")
 	signsWith("PRODKEY", "/eu-north-1/")
 	t.Setenv("AWS_ACCESS_KEY_ID", "VARIABLEKEY")

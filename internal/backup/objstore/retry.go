@@ -1,17 +1,22 @@
 package objstore
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/minio/minio-go/v7"
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/dunlindb/dunlin/internal/process/conc"
 )
@@ -36,69 +41,65 @@ var defaultPatience = patience{
 // contactAttempts is how often a server is tried that has never responded.
 const contactAttempts = 4
 
-var errSilent = errors.New("the server has never responded")
+var (
+	errSilent = errors.New("the server has never responded")
+	errSlow   = errors.New("the server is too slow")
+)
 
-// retry runs an idempotent operation until it succeeds, fails for a reason that waiting does not
-// mend, or is out of time. The error names the operation and the object.
-func (s *s3Store) retry(ctx context.Context, operation, name string, attempt func(context.Context) error) error {
+type (
+	option = func(*s3.Options)
+	// call makes idempotent requests, each with the option.
+	call func(ctx context.Context, retries option) error
+)
+
+// retry has the SDK repeat each request of a call until it succeeds, fails for a reason that waiting
+// does not mend, or the call is out of time. The error names the operation and the object.
+func (s *s3Store) retry(ctx context.Context, operation, name string, do call) error {
 	what := operation + " " + strings.TrimSuffix(s.String()+"/"+name, "/")
 	limited, cancel := context.WithTimeout(ctx, s.patience.total)
 	defer cancel()
 	var failure error
-	for failures := 1; ; failures++ {
-		err := s.awaitContact(limited, attempt)
-		if err == nil {
-			return nil
+	pause := func(failures int, err error) (time.Duration, error) {
+		if limited.Err() != nil || !s.mayHeal(limited, err, failures) {
+			return 0, err
 		}
-		if failure == nil || limited.Err() == nil { // an attempt that was cut short tells less
-			failure = s.explain(operation, err)
-		}
-		if limited.Err() != nil {
-			break
-		}
-		if !s.mayHeal(err, failures) {
-			return fmt.Errorf("%s: %w", what, failure)
-		}
+		failure = s.explain(operation, err)
 		if failures > 1 && !s.mistakeLikely(err) {
 			s.warnOfRetries(what, failure)
 		}
-		pause := conc.Backoff(s.patience.firstPause, s.patience.longestPause, failures-1)
-		if conc.Sleep(limited, pause/2+rand.N(pause/2+1)) != nil {
-			break
-		}
+		longest := conc.Backoff(s.patience.firstPause, s.patience.longestPause, failures-1)
+		return longest/2 + rand.N(longest/2+1), nil
 	}
-	if ctx.Err() != nil {
+	retries := func(o *s3.Options) {
+		s.inRegion(o)
+		o.Retryer = retry.NewStandard(func(r *retry.StandardOptions) { // only pause ends the attempts
+			r.MaxAttempts, r.RateLimiter = math.MaxInt32, ratelimit.None
+			r.Retryables = []retry.IsErrorRetryable{retry.IsErrorRetryableFunc(func(error) aws.Ternary { return aws.TrueTernary })}
+			r.Backoff = retry.BackoffDelayerFunc(pause)
+		})
+	}
+	region := s.transport.region.Load()
+	err := do(limited, retries)
+	if err != nil && s.transport.region.Load() != region {
+		err = do(limited, retries)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
 		return fmt.Errorf("%s: %w", what, ctx.Err())
+	case limited.Err() != nil: // an attempt that was cut short tells less
+		return fmt.Errorf("%s: gave up after %s: %w", what, spell(s.patience.total), cmp.Or(failure, errSlow))
 	}
-	return fmt.Errorf("%s: gave up after %s: %w", what, spell(s.patience.total), failure)
-}
-
-// awaitContact makes one attempt, and ends it with errSilent if the server has never responded.
-func (s *s3Store) awaitContact(ctx context.Context, attempt func(context.Context) error) error {
-	if s.transport.contacted.Load() {
-		return attempt(ctx)
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	timer := time.AfterFunc(s.patience.contact, func() {
-		if !s.transport.contacted.Load() {
-			cancel(errSilent)
-		}
-	})
-	defer timer.Stop()
-	err := attempt(ctx)
-	if err != nil && errors.Is(context.Cause(ctx), errSilent) {
-		return errSilent
-	}
-	return err
+	return fmt.Errorf("%s: %w", what, s.explain(operation, err))
 }
 
 // mayHeal reports whether another attempt is worth making after so many failures.
-func (s *s3Store) mayHeal(err error, failures int) bool {
-	response, responded := errors.AsType[minio.ErrorResponse](err)
+func (s *s3Store) mayHeal(ctx context.Context, err error, failures int) bool {
+	response, responded := responseOf(err)
 	switch {
 	case responded && isExpired(response):
-		return s.expireCredentials()
+		return s.expireCredentials(ctx)
 	case responded:
 		return isTemporary(response)
 	case !s.mistakeLikely(err):
@@ -114,7 +115,7 @@ func (s *s3Store) mistakeLikely(err error) bool {
 	return !s.transport.contacted.Load() && !errors.As(err, new(*renewalError))
 }
 
-func isExpired(response minio.ErrorResponse) bool {
+func isExpired(response *RefusedError) bool {
 	return response.Code == "ExpiredToken" || response.Code == "ExpiredTokenException"
 }
 
@@ -126,8 +127,8 @@ var temporaryCodes = []string{
 	"IDPCommunicationError", // of STS
 }
 
-func isTemporary(response minio.ErrorResponse) bool {
-	return isTemporaryStatus(response.StatusCode) || slices.Contains(temporaryCodes, response.Code)
+func isTemporary(response *RefusedError) bool {
+	return isTemporaryStatus(response.Status) || slices.Contains(temporaryCodes, response.Code)
 }
 
 func isTemporaryStatus(status int) bool {

@@ -3,19 +3,24 @@ package objstore
 import (
 	"bytes"
 	"context"
+	"crypto/md5"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
+	"net"
+	"net/url"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
-	"github.com/minio/minio-go/v7/pkg/encrypt"
-	"github.com/minio/minio-go/v7/pkg/s3utils"
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/aws/smithy-go/middleware"
 )
 
 // S3Options say how to use a bucket. Everything else comes from the AWS_* variables and ~/.aws.
@@ -34,9 +39,9 @@ type s3Store struct {
 
 	endpoint    endpoint
 	transport   *checkedTransport
-	credentials *credentials.Credentials
-	client      *minio.Core
-	encryption  encrypt.ServerSide // nil: the bucket's default
+	credentials *aws.CredentialsCache
+	client      *s3.Client
+	encryption  encryption
 
 	patience patience
 	warn     func(message string)
@@ -51,29 +56,14 @@ func openS3(location string, options S3Options) (_ Store, err error) {
 	if s.encryption, err = newEncryption(options); err != nil {
 		return nil, err
 	}
-	if err := trimVariables(); err != nil {
-		return nil, err
-	}
-	profile, err := readProfile()
-	if err != nil && needsProfile(options) {
-		return nil, err
-	}
-	if s.endpoint, err = findEndpoint(options.Endpoint, profile); err != nil {
-		return nil, err
-	}
-	transport, err := newTransport(s.endpoint.url.Scheme == "https", profile.setting("ca_bundle"))
-	if err != nil {
-		return nil, err
-	}
-	s.transport = &checkedTransport{next: endUploads{transport}}
-	if s.credentials, err = findCredentials(profile); err != nil {
-		return nil, CredentialsError{err}
-	}
-	if s.client, err = s.endpoint.newClient(s.bucket, s.credentials, s.transport); err != nil {
+	if err := s.connect(options); err != nil {
 		return nil, err
 	}
 	return s, nil
 }
+
+// bucketName allows capitals and underscores, as older buckets have.
+var bucketName = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{1,61}[A-Za-z0-9]$`)
 
 // splitLocation splits what follows s3://.
 func splitLocation(location string) (bucket, prefix string, err error) {
@@ -81,7 +71,7 @@ func splitLocation(location string) (bucket, prefix string, err error) {
 	if strings.Contains(location, "?") && !strings.HasPrefix(prefix, "./") {
 		return "", "", errors.New("an s3:// location takes no ?query: give the region with AWS_REGION, and the server with --endpoint. For a path that has a ? in its name, write s3://bucket/./path")
 	}
-	if err := s3utils.CheckValidBucketName(bucket); err != nil || strings.Contains(bucket, ":") {
+	if !bucketName.MatchString(bucket) || net.ParseIP(bucket) != nil {
 		return "", "", fmt.Errorf("%q is not a bucket's name: write s3://bucket/path, and give the server with --endpoint", bucket)
 	}
 	if prefix = strings.Trim(path.Clean("/"+prefix), "/"); prefix != "" {
@@ -92,50 +82,61 @@ func splitLocation(location string) (bucket, prefix string, err error) {
 
 func (s *s3Store) String() string { return strings.TrimSuffix("s3://"+s.bucket+"/"+s.prefix, "/") }
 
+// key is an object's name in the bucket.
+func (s *s3Store) key(name string) *string { return aws.String(s.prefix + name) }
+
 // Put sends one request, so that no multipart upload can be left behind. The server checks the MD5.
 func (s *s3Store) Put(ctx context.Context, name string, data []byte) error {
-	options := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, DisableContentSha256: true, ServerSideEncryption: s.encryption}
-	return s.retry(ctx, "write", name, func(ctx context.Context) error {
-		_, err := s.client.Client.PutObject(ctx, s.bucket, s.prefix+name, bytes.NewReader(data), int64(len(data)), options)
+	sum := md5.Sum(data)
+	return s.retry(ctx, "write", name, func(ctx context.Context, retries option) error {
+		_, err := s.client.PutObject(ctx, &s3.PutObjectInput{
+			Bucket: &s.bucket, Key: s.key(name), Body: bytes.NewReader(data),
+			ContentMD5:           aws.String(base64.StdEncoding.EncodeToString(sum[:])),
+			ServerSideEncryption: s.encryption.algorithm, SSEKMSKeyId: s.encryption.keyID,
+		}, retries)
 		return err
 	})
 }
 
-func (s *s3Store) Get(ctx context.Context, name string) ([]byte, error) {
-	return s.get(ctx, name, minio.GetObjectOptions{})
+func (s *s3Store) Get(ctx context.Context, name string) (data []byte, err error) {
+	err = s.retry(ctx, "read", name, s.download(s3.GetObjectInput{Key: s.key(name)}, &data))
+	return data, err
 }
 
-func (s *s3Store) GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
-	var options minio.GetObjectOptions
-	if err := options.SetRange(offset, offset+length-1); err != nil {
-		return nil, fmt.Errorf("read %s/%s: %w", s, name, err)
+func (s *s3Store) GetRange(ctx context.Context, name string, offset, length int64) (data []byte, err error) {
+	if offset < 0 || length <= 0 { // a server would ignore such a range
+		return nil, fmt.Errorf("read %s/%s: %d bytes from byte %d are no range", s, name, length, offset)
 	}
-	data, err := s.get(ctx, name, options)
+	part := s3.GetObjectInput{Key: s.key(name), Range: aws.String(fmt.Sprintf("bytes=%d-%d", offset, offset+length-1))}
+	err = s.retry(ctx, "read", name, s.download(part, &data))
 	if err == nil && int64(len(data)) < length {
 		return nil, fmt.Errorf("read %s/%s: %w", s, name, ErrShort)
 	}
 	return data, err
 }
 
-func (s *s3Store) get(ctx context.Context, name string, options minio.GetObjectOptions) (data []byte, err error) {
-	err = s.retry(ctx, "read", name, func(ctx context.Context) (err error) {
-		data, err = s.getOnce(ctx, name, options)
+// download reads an object into data. It reads the body inside the SDK's attempt, so that a broken one is retried.
+func (s *s3Store) download(input s3.GetObjectInput, data *[]byte) call {
+	input.Bucket = &s.bucket
+	read := func(ctx context.Context, in middleware.DeserializeInput, next middleware.DeserializeHandler) (middleware.DeserializeOutput, middleware.Metadata, error) {
+		out, metadata, err := next.HandleDeserialize(ctx, in)
+		if err != nil {
+			return out, metadata, err
+		}
+		object := out.Result.(*s3.GetObjectOutput)
+		defer object.Body.Close()
+		buffer := bytes.NewBuffer(make([]byte, 0, min(max(aws.ToInt64(object.ContentLength), 0), 64<<20)+bytes.MinRead))
+		if _, err = io.Copy(buffer, object.Body); err == nil {
+			*data = buffer.Bytes()
+		}
+		return out, metadata, err
+	}
+	return func(ctx context.Context, retries option) error {
+		_, err := s.client.GetObject(ctx, &input, retries, s3.WithAPIOptions(func(stack *middleware.Stack) error {
+			return stack.Deserialize.Add(middleware.DeserializeMiddlewareFunc("ReadBody", read), middleware.Before)
+		}))
 		return err
-	})
-	return data, err
-}
-
-func (s *s3Store) getOnce(ctx context.Context, name string, options minio.GetObjectOptions) ([]byte, error) {
-	body, info, _, err := s.client.GetObject(ctx, s.bucket, s.prefix+name, options)
-	if err != nil {
-		return nil, err
 	}
-	defer body.Close()
-	buffer := bytes.NewBuffer(make([]byte, 0, min(max(info.Size, 0), 64<<20)+bytes.MinRead))
-	if _, err := io.Copy(buffer, body); err != nil {
-		return nil, err
-	}
-	return buffer.Bytes(), nil
 }
 
 // S3Concurrency reads 9,000 manifests in 4 s, at 30 ms each. S3 takes 5,500 reads a second for a prefix.
@@ -147,40 +148,61 @@ func (s *s3Store) Concurrency() int { return S3Concurrency }
 var tiers = map[string]Tier{"GLACIER": Cold, "DEEP_ARCHIVE": Cold, "INTELLIGENT_TIERING": Automatic}
 
 func (s *s3Store) List(ctx context.Context, folder string) (entries []Entry, err error) {
-	err = s.retry(ctx, "list", folder, func(ctx context.Context) (err error) {
-		entries, err = s.list(ctx, folder)
+	err = s.retry(ctx, "list", folder, func(ctx context.Context, retries option) (err error) {
+		entries, err = s.list(ctx, folder, retries)
 		return err
 	})
 	return entries, err
 }
 
-func (s *s3Store) list(ctx context.Context, folder string) ([]Entry, error) {
+// errPartialListing is a listing that says that it goes on, but not where. The SDK's paginators would end
+// there. It must never pass for a whole one, since prune deletes what no listed backup needs.
+var errPartialListing = &RefusedError{Code: "a partial listing", Message: "it does not say where the next page begins"}
+
+func (s *s3Store) list(ctx context.Context, folder string, retries option) (entries []Entry, _ error) {
 	prefix := s.prefix
 	if folder != "" {
 		prefix += folder + "/"
 	}
-	var entries []Entry
-	for object := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: prefix}) {
-		if object.Err != nil {
-			return nil, object.Err
+	input := s3.ListObjectsV2Input{Bucket: &s.bucket, Prefix: &prefix, Delimiter: aws.String("/"), EncodingType: types.EncodingTypeUrl}
+	for {
+		page, err := s.client.ListObjectsV2(ctx, &input, retries)
+		if err != nil {
+			return nil, err
 		}
-		name, isFolder := strings.CutSuffix(strings.TrimPrefix(object.Key, prefix), "/")
-		if name != "" { // some tools make an object for the folder itself
-			entries = append(entries, Entry{Name: name, Size: object.Size, Folder: isFolder, Tier: tiers[object.StorageClass], Class: chargedClass(object.StorageClass)})
+		for _, common := range page.CommonPrefixes {
+			page.Contents = append(page.Contents, types.Object{Key: common.Prefix})
 		}
+		for _, object := range page.Contents {
+			name, isFolder := strings.CutSuffix(strings.TrimPrefix(decodeKey(object.Key, page.EncodingType), prefix), "/")
+			class := string(object.StorageClass)
+			if name != "" { // some tools make an object for the folder itself
+				entries = append(entries, Entry{Name: name, Size: aws.ToInt64(object.Size), Folder: isFolder, Tier: tiers[class], Class: chargedClass(class)})
+			}
+		}
+		switch {
+		case !aws.ToBool(page.IsTruncated):
+			slices.SortFunc(entries, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
+			return entries, nil
+		case aws.ToString(page.NextContinuationToken) == "":
+			return nil, errPartialListing
+		}
+		input.ContinuationToken = page.NextContinuationToken
 	}
-	// The iterator ends without an error when the context does. A partial listing must never
-	// pass for a whole one, since prune deletes what no listed backup needs.
-	if err := ctx.Err(); err != nil {
-		return nil, err
+}
+
+// decodeKey undoes the encoding of a listing, without which XML could not hold every name.
+func decodeKey(key *string, encoding types.EncodingType) string {
+	if decoded, err := url.QueryUnescape(aws.ToString(key)); err == nil && encoding == types.EncodingTypeUrl {
+		return decoded
 	}
-	slices.SortFunc(entries, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
-	return entries, nil
+	return aws.ToString(key)
 }
 
 func (s *s3Store) Delete(ctx context.Context, name string) error {
-	err := s.retry(ctx, "delete", name, func(ctx context.Context) error {
-		return s.client.RemoveObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{})
+	err := s.retry(ctx, "delete", name, func(ctx context.Context, retries option) error {
+		_, err := s.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.bucket, Key: s.key(name)}, retries)
+		return err
 	})
 	if errors.Is(err, ErrNotExist) {
 		return nil
@@ -194,19 +216,13 @@ func (s *s3Store) Versioned(ctx context.Context) bool {
 	if s.transport.deleteMarker.Load() {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.patience.contact)
+	ctx, cancel := context.WithTimeout(ctx, s.transport.contact)
 	defer cancel()
-	configuration, err := s.client.GetBucketVersioning(ctx, s.bucket)
+	configuration, err := s.client.GetBucketVersioning(ctx, &s3.GetBucketVersioningInput{Bucket: &s.bucket}, s.inRegion)
 	if err != nil {
 		return s.transport.readVersion.Load()
 	}
 	// Suspending versioning keeps the versions that exist.
-	return configuration.Enabled() || configuration.Suspended() && s.transport.readVersion.Load()
-}
-
-// expireCredentials makes the next request fetch new credentials, and reports whether their source has any.
-func (s *s3Store) expireCredentials() bool {
-	value, err := s.credentials.GetWithContext(nil)
-	s.credentials.Expire()
-	return err != nil || !value.Expiration.IsZero()
+	suspended := configuration.Status == types.BucketVersioningStatusSuspended
+	return configuration.Status == types.BucketVersioningStatusEnabled || (suspended && s.transport.readVersion.Load())
 }

@@ -1,7 +1,10 @@
 package objstore
 
 import (
+	"bytes"
 	"context"
+	"crypto/md5"
+	"encoding/base64"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -17,12 +20,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/aws/aws-sdk-go-v2/config"
 )
 
 func TestMain(m *testing.M) {
-	minio.DefaultRetryUnit = time.Microsecond
+	os.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	defaultPatience.firstPause = time.Millisecond
 	defaultPatience.longestPause = time.Millisecond
 	os.Exit(m.Run())
@@ -148,12 +150,90 @@ func TestRetriesEnd(t *testing.T) {
 	}
 }
 
-func TestAResponseToHeadProvesNothing(t *testing.T) {
+func TestAPartialListingIsAnError(t *testing.T) {
 	isolate(t)
 	useKeys(t)
-	_, err := newFaultyS3(t, nil).client.StatObject(t.Context(), "backups", "missing", minio.StatObjectOptions{})
-	if !errors.As(err, new(*foreignError)) {
-		t.Errorf("got %v", err)
+	const page = "<IsTruncated>true</IsTruncated><Contents><Key>a</Key></Contents><Version><Key>a</Key></Version>"
+	f := newFaultyS3(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("versioning") {
+			respond(200, "application/xml", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")(w, r)
+			return
+		}
+		respond(200, "application/xml", "<ListBucketResult>"+page+"</ListBucketResult>")(w, r)
+	})
+	f.failures.Store(10)
+	_, err := f.List(t.Context(), "")
+	wantError(t, err, "a partial listing")
+	_, _, err = f.OldVersions(t.Context(), anyName)
+	wantError(t, err, "a partial listing")
+}
+
+func TestAFailedPageDoesNotRestartAListing(t *testing.T) {
+	isolate(t)
+	useKeys(t)
+	var tokens []string
+	store := mustOpen(t, "s3://backups", fakeS3(t, func(w http.ResponseWriter, r *http.Request) bool {
+		tokens = append(tokens, r.URL.Query().Get("continuation-token"))
+		[]http.HandlerFunc{
+			respond(200, "application/xml", "<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>2 +</NextContinuationToken><Contents><Key>b</Key></Contents></ListBucketResult>"),
+			s3Error(503, "SlowDown", ""),
+			respond(200, "application/xml", "<ListBucketResult><CommonPrefixes><Prefix>a/</Prefix></CommonPrefixes></ListBucketResult>"),
+		}[len(tokens)-1](w, r)
+		return true
+	}))
+	entries, err := store.List(t.Context(), "")
+	if err != nil || !slices.Equal(entries, []Entry{{Name: "a", Folder: true}, {Name: "b"}}) || !slices.Equal(tokens, []string{"", "2 +", "2 +"}) {
+		t.Errorf("listed %v (%v) with the tokens %q", entries, err, tokens)
+	}
+}
+
+// Servers other than Amazon's refuse the SDK's defaults, most of which apply only with TLS.
+func TestRequestsSuitOtherServers(t *testing.T) {
+	home := isolate(t)
+	useKeys(t)
+	data := bytes.Repeat([]byte("data"), 1<<20)
+	sum := md5.Sum(data)
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		sent := strings.ToLower(fmt.Sprint(r.URL, r.Header, r.TransferEncoding))
+		for _, extra := range []string{"checksum", "trailer", "chunked", "x-id", "accept-encoding", "100-continue"} {
+			if strings.Contains(sent, extra) {
+				t.Errorf("a %s has %s: %s", r.Method, extra, sent)
+			}
+		}
+		if r.Method == http.MethodPut && (!bytes.Equal(body, data) || r.Header.Get("Content-Md5") != base64.StdEncoding.EncodeToString(sum[:])) {
+			t.Errorf("an upload has %d bytes, and the headers %v", len(body), r.Header)
+		}
+		w.Header().Set("ETag", `"1"`)
+	}))
+	defer server.Close()
+	trust(t, home, server)
+	t.Setenv("AWS_REQUEST_CHECKSUM_CALCULATION", "when_supported")
+	store := mustOpen(t, "s3://backups", server.URL)
+	_, err := store.Get(t.Context(), "a")
+	succeed(t, err, store.Put(t.Context(), "a", data))
+}
+
+func trust(t *testing.T, home string, server *httptest.Server) {
+	succeed(t, Dir(home).Put(t.Context(), "ca.pem", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
+	t.Setenv("AWS_CA_BUNDLE", filepath.Join(home, "ca.pem"))
+}
+
+func TestAServerMayNameItsRegion(t *testing.T) {
+	isolate(t)
+	useKeys(t)
+	refusals := 0
+	store := mustOpen(t, "s3://backups", fakeS3(t, func(w http.ResponseWriter, r *http.Request) bool {
+		if strings.Contains(r.Header.Get("Authorization"), "/garage/s3/") {
+			return false
+		}
+		refusals++
+		respond(400, "application/xml", "<Error><Code>AuthorizationHeaderMalformed</Code><Region>garage</Region></Error>")(w, r)
+		return true
+	}))
+	succeed(t, store.Put(t.Context(), "a", []byte("data")))
+	if data, err := store.Get(t.Context(), "a"); string(data) != "data" || refusals != 1 {
+		t.Errorf("read %q (%v) after %d refusals", data, err, refusals)
 	}
 }
 
@@ -204,7 +284,7 @@ func TestAMistakenEndpointFailsAtOnce(t *testing.T) {
 	defer api.Close()
 	untrusted := httptest.NewTLSServer(nil)
 	defer untrusted.Close()
-	for _, region := range []string{"", "eu-west-3"} { // without one, the client first asks for it
+	for _, region := range []string{"", "eu-west-3"} {
 		t.Setenv("AWS_REGION", region)
 		for endpoint, want := range map[string]string{
 			closed.URL:    "cannot reach the S3 server",
@@ -313,14 +393,15 @@ func TestAQueryIsNoPartOfAPath(t *testing.T) {
 	}
 }
 
-// recorder notes a request, and sends it nowhere.
+// recorder notes a request, and sends it nowhere. Like Amazon, it refuses one for us-east-1, where the bucket is not.
 type recorder struct{ request *http.Request }
 
 func (r *recorder) RoundTrip(request *http.Request) (*http.Response, error) {
 	r.request = request
 	w := httptest.NewRecorder()
-	if request.URL.Query().Has("location") {
-		respond(200, "application/xml", "<LocationConstraint>eu-north-1</LocationConstraint>")(w, request)
+	if strings.Contains(request.Header.Get("Authorization"), "/us-east-1/") {
+		w.Header().Set("X-Amz-Bucket-Region", "eu-north-1")
+		s3Error(301, "PermanentRedirect", "")(w, request)
 	} else {
 		respond(200, "application/octet-stream", "data")(w, request)
 	}
@@ -366,6 +447,10 @@ func TestTheEndpointIsThatOfTheAWSTools(t *testing.T) {
 		{bucket: "b.kt", flag: "s3.dualstack.eu-west-2.amazonaws.com", want: "https://s3.dualstack.eu-west-2.amazonaws.com/b.kt/a"},
 		{flag: "s3-accelerate.amazonaws.com", variables: inIreland, want: "https://bkt.s3-accelerate.amazonaws.com/a"},
 
+		{flag: "s3.amazonaws.com", bucket: "b.kt", want: "https://s3.eu-north-1.amazonaws.com/b.kt/a"},
+		{flag: "s3-own.eu-west-1.elb.amazonaws.com", want: "https://s3-own.eu-west-1.elb.amazonaws.com/bkt/a"},
+		{flag: "s3.test", config: "[default] # own\r\ns3 =\r\n  addressing_style = virtual\r\n", want: "https://bkt.s3.test/a"},
+		{flag: "s3.test", variables: "AWS_USE_FIPS_ENDPOINT=true AWS_USE_DUALSTACK_ENDPOINT=true", want: "https://s3.test/bkt/a"},
 		{flag: "http://flag.test", variables: "AWS_ENDPOINT_URL_S3=https://s3.test", want: "http://flag.test/bkt/a"},
 		{variables: "AWS_ENDPOINT_URL_S3=https://s3.test\r\n AWS_ENDPOINT_URL=https://all.test", want: "https://s3.test/bkt/a"},
 		{variables: "AWS_ENDPOINT_URL=https://all.test", config: withServices, want: "https://all.test/bkt/a"},
@@ -375,6 +460,7 @@ func TestTheEndpointIsThatOfTheAWSTools(t *testing.T) {
 
 		{config: "[default]\nservices = mistyped", want: "[services mistyped]"},
 		{config: "[default\nendpoint_url = https://p.test", want: "neither [SECTION] nor NAME = VALUE"},
+		{config: "\ufeff[default]\nendpoint_url = https://p.test", want: "byte order mark"},
 		{variables: "AWS_REGION=auto", want: "not a region of Amazon"},
 		{variables: "AWS_SESSION_TOKEN=two\nlines", want: "AWS_SESSION_TOKEN contains a line break"},
 	} {
@@ -434,10 +520,27 @@ func TestTheSTSEndpointIsThatOfTheAWSTools(t *testing.T) {
 		{variables: "AWS_ENDPOINT_URL_STS=https://sts.test AWS_ENDPOINT_URL=https://all.test", want: "https://sts.test"},
 		{variables: "AWS_ENDPOINT_URL=https://all.test", config: withServices, want: "https://all.test"},
 		{config: withServices, want: "https://sts.services.test"},
+		{variables: "AWS_USE_FIPS_ENDPOINT=true", config: "[default]\nendpoint_url = profile.test", want: "https://profile.test"},
+		{variables: "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS=true", config: withServices, want: "https://sts.amazonaws.com"},
+		{config: "[default]\nendpoint_url = https://profile.test\nrole_arn = arn:role\nsource_profile = default\naws_access_key_id = K\naws_secret_access_key = s", want: "https://profile.test"},
 	} {
 		configure(t, c.variables, c.config)
-		if p, err := readProfile(); err != nil || p.stsEndpoint() != c.want {
-			t.Errorf("%+v: got %s (%v)", c, p.stsEndpoint(), err)
+		token := filepath.Join(t.TempDir(), "token")
+		succeed(t, os.WriteFile(token, []byte("token"), 0o600))
+		t.Setenv("AWS_WEB_IDENTITY_TOKEN_FILE", token)
+		t.Setenv("AWS_ROLE_ARN", "arn:aws:iam::1:role/r")
+		succeed(t, cleanVariables())
+		p, err := readProfile()
+		var sent recorder
+		options := append(p.loadOptions(), config.WithHTTPClient(&http.Client{Transport: &sent}))
+		if strings.Contains(c.config, "role_arn") {
+			options = append(options, config.WithSharedConfigProfile("default"))
+		}
+		cfg, loadErr := config.LoadDefaultConfig(t.Context(), options...)
+		succeed(t, err, loadErr)
+		_, err = cfg.Credentials.Retrieve(t.Context()) // the recorder issues none
+		if sent.request == nil || sent.request.URL.String() != c.want+"/" {
+			t.Errorf("%+v: sent %v (%v)", c, sent.request, err)
 		}
 	}
 }
@@ -445,7 +548,7 @@ func TestTheSTSEndpointIsThatOfTheAWSTools(t *testing.T) {
 func TestKeysMayEndInANewline(t *testing.T) {
 	configure(t, "AWS_ACCESS_KEY_ID=KEY\n AWS_SECRET_ACCESS_KEY=secret\r\n AWS_SESSION_TOKEN=token\n AWS_REGION=eu-west-1\n", "")
 	store := mustOpen(t, "s3://backups", fakeS3(t, nil)).(*s3Store)
-	value, _ := store.credentials.GetWithContext(nil)
+	value, _ := store.credentials.Retrieve(t.Context())
 	if _, err := store.List(t.Context(), ""); err != nil || value.SecretAccessKey != "secret" {
 		t.Errorf("the secret is %q (%v)", value.SecretAccessKey, err)
 	}
@@ -466,16 +569,14 @@ func TestAWebIdentityOutlastsItsSTS(t *testing.T) {
 			</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`, issued.Add(1), time.Now().Add(time.Hour).Format(time.RFC3339))
 	}))
 	defer sts.Close()
-	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: sts.Certificate().Raw})
-	if err := errors.Join(Dir(home).Put(t.Context(), "ca.pem", certificate), Dir(home).Put(t.Context(), "token", []byte("token"))); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("AWS_CA_BUNDLE", filepath.Join(home, "ca.pem"))
+	trust(t, home, sts)
+	succeed(t, Dir(home).Put(t.Context(), "token", []byte("token")))
+	t.Setenv("AWS_ROLE_ARN", "arn:aws:iam::1:role/r")
 	t.Setenv("AWS_WEB_IDENTITY_TOKEN_FILE", filepath.Join(home, "token")+"\n")
 	t.Setenv("AWS_ENDPOINT_URL_STS", sts.URL)
 	t.Setenv("AWS_REGION", "eu-west-1")
 
-	busy.Store(2 * contactAttempts)
+	busy.Store(6 * contactAttempts)
 	store := mustOpen(t, "s3://backups", fakeS3(t, func(w http.ResponseWriter, r *http.Request) bool {
 		expired := strings.Contains(r.Header.Get("Authorization"), "KEY1/")
 		if expired {
@@ -485,36 +586,5 @@ func TestAWebIdentityOutlastsItsSTS(t *testing.T) {
 	}))
 	if _, err := store.List(t.Context(), ""); err != nil || issued.Load() != 2 {
 		t.Errorf("%d credentials were issued: %v", issued.Load(), err)
-	}
-}
-
-// failingSource gives credentials once. They are always due for renewal.
-type failingSource struct {
-	credentials.Static
-	calls int
-}
-
-func (s *failingSource) IsExpired() bool { return true }
-
-func (s *failingSource) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
-	s.calls++
-	if s.calls > 1 {
-		return credentials.Value{}, errBusy
-	}
-	return s.Value, nil
-}
-
-func TestCredentialsServeUntilTheyExpire(t *testing.T) {
-	now := time.Now()
-	source := &failingSource{}
-	source.Value = credentials.Value{AccessKeyID: "KEY", Expiration: now.Add(10 * time.Minute)}
-	creds := credentials.New(&renewing{source: source, now: func() time.Time { return now }})
-	for ; now.Before(source.Expiration.Add(-expiryMargin)); now = now.Add(time.Second) {
-		if value, err := creds.GetWithContext(nil); value.AccessKeyID != "KEY" {
-			t.Fatalf("%s before their end: %v", source.Expiration.Sub(now), err)
-		}
-	}
-	if _, err := creds.GetWithContext(nil); !errors.As(err, new(*renewalError)) || source.calls < 15 || source.calls > 25 {
-		t.Errorf("after %d attempts to renew them: %v", source.calls, err)
 	}
 }

@@ -3,8 +3,10 @@ package objstore
 import (
 	"context"
 	"errors"
+	"strings"
 
-	"github.com/minio/minio-go/v7"
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
 )
 
 // Tiered is a Store with storage classes, in which a read has a price.
@@ -15,18 +17,13 @@ type Tiered interface {
 
 // IsCold sends a HEAD. A GET would return an object in Intelligent-Tiering to the most expensive tier.
 func (s *s3Store) IsCold(ctx context.Context, name string) (bool, error) {
-	var cold, refused bool
-	err := s.retry(ctx, "read", name, func(ctx context.Context) error {
-		info, err := s.client.StatObject(ctx, s.bucket, s.prefix+name, minio.StatObjectOptions{})
-		response, responded := errors.AsType[minio.ErrorResponse](err)
-		refused = (responded && !isTemporary(response)) || errors.As(err, new(*foreignError))
-		if refused {
-			return nil
-		}
-		cold = isCold(&info)
+	var cold bool
+	err := s.retryUnlessRefused(ctx, "read", name, func(ctx context.Context, retries option) error {
+		object, err := s.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &s.bucket, Key: s.key(name)}, retries)
+		cold = err == nil && isCold(object)
 		return err
 	})
-	if err != nil || !refused {
+	if !errors.As(err, new(*RefusedError)) {
 		return cold, err
 	}
 	// A response to HEAD has no error document. Only a GET tells a missing object from a proxy's 404,
@@ -38,10 +35,7 @@ func (s *s3Store) IsCold(ctx context.Context, name string) (bool, error) {
 	return false, err
 }
 
-func isCold(info *minio.ObjectInfo) bool {
-	if info.Headers.Get("X-Amz-Archive-Status") != "" {
-		return true
-	}
-	restored := info.Restore != nil && !info.Restore.OngoingRestore
-	return tiers[info.Headers.Get("X-Amz-Storage-Class")] == Cold && !restored
+func isCold(object *s3.HeadObjectOutput) bool {
+	restored := strings.Contains(aws.ToString(object.Restore), `ongoing-request="false"`)
+	return object.ArchiveStatus != "" || (tiers[string(object.StorageClass)] == Cold && !restored)
 }

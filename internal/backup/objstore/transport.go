@@ -2,9 +2,11 @@ package objstore
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -14,19 +16,18 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/minio/minio-go/v7"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 )
 
 // stallTimeout is how long a connection may carry no bytes. Without it, one dead connection would
 // use up all the time for retries.
 const stallTimeout = time.Minute
 
-func newTransport(secure bool, caBundle string) (*http.Transport, error) {
-	transport, err := minio.DefaultTransport(secure)
-	if err != nil {
-		return nil, err
-	}
+func newTransport(caBundle string) (*http.Transport, error) {
+	transport := awshttp.NewBuildableClient().GetTransport()
 	transport.MaxIdleConnsPerHost = S3Concurrency
+	transport.DisableCompression = true
+	transport.ForceAttemptHTTP2 = false // one stalled stream would hide among the others
 	dial := transport.DialContext
 	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
@@ -35,22 +36,18 @@ func newTransport(secure bool, caBundle string) (*http.Transport, error) {
 		}
 		return watchedConn{conn, stallTimeout}, nil
 	}
-	if !secure || caBundle == "" {
+	if caBundle == "" {
 		return transport, nil
 	}
-	transport.TLSClientConfig.RootCAs = x509.NewCertPool()
-	return transport, addCABundle(transport.TLSClientConfig.RootCAs, caBundle)
-}
-
-func addCABundle(pool *x509.CertPool, path string) error {
-	certificates, err := os.ReadFile(path)
+	certificates, err := os.ReadFile(caBundle)
 	if err != nil {
-		return fmt.Errorf("AWS_CA_BUNDLE or ca_bundle: %w", err)
+		return nil, fmt.Errorf("AWS_CA_BUNDLE or ca_bundle: %w", err)
 	}
-	if !pool.AppendCertsFromPEM(certificates) {
-		return fmt.Errorf("AWS_CA_BUNDLE or ca_bundle: %s has no certificate in PEM form", path)
+	transport.TLSClientConfig.RootCAs = x509.NewCertPool()
+	if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(certificates) {
+		return nil, fmt.Errorf("AWS_CA_BUNDLE or ca_bundle: %s has no certificate in PEM form", caBundle)
 	}
-	return nil
+	return transport, nil
 }
 
 // watchedConn fails once it has neither read nor written for a time. Each call moves both
@@ -72,14 +69,16 @@ func (c watchedConn) Write(p []byte) (int, error) {
 
 // checkedTransport turns the responses that only pass for S3's into failures of the transport.
 //
-// minio-go reads any 404 as NoSuchKey, and any page with a status of success as an empty listing or
-// a stored object. But an ingress without a route, or a maintenance page, says nothing about the bucket.
+// The SDK reads any page with a status of success as an empty listing or a stored object.
+// But an ingress without a route, or a maintenance page, says nothing about the bucket.
 type checkedTransport struct {
-	next http.RoundTripper
+	next    http.RoundTripper
+	contact time.Duration // see patience
 
-	contacted    atomic.Bool // a response has passed the check
-	deleteMarker atomic.Bool // a delete has only added a marker
-	readVersion  atomic.Bool // an object that was read had a version id
+	region       atomic.Pointer[string] // which a refusal has named as the bucket's
+	contacted    atomic.Bool            // a response has passed the check
+	deleteMarker atomic.Bool            // a delete has only added a marker
+	readVersion  atomic.Bool            // an object that was read had a version id
 }
 
 // foreignError is a response that does not come from an S3 server.
@@ -90,7 +89,7 @@ func (e *foreignError) Error() string {
 }
 
 func (t *checkedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
-	response, err := t.next.RoundTrip(request)
+	response, err := t.send(request)
 	if err != nil {
 		return nil, err
 	}
@@ -99,6 +98,7 @@ func (t *checkedTransport) RoundTrip(request *http.Request) (*http.Response, err
 		return nil, err
 	}
 	t.contacted.Store(true)
+	t.noteRegion(response)
 	version := response.Header.Get("X-Amz-Version-Id")
 	switch {
 	case request.Method == http.MethodDelete && response.Header.Get("X-Amz-Delete-Marker") == "true":
@@ -109,16 +109,56 @@ func (t *checkedTransport) RoundTrip(request *http.Request) (*http.Response, err
 	return response, nil
 }
 
+// send ends a request with errSilent if the server has never responded.
+func (t *checkedTransport) send(request *http.Request) (*http.Response, error) {
+	if t.contacted.Load() {
+		return t.next.RoundTrip(request)
+	}
+	ctx, cancel := context.WithCancelCause(request.Context()) // the body needs it after this returns
+	timer := time.AfterFunc(t.contact, func() {
+		if !t.contacted.Load() {
+			cancel(errSilent)
+		}
+	})
+	defer timer.Stop()
+	response, err := t.next.RoundTrip(request.WithContext(ctx))
+	if err != nil && errors.Is(context.Cause(ctx), errSilent) {
+		return nil, errSilent
+	}
+	return response, err
+}
+
+// noteRegion remembers where a server says that the bucket is. The SDK does not follow that, as the AWS tools do.
+func (t *checkedTransport) noteRegion(response *http.Response) {
+	if response.StatusCode < http.StatusMultipleChoices || response.StatusCode > http.StatusBadRequest {
+		return
+	}
+	start, _ := peekBody(response) // the request has failed in any case
+	if region := cmp.Or(response.Header.Get("X-Amz-Bucket-Region"), errorDocument(start).Region); region != "" {
+		t.region.Store(&region)
+	}
+}
+
 // checkResponse checks the statuses that state a fact about the bucket: 404 and those of success.
 func checkResponse(request *http.Request, response *http.Response) error {
 	if response.StatusCode >= http.StatusMultipleChoices && response.StatusCode != http.StatusNotFound {
 		return nil
 	}
 	start, err := peekBody(response)
-	if err == nil && !isGenuine(request, response, start) {
+	switch {
+	case err != nil:
+		return err
+	case !isGenuine(request, response, start):
 		return &foreignError{response.Status}
+	case request.Method != http.MethodGet || response.StatusCode != http.StatusOK || !request.URL.Query().Has("versioning"):
+		return nil
 	}
-	return err
+	// The SDK reads any document as a bucket without versions. A server that does not know
+	// the request lists the bucket, and has none indeed.
+	if root := rootElement(start); root != "VersioningConfiguration" && root != "ListBucketResult" {
+		return &RefusedError{Code: "MalformedXML", Message: "<" + root + "> is no versioning configuration"}
+	}
+	return nil
 }
 
 // isGenuine reports whether S3 could have sent a response, whose body begins with start.
@@ -129,8 +169,8 @@ func isGenuine(request *http.Request, response *http.Response, start []byte) boo
 	isPage := strings.HasPrefix(response.Header.Get("Content-Type"), "text/html")
 	switch {
 	case status == http.StatusNotFound:
-		// A response to HEAD has no document, and so never proves absence.
-		return isErrorDocument(start)
+		// A response to HEAD has no document, and so no code that could prove absence.
+		return isErrorDocument(start) || request.Method == http.MethodHead
 	case request.Method == http.MethodDelete:
 		return status == http.StatusNoContent
 	case request.Header.Get("Range") != "":
@@ -144,7 +184,7 @@ func isGenuine(request *http.Request, response *http.Response, start []byte) boo
 		return strings.HasPrefix(root, "ListBucket") || strings.HasPrefix(root, "ListObjects")
 	case query.Has("versions"):
 		return strings.HasPrefix(rootElement(start), "List")
-	case query.Has("location"), query.Has("versioning"): // servers name these elements in various ways
+	case query.Has("versioning"): // servers name this element in various ways
 		root := rootElement(start)
 		return root != "" && root != "Error" && !strings.EqualFold(root, "html")
 	}
@@ -173,10 +213,15 @@ func peekBody(response *http.Response) ([]byte, error) {
 	return start, err
 }
 
-func isErrorDocument(body []byte) bool {
-	var document minio.ErrorResponse
-	return xml.Unmarshal(body, &document) == nil && document.Code != ""
+func errorDocument(body []byte) (document struct {
+	XMLName      xml.Name `xml:"Error"`
+	Code, Region string
+}) {
+	_ = xml.Unmarshal(body, &document) // what is none has no code
+	return document
 }
+
+func isErrorDocument(body []byte) bool { return errorDocument(body).Code != "" }
 
 // rootElement returns the name of a document's first element, or "".
 func rootElement(body []byte) string {

@@ -3,13 +3,14 @@ package objstore
 import (
 	"cmp"
 	"context"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 
-	"github.com/minio/minio-go/v7"
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
 
 // VersionStore is a Store that may keep deleted and overwritten objects as old versions.
@@ -51,21 +52,24 @@ const nullVersion = "null"
 
 // OldVersions implements VersionStore. Either of two permissions shows that a bucket has no old versions.
 func (s *s3Store) OldVersions(ctx context.Context, want func(string) bool) (versions []Version, versioned bool, err error) {
-	var configuration minio.BucketVersioningConfiguration
-	err = s.retryUnlessRefused(ctx, "read the versioning of", "", func(ctx context.Context) (err error) {
-		configuration, err = s.client.GetBucketVersioning(ctx, s.bucket)
-		return explainOtherDocument(err)
+	var status types.BucketVersioningStatus
+	err = s.retryUnlessRefused(ctx, "read the versioning of", "", func(ctx context.Context, retries option) error {
+		configuration, err := s.client.GetBucketVersioning(ctx, &s3.GetBucketVersioningInput{Bucket: &s.bucket}, retries)
+		if err == nil {
+			status = configuration.Status
+		}
+		return err
 	})
 	if err != nil && !errors.As(err, new(*RefusedError)) {
 		return nil, false, err
 	}
-	versioned = configuration.Enabled() || configuration.Suspended() || s.transport.deleteMarker.Load()
+	versioned = status == types.BucketVersioningStatusEnabled || status == types.BucketVersioningStatusSuspended || s.transport.deleteMarker.Load()
 	if !versioned && (err == nil || isUnimplemented(err)) {
 		return nil, false, nil
 	}
 	var hasIDs bool
-	err = s.retryUnlessRefused(ctx, "list the versions in", "", func(ctx context.Context) (err error) {
-		versions, hasIDs, err = s.listVersions(ctx, want)
+	err = s.retryUnlessRefused(ctx, "list the versions in", "", func(ctx context.Context, retries option) (err error) {
+		versions, hasIDs, err = s.listVersions(ctx, want, retries)
 		return err
 	})
 	if !versioned && isUnimplemented(err) {
@@ -74,55 +78,58 @@ func (s *s3Store) OldVersions(ctx context.Context, want func(string) bool) (vers
 	return versions, versioned || hasIDs, err
 }
 
-// explainOtherDocument turns a document that is no versioning configuration into a refusal, since no retry
-// would change it. A server that does not know the request ignores its query, and lists the bucket.
-// encoding/xml names the document's element only in its text.
-func explainOtherDocument(err error) error {
-	other, ok := errors.AsType[xml.UnmarshalError](err)
-	switch {
-	case !ok:
-		return err
-	case strings.HasSuffix(string(other), "<ListBucketResult>"):
-		return minio.ErrorResponse{StatusCode: http.StatusNotImplemented, Code: "NotImplemented"}
-	}
-	return minio.ErrorResponse{Code: "MalformedXML", Message: string(other)}
-}
-
 func isUnimplemented(err error) bool {
 	refused, ok := errors.AsType[*RefusedError](err)
 	return ok && (refused.Status == http.StatusNotImplemented || refused.Code == "NotImplemented")
 }
 
 // listVersions also reports whether any object was written with versioning.
-func (s *s3Store) listVersions(ctx context.Context, want func(string) bool) (versions []Version, hasIDs bool, _ error) {
-	options := minio.ListObjectsOptions{Prefix: s.prefix, Recursive: true, WithVersions: true}
-	for object := range s.client.ListObjectsIter(ctx, s.bucket, options) {
-		if object.Err != nil {
-			return nil, false, object.Err
+func (s *s3Store) listVersions(ctx context.Context, want func(string) bool, retries option) (versions []Version, hasIDs bool, _ error) {
+	input := s3.ListObjectVersionsInput{Bucket: &s.bucket, Prefix: &s.prefix, EncodingType: types.EncodingTypeUrl}
+	for {
+		page, err := s.client.ListObjectVersions(ctx, &input, retries)
+		if err != nil {
+			return nil, false, err
 		}
-		// Without an id, a read or a delete would reach the current version.
-		v := Version{Name: strings.TrimPrefix(object.Key, s.prefix), ID: cmp.Or(object.VersionID, nullVersion), Size: object.Size, Class: chargedClass(object.StorageClass)}
-		hasIDs = hasIDs || v.ID != nullVersion
-		if !object.IsLatest && !object.IsDeleteMarker && want(v.Name) {
-			versions = append(versions, v)
+		for _, marker := range page.DeleteMarkers {
+			hasIDs = hasIDs || versionID(marker.VersionId) != nullVersion
+		}
+		for _, object := range page.Versions {
+			name := strings.TrimPrefix(decodeKey(object.Key, page.EncodingType), s.prefix)
+			v := Version{Name: name, ID: versionID(object.VersionId), Size: aws.ToInt64(object.Size), Class: chargedClass(string(object.StorageClass))}
+			hasIDs = hasIDs || v.ID != nullVersion
+			if !aws.ToBool(object.IsLatest) && want(name) {
+				versions = append(versions, v)
+			}
+		}
+		next := decodeKey(page.NextKeyMarker, page.EncodingType)
+		switch {
+		case !aws.ToBool(page.IsTruncated):
+			return versions, hasIDs, nil
+		case next == "":
+			return nil, false, errPartialListing
+		}
+		input.KeyMarker, input.VersionIdMarker = &next, nil
+		if aws.ToString(page.NextVersionIdMarker) != "" { // S3 refuses an empty one
+			input.VersionIdMarker = page.NextVersionIdMarker
 		}
 	}
-	return versions, hasIDs, ctx.Err() // the iterator ends without an error when the context does
 }
+
+// versionID is never empty: without an id, a read or a delete would reach the current version.
+func versionID(listed *string) string { return cmp.Or(aws.ToString(listed), nullVersion) }
 
 // GetVersion implements VersionStore.
 func (s *s3Store) GetVersion(ctx context.Context, v Version) (data []byte, err error) {
-	err = s.retryUnlessRefused(ctx, "read an old version of", v.Name, func(ctx context.Context) (err error) {
-		data, err = s.getOnce(ctx, v.Name, minio.GetObjectOptions{VersionID: v.ID})
-		return err
-	})
+	err = s.retryUnlessRefused(ctx, "read an old version of", v.Name, s.download(s3.GetObjectInput{Key: s.key(v.Name), VersionId: &v.ID}, &data))
 	return data, err
 }
 
 // DeleteVersion implements VersionStore.
 func (s *s3Store) DeleteVersion(ctx context.Context, v Version) error {
-	err := s.retryUnlessRefused(ctx, "delete an old version of", v.Name, func(ctx context.Context) error {
-		return s.client.RemoveObject(ctx, s.bucket, s.prefix+v.Name, minio.RemoveObjectOptions{VersionID: v.ID})
+	err := s.retryUnlessRefused(ctx, "delete an old version of", v.Name, func(ctx context.Context, retries option) error {
+		_, err := s.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.bucket, Key: s.key(v.Name), VersionId: &v.ID}, retries)
+		return err
 	})
 	if errors.Is(err, ErrNotExist) {
 		return nil
@@ -131,19 +138,18 @@ func (s *s3Store) DeleteVersion(ctx context.Context, v Version) error {
 }
 
 // retryUnlessRefused is retry for a caller that goes on after a refusal, which it gets as a *RefusedError.
-func (s *s3Store) retryUnlessRefused(ctx context.Context, operation, name string, attempt func(context.Context) error) error {
+func (s *s3Store) retryUnlessRefused(ctx context.Context, operation, name string, do call) error {
 	var last error
-	err := s.retry(ctx, operation, name, func(ctx context.Context) error {
-		last = attempt(ctx)
+	err := s.retry(ctx, operation, name, func(ctx context.Context, retries option) error {
+		last = do(ctx, retries)
 		return last
 	})
-	response, responded := errors.AsType[minio.ErrorResponse](last)
+	response, responded := responseOf(last)
 	switch {
 	case err == nil, !responded, isTemporary(response), isExpired(response), errors.Is(err, ErrNotExist), errors.Is(err, ErrCold):
 		return err
-	case response.Code == minio.NoSuchVersion:
+	case response.Code == "NoSuchVersion":
 		return fmt.Errorf("%s %s/%s: %w", operation, s, name, ErrNotExist)
 	}
-	message := strings.TrimSuffix(strings.Join(strings.Fields(response.Message), " "), ".")
-	return &RefusedError{Status: response.StatusCode, Code: response.Code, Message: message}
+	return response
 }

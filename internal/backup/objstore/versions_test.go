@@ -8,7 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/minio/minio-go/v7"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
 
 func anyName(string) bool { return true }
@@ -26,13 +27,17 @@ func TestOldVersionsAreListedReadAndRemoved(t *testing.T) {
 	ctx, endpoint := t.Context(), fakeS3(t, nil)
 	store := mustOpen(t, "s3://backups/a b", endpoint).(*s3Store)
 	neighbour := mustOpen(t, "s3://backups/a b2", endpoint)
+	setVersioning := func(status types.BucketVersioningStatus) error {
+		_, err := store.client.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: &store.bucket, VersioningConfiguration: &types.VersioningConfiguration{Status: status}})
+		return err
+	}
 	succeed(t, store.Put(ctx, "x/before", []byte("1")))
 	if _, versioned, err := store.OldVersions(ctx, anyName); versioned || err != nil {
 		t.Fatalf("a new bucket is versioned (%v)", err)
 	}
-	succeed(t, store.client.EnableVersioning(ctx, "backups"), store.Put(ctx, "x/before", []byte("current")))
+	succeed(t, setVersioning("Enabled"), store.Put(ctx, "x/before", []byte("current")))
 	succeed(t, store.Put(ctx, "x/deleted", []byte("2")), store.Delete(ctx, "x/deleted"))
-	succeed(t, neighbour.Put(ctx, "y", []byte("3")), neighbour.Delete(ctx, "y"), store.client.SuspendVersioning(ctx, "backups"))
+	succeed(t, neighbour.Put(ctx, "y", []byte("3")), neighbour.Delete(ctx, "y"), setVersioning("Suspended"))
 
 	store = mustOpen(t, "s3://backups/a b", endpoint).(*s3Store) // it has seen no delete marker
 	versions, versioned, err := store.OldVersions(ctx, anyName)
@@ -92,7 +97,7 @@ func TestNoOldVersionsNeedsEvidence(t *testing.T) {
 	document := func(body string) http.HandlerFunc { return respond(200, "application/xml", body) }
 	enabled := document("<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
 	listing := document("<ListVersionsResult><Version><Key>a</Key><VersionId>1</VersionId><IsLatest>false</IsLatest></Version></ListVersionsResult>")
-	denied, unimplemented := s3Error(403, minio.AccessDenied, ""), s3Error(501, "NotImplemented", "")
+	denied, unimplemented := s3Error(403, "AccessDenied", ""), s3Error(501, "NotImplemented", "")
 	for name, c := range map[string]struct {
 		configuration http.HandlerFunc
 		listings      []http.HandlerFunc // the last one repeats

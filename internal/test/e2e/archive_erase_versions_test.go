@@ -13,23 +13,23 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 	"github.com/klauspost/compress/zstd"
-	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
 // versionedBucket is a location with two packs that have an address: a current one, and one of a pruned backup.
 type versionedBucket struct {
 	locationUser
-	client *minio.Client
+	client *s3.Client
 	name   string
 }
 
 func (b versionedBucket) location() string { return "s3://" + b.name + "/prod" }
 
-func newVersionedBucket(t *testing.T, endpoint string, options minio.MakeBucketOptions) versionedBucket {
+func newVersionedBucket(t *testing.T, endpoint string, locking bool) versionedBucket {
 	for _, variable := range os.Environ() {
 		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
 			t.Setenv(name, "")
@@ -41,13 +41,10 @@ func newVersionedBucket(t *testing.T, endpoint string, options minio.MakeBucketO
 	} {
 		t.Setenv(name, value)
 	}
-	client, err := minio.New(strings.TrimPrefix(endpoint, "http://"), &minio.Options{Creds: credentials.NewStaticV4("WRITER", "secret", ""), Region: "us-east-1"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	b := versionedBucket{locationUser{t, startAll(newNodesIn(t, 92, 2, 1))[0]}, client, "versioned"}
-	b.must(client.MakeBucket(t.Context(), b.name, options))
-	b.must(client.EnableVersioning(t.Context(), b.name))
+	b := versionedBucket{locationUser{t, startAll(newNodesIn(t, 92, 2, 1))[0]}, s3Writer(endpoint), "versioned"}
+	_, err := b.client.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &b.name, ObjectLockEnabledForBucket: &locking})
+	b.must(err)
+	b.setVersioning(types.BucketVersioningStatusEnabled)
 	b.load(20)
 	b.backUp(b.location())
 	for _, stream := range []string{"pruned", "current"} {
@@ -67,20 +64,26 @@ func (b versionedBucket) must(err error) {
 	}
 }
 
+func (b versionedBucket) setVersioning(status types.BucketVersioningStatus) {
+	_, err := b.client.PutBucketVersioning(b.t.Context(), &s3.PutBucketVersioningInput{Bucket: &b.name, VersioningConfiguration: &types.VersioningConfiguration{Status: status}})
+	b.must(err)
+}
+
 // packs returns all versions of packs, current or not, by whether they have the address.
-func (b versionedBucket) packs() (with, without []minio.ObjectInfo) {
+func (b versionedBucket) packs() (with, without []types.ObjectVersion) {
 	unzip, _ := zstd.NewReader(nil)
 	defer unzip.Close()
-	for v := range b.client.ListObjectsIter(b.t.Context(), b.name, minio.ListObjectsOptions{Recursive: true, WithVersions: true}) {
-		b.must(v.Err)
-		if v.IsDeleteMarker || !strings.Contains(v.Key, "/packs/") {
+	page, err := b.client.ListObjectVersions(b.t.Context(), &s3.ListObjectVersionsInput{Bucket: &b.name})
+	b.must(err)
+	for _, v := range page.Versions {
+		if !strings.Contains(*v.Key, "/packs/") {
 			continue
 		}
-		object, err := b.client.GetObject(b.t.Context(), b.name, v.Key, minio.GetObjectOptions{VersionID: v.VersionID})
+		object, err := b.client.GetObject(b.t.Context(), &s3.GetObjectInput{Bucket: &b.name, Key: v.Key, VersionId: v.VersionId})
 		b.must(err)
-		data, err := io.ReadAll(object)
+		data, err := io.ReadAll(object.Body)
 		b.must(err)
-		b.must(object.Close())
+		b.must(object.Body.Close())
 		data, err = unzip.DecodeAll(data, nil)
 		b.must(err)
 		if bytes.Contains(data, []byte("ada@example.com")) {
@@ -131,25 +134,25 @@ func TestErasureFromAVersionedBucket(t *testing.T) {
 		fmt.Fprint(w, strings.ReplaceAll(classless, "</Contents>", "<StorageClass>GLACIER_IR</StorageClass></Contents>"))
 	}))
 	defer server.Close()
-	b := newVersionedBucket(t, server.URL, minio.MakeBucketOptions{})
+	b := newVersionedBucket(t, server.URL, false)
 	holders, _ := b.packs()
 	if len(holders) != 2 {
 		t.Fatalf("%d versions of packs have the address", len(holders))
 	}
-	if holders[0].IsLatest { // the ids of two backups of one second are in no order
+	if *holders[0].IsLatest { // the ids of two backups of one second are in no order
 		slices.Reverse(holders)
 	}
 	b.erase(0, "--dry-run", "Found 2 events", "The bucket is versioned", "also removes 1 old version,", "GLACIER_IR, for which Amazon charges")
 
 	denied.Store(regexp.MustCompile(`GET .*version(ing|s)=`))
-	b.erase(1, "--yes", "s3:ListBucketVersions", strings.TrimPrefix(holders[1].Key, "prod/"))
+	b.erase(1, "--yes", "s3:ListBucketVersions", strings.TrimPrefix(*holders[1].Key, "prod/"))
 	denied.Store(regexp.MustCompile(`GET .*versionId=`))
-	b.erase(1, "--yes", "s3:GetObjectVersion", holders[0].VersionID, holders[1].VersionID)
+	b.erase(1, "--yes", "s3:GetObjectVersion", *holders[0].VersionId, *holders[1].VersionId)
 	denied.Store(regexp.MustCompile(`DELETE .*versionId=`))
-	b.erase(1, "--yes -o json", "s3:DeleteObjectVersion", "kept_versions", holders[0].VersionID, holders[1].VersionID)
+	b.erase(1, "--yes -o json", "s3:DeleteObjectVersion", "kept_versions", *holders[0].VersionId, *holders[1].VersionId)
 
 	denied.Store(nil)
-	b.must(b.client.SuspendVersioning(t.Context(), b.name))
+	b.setVersioning(types.BucketVersioningStatusSuspended)
 	b.erase(0, "--yes", "Erased 2 events", "Removed 2 old versions")
 	b.expectErased()
 }
@@ -159,18 +162,21 @@ func TestS3ErasureUnderObjectLock(t *testing.T) {
 		t.Skip("make s3 runs it")
 	}
 	_, endpoint := seaweedFS(t)
-	b := newVersionedBucket(t, endpoint, minio.MakeBucketOptions{ObjectLocking: true})
+	b := newVersionedBucket(t, endpoint, true)
 	holders, _ := b.packs()
 	if len(holders) != 2 {
 		t.Fatalf("%d versions of packs have the address", len(holders))
 	}
 	locked := holders[0]
-	hold := func(status minio.LegalHoldStatus) {
-		b.must(b.client.PutObjectLegalHold(t.Context(), b.name, locked.Key, minio.PutObjectLegalHoldOptions{VersionID: locked.VersionID, Status: &status}))
+	hold := func(status types.ObjectLockLegalHoldStatus) {
+		_, err := b.client.PutObjectLegalHold(t.Context(), &s3.PutObjectLegalHoldInput{
+			Bucket: &b.name, Key: locked.Key, VersionId: locked.VersionId, LegalHold: &types.ObjectLockLegalHold{Status: status},
+		})
+		b.must(err)
 	}
-	hold(minio.LegalHoldEnabled)
-	b.erase(1, "--yes", "Object Lock", locked.VersionID, "Removed 1 old version ")
-	hold(minio.LegalHoldDisabled)
+	hold(types.ObjectLockLegalHoldStatusOn)
+	b.erase(1, "--yes", "Object Lock", *locked.VersionId, "Removed 1 old version ")
+	hold(types.ObjectLockLegalHoldStatusOff)
 	b.erase(0, "--yes", "Erased 1 event", "Removed 1 old version ")
 	b.expectErased()
 }
