@@ -11,7 +11,7 @@ var centralTypes = []struct {
 	pkg, name       string
 	all, unexported int
 }{
-	{"storage", "Engine", 77, 42},
+	{"storage", "Engine", 78, 42},
 	{"storage/internal/runs", "Store", 70, 18},
 	{"internal/replica", "Replica", 64, 45},
 	{"internal/cluster/catalog", "Catalog", 69, 30},
