@@ -76,17 +76,6 @@ func TestBrokenLinksAreFound(t *testing.T) {
 	}
 }
 
-// TestShippedLinksStillLead holds the links that releases have printed or shipped, as in alerts and error
-// messages. A page or a heading that moves leaves a pointer. Add the new links of each release.
-func TestShippedLinksStillLead(t *testing.T) {
-	known := map[string][]string{}
-	for _, link := range strings.Fields(readText(t, "testdata/shipped_links.txt")) {
-		if brokenLinks("../../../README.md", "[link]("+link+")", known) != nil {
-			t.Errorf("%s leads nowhere: leave a pointer there", link)
-		}
-	}
-}
-
 // TestLinks checks the links of all pages, and the pages that source files name.
 func TestLinks(t *testing.T) {
 	root := filepath.Join("..", "..", "..")

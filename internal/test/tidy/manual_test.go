@@ -61,13 +61,10 @@ func TestEachPageIsShort(t *testing.T) {
 	}
 }
 
-// TestTheIndexListsEachPage leaves out the pointers that moved pages have left, which are short.
 func TestTheIndexListsEachPage(t *testing.T) {
-	const pointerWordsMax = 150
 	index := readText(t, "../../../docs/README.md")
 	for _, page := range pagesOfTheManual(t) {
-		isPointer := len(strings.Fields(readText(t, "../../../docs/"+page+".md"))) <= pointerWordsMax
-		if page != "README" && !isPointer && !strings.Contains(index, "]("+page+".md)") {
+		if page != "README" && !strings.Contains(index, "]("+page+".md)") {
 			t.Errorf("docs/README.md does not list %s.md", page)
 		}
 	}
