@@ -64,10 +64,6 @@ func (l Log) levelOrInfo() slog.Level {
 	return level
 }
 
-// Logger makes the logger that the configuration asks for. The configuration
-// must be valid.
-func (l Log) Logger(out io.Writer) *slog.Logger { return l.loggerAt(l.levelOrInfo(), out) }
-
 func (l Log) loggerAt(level slog.Leveler, out io.Writer) *slog.Logger {
 	opts := &slog.HandlerOptions{Level: level}
 	if l.Format == "json" {

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 )
@@ -21,7 +22,7 @@ func (e traced) Format(f fmt.State, _ rune) {
 func TestErrorsAreLoggedWithoutTraces(t *testing.T) {
 	for _, format := range []string{"text", "json"} {
 		var out strings.Builder
-		Log{Level: "info", Format: format}.Logger(&out).Warn("failed", "error", traced{})
+		Log{Format: format}.loggerAt(slog.LevelInfo, &out).Warn("failed", "error", traced{})
 		if !strings.Contains(out.String(), `"no space"`) {
 			t.Errorf("%s: %s", format, out.String())
 		}

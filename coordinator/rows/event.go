@@ -100,13 +100,8 @@ func (l *Limits) CheckRow(t *schema.TableView, stream, suffix []byte, row *recor
 	return cmp.Or(event.CheckData(data), l.CheckName("stream", stream), l.checkAhead(id, now))
 }
 
-// Scan reads the JSON of one event.
-func (l *Limits) Scan(text []byte, ev *event.Event) error {
-	return l.ScanWith(text, ev, &timeparse.Parser{})
-}
-
-// ScanWith is Scan with a parser for the event's time.
-func (l *Limits) ScanWith(text []byte, ev *event.Event, times *timeparse.Parser) error {
+// Scan reads the JSON of one event, and its time with a parser.
+func (l *Limits) Scan(text []byte, ev *event.Event, times *timeparse.Parser) error {
 	if len(text) <= l.EventBytes {
 		return event.ScanWith(text, ev, times)
 	}

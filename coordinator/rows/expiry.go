@@ -26,7 +26,7 @@ func CheckExpiry(ev *event.Event, stream []byte, restricted func(stream []byte) 
 // with an earlier expiry could be collected on its first replica before the others have it.
 func (m *Maker) AppendUntil(w *coordinator.Write, expires time.Time, stream []byte, id event.ID, typ, data []byte) (int, error) {
 	if expires.IsZero() {
-		return m.AppendFor(w, 0, stream, id, typ, data)
+		return m.Append(w, 0, stream, id, typ, data)
 	}
 	t, err := Table(w.View(), schema.EventsTable)
 	if err != nil {
@@ -36,7 +36,7 @@ func (m *Maker) AppendUntil(w *coordinator.Write, expires time.Time, stream []by
 	if keep > TTLMax {
 		return 0, &event.FieldError{Field: "expires", Reason: "is more than 20 years ahead, the longest TTL: omit it to keep the event"}
 	}
-	return m.AppendFor(w, max(keep, time.Second), stream, id, typ, data)
+	return m.Append(w, max(keep, time.Second), stream, id, typ, data)
 }
 
 // Expires returns when the TTL of an event ends, or the zero time.

@@ -47,12 +47,8 @@ func (m *Maker) place(partition []byte) {
 // Append adds an event to a write and returns its row number. Every column is
 // written, so that an event written again with another one replaces all of it. Its place stays:
 // anybody who has read the event can send it again, with its id.
-func (m *Maker) Append(w *coordinator.Write, stream []byte, id event.ID, typ, data []byte) (int, error) {
-	return m.AppendFor(w, 0, stream, id, typ, data)
-}
-
-// AppendFor is Append for an event that expires after a time, unless that is 0.
-func (m *Maker) AppendFor(w *coordinator.Write, keep time.Duration, stream []byte, id event.ID, typ, data []byte) (int, error) {
+// It expires after keep, unless that is 0.
+func (m *Maker) Append(w *coordinator.Write, keep time.Duration, stream []byte, id event.ID, typ, data []byte) (int, error) {
 	t, err := Table(w.View(), schema.EventsTable)
 	if err != nil {
 		return 0, err
@@ -61,7 +57,7 @@ func (m *Maker) AppendFor(w *coordinator.Write, keep time.Duration, stream []byt
 		return 0, err
 	}
 	timestamp := int64(w.Timestamp())
-	ttl, expiry := ExpiryIn(w, t, keep)
+	ttl, expiry := Expiry(w, t, keep)
 	live := record.Liveness{Timestamp: timestamp, TTL: ttl, Expiry: expiry}
 	cells := append(m.cells[:0], record.PlaceCell(m.at[:], int64(w.Place()), live),
 		record.Cell{Column: schema.EventsType, Timestamp: timestamp, TTL: ttl, Expiry: expiry, Value: typ},

@@ -59,12 +59,6 @@ type Notes struct {
 	TypeMissing bool // it lacks the field that was named for the type
 }
 
-// Event is Read for callers that only want to know whether the event may double.
-func (m *Mapping) Event(text []byte, ev *event.Event) (mayDouble bool, err error) {
-	notes, err := m.Read(text, ev)
-	return notes.MayDouble, err
-}
-
 // Read reads an event, which aliases text and the mapping until the next one.
 func (m *Mapping) Read(text []byte, ev *event.Event) (Notes, error) {
 	var notes Notes

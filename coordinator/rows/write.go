@@ -40,12 +40,8 @@ func Deletion(w *coordinator.Write) record.Deletion {
 
 // Expiry is the time to live in seconds, and when it runs out, of what a write adds; both
 // are 0 for what is kept for ever.
-func Expiry(w *coordinator.Write, keep time.Duration) (ttl uint32, at int64) {
-	return ExpiryIn(w, nil, keep)
-}
-
-// ExpiryIn is Expiry for a row of a known table, whose TTL need not last longer while timestamps have a lead.
-func ExpiryIn(w *coordinator.Write, t *schema.TableView, keep time.Duration) (ttl uint32, at int64) {
+// The table decides whether the TTL must last longer while timestamps have a lead.
+func Expiry(w *coordinator.Write, t *schema.TableView, keep time.Duration) (ttl uint32, at int64) {
 	if keep <= 0 {
 		return 0, 0
 	}

@@ -24,28 +24,6 @@ import (
 // WordSet returns a condition that the data of every candidate satisfies, or nil if none is known.
 func (p *Program) WordSet() *words.Set { return p.words }
 
-// Words returns words of which every match contains one, or nil if none are known.
-// They consist of letters, digits, _ and -, which JSON can escape only with \u00. So stored
-// data without such an escape has each word of its decoded form.
-//
-// Programs reach it through the package coordinator, so it stays. WordSet knows more.
-func (p *Program) Words() (texts [][]byte) {
-	if p.words == nil {
-		return nil
-	}
-	groups := p.words.Groups()
-	exact := slices.IndexFunc(groups, func(group []words.Word) bool {
-		return !slices.ContainsFunc(group, func(w words.Word) bool { return w.Folded })
-	})
-	if exact < 0 {
-		return nil
-	}
-	for _, w := range groups[exact] {
-		texts = append(texts, slices.Clone(w.Text))
-	}
-	return texts
-}
-
 // SoughtLabels returns the labels whose filters would give words after AssumeAbsent.
 func (p *Program) SoughtLabels() (names []string) {
 	if !p.onLabels {

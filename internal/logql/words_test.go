@@ -202,17 +202,6 @@ func pushedStream(t *testing.T, a string) []byte {
 	return []byte(name)
 }
 
-func TestWordsHaveNoneInAnyCase(t *testing.T) {
-	for filters, want := range map[string]string{
-		`|~ "(?i)deadlock"`:                   "[]",
-		`|~ "(?i)deadlock" |= "put" or "get"`: "[get put]",
-	} {
-		if got := fmt.Sprintf("%s", mustParse(t, `{stream="s"} `+filters).Programs()[0].Words()); got != want {
-			t.Errorf("%s: got %s, want %s", filters, got, want)
-		}
-	}
-}
-
 // Each of these matches has the value abc nowhere in its data, and is too rare for the random test.
 func TestMatchesThatSpellNoWord(t *testing.T) {
 	for _, c := range [][2]string{

@@ -183,7 +183,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 		return nil, fmt.Errorf("replica: register metrics: %w", err)
 	}
 	for i := range r.committers {
-		r.committers[i].hot = hot.NewOneOf(len(r.committers), hotMost)
+		r.committers[i].hot = hot.New(len(r.committers), hotMost)
 		r.committers[i].names = names.NewWriter(cfg.NameSlots / len(r.committers))
 		if cfg.NameSlotsGrow {
 			r.committers[i].names.BorrowFrom(env.Engine.Allowance)

@@ -36,7 +36,7 @@ type days struct {
 	rows  map[string]record.Row // by segment.Key
 	keys  []string              // sorted, as of the last call of Catalog
 	now   time.Time
-	old   bool // the node runs release 0.3
+	old   bool // the source does not skip
 	uncut bool // the table has no retention period, so its layers are not cut between windows
 	read  int  // rows that the scans of the last backup have returned
 }
@@ -93,7 +93,7 @@ func (d *days) Catalog(context.Context) (*protocol.Catalog, error) {
 func (d *days) Segment(ctx context.Context, q *protocol.Request) (response *protocol.Response, err error) {
 	encoded, _ := json.Marshal(q)
 	if d.old && (bytes.Contains(encoded, []byte(`"content"`)) || bytes.Contains(encoded, []byte(`"recorded"`))) {
-		return nil, fmt.Errorf("release 0.3 refuses %s", encoded)
+		return nil, fmt.Errorf("the source refuses %s", encoded)
 	}
 	var received protocol.Request
 	if err := json.Unmarshal(encoded, &received); err != nil {
@@ -316,7 +316,7 @@ func TestSkippingIsOffInAFullBackup(t *testing.T) {
 	}
 }
 
-func TestSkippingBesideRelease03(t *testing.T) {
+func TestSkippingBesideASourceThatDoesNot(t *testing.T) {
 	d := newDays(t)
 	d.old = true
 	d.backUp(false)

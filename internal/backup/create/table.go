@@ -140,7 +140,7 @@ func (c *tableCopy) request(t *task) *protocol.Request {
 	return q
 }
 
-// withoutContents returns layers as a node of release 0.3 accepts them.
+// withoutContents returns layers for a source that does not skip.
 func withoutContents(layers []segment.Layer) []segment.Layer {
 	layers = slices.Clone(layers)
 	for i := range layers {

@@ -29,8 +29,8 @@ type Catalog struct {
 	Time    time.Time `json:"time"` // by the node's clock
 	// Peers are the admin addresses, host:port, of the other members.
 	Peers []string `json:"peers,omitempty"`
-	// Skips says that all members accept Request.Recorded and the contents of layers. Release 0.3
-	// refuses a request that has either.
+	// Skips says that the source takes Request.Recorded and the contents of layers. Nodes do, and
+	// data directories do not.
 	Skips bool `json:"skips,omitempty"`
 
 	Keyspaces []schema.Keyspace `json:"keyspaces"`

@@ -28,8 +28,7 @@ type Request struct {
 	Recorded segment.Recorded `json:"recorded,omitempty"`
 	// Size asks for a new segment that is smaller than usual.
 	Size int `json:"size,omitempty"`
-	// CutLayers is segment.Options.Cut. It travels as CutParameter, which older nodes ignore: they would refuse a
-	// field. Older commands must not get such layers, because they merge all but 16 in each backup.
+	// CutLayers is segment.Options.Cut. It travels as CutParameter, and not in the body.
 	CutLayers bool `json:"-"`
 }
 
@@ -51,7 +50,7 @@ type Response struct {
 	Layers []Stored    `json:"layers"`
 	// Changed are the windows in which the replicas did not show the request's recorded sums.
 	Changed []uint32 `json:"changed,omitempty"`
-	// Reads is how many requests the node serves at a time. Releases up to 0.4 do not send it.
+	// Reads is how many requests the node serves at a time.
 	Reads int `json:"reads,omitempty"`
 }
 

@@ -305,7 +305,7 @@ func problemOf(resp *http.Response, body []byte) *client.Problem {
 	}
 	problem.Status = resp.StatusCode
 	if problem.Status == http.StatusNotFound {
-		problem.Detail = "this node does not support backups: upgrade it if it runs release 0.2, or else check that this is its admin port"
+		problem.Detail = "this port does not serve backups: check that it is the admin port of a node that runs 0.7 or later"
 	}
 	return problem
 }

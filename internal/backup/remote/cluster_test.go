@@ -24,7 +24,7 @@ const (
 	hangs       = "never responds"
 	cutsOff     = "sends half a response"
 	foreign     = "belongs to another cluster"
-	release02   = "runs 0.2"
+	lacksRoute  = "lacks the route"
 	lacksQuorum = "lacks a quorum"
 )
 
@@ -64,7 +64,7 @@ func (f *fakeNodes) RoundTrip(r *http.Request) (*http.Response, error) {
 		<-r.Context().Done()
 		return nil, r.Context().Err()
 	case r.URL.Path == "/healthz":
-	case fault == release02:
+	case fault == lacksRoute:
 		w.WriteHeader(http.StatusNotFound)
 	case r.URL.Path == protocol.CatalogPath && fault == foreign:
 		_ = json.NewEncoder(w).Encode(protocol.Catalog{Cluster: uuid.Max})
@@ -166,7 +166,7 @@ func TestUnreachableAddressesCostNoTime(t *testing.T) {
 }
 
 func TestFailover(t *testing.T) {
-	for _, fault := range []string{refuses, hangs, cutsOff, foreign, release02, lacksQuorum} {
+	for _, fault := range []string{refuses, hangs, cutsOff, foreign, lacksRoute, lacksQuorum} {
 		t.Run("the first node "+fault, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, nodes := connectFakes(t, map[string]string{}, nil)

@@ -31,7 +31,7 @@ type claim int
 
 const (
 	silent     claim = iota
-	undeclared       // as by release 0.6, a gateway, or an overloaded node
+	undeclared       // as by a gateway or an overloaded node
 	noLimit
 	someLimit
 )

@@ -135,19 +135,19 @@ func (s *Snapshot) outcome(at quorum.Place, setsOf func(quorum.Sets, *quorum.Pla
 
 // impaired reports whether a member refuses any read or write.
 func (m *Member) impaired() bool {
-	return !m.servesWrites(noRange) || (m.Report != nil && len(m.Report.Repair.Quarantined) > 0)
+	return !m.servesWrites(noRange) || len(m.Report.Repair.Quarantined) > 0
 }
 
 func (m *Member) servesWrites(token.RangeID) bool {
 	r := m.Report
-	return m.responded() && (r == nil || (!r.Disk.Full && r.Stalled == "" && !r.diskHangs()))
+	return r != nil && !r.Disk.Full && r.Stalled == "" && !r.diskHangs()
 }
 
 // servesReads counts all of a quarantined range as unreadable, although only some of its rows may be.
 func (m *Member) servesReads(rng token.RangeID) bool {
 	r := m.Report
 	if r == nil {
-		return m.responded()
+		return false
 	}
 	_, quarantined := slices.BinarySearch(r.Repair.Quarantined, int(rng))
 	refuses := r.Stalled != "" && slices.Contains(r.Unready, r.Stalled)

@@ -31,14 +31,6 @@ type clocks struct {
 	right time.Duration
 }
 
-// clockOf has only the fields that are known of a member without a report.
-func (e *exam) clockOf(m *Member) Clock {
-	if m.Report != nil {
-		return m.Report.Clock
-	}
-	return Clock{MaxSkew: e.member(e.Self).Report.Clock.MaxSkew}
-}
-
 // compareClocks goes by the median of the times that the nodes use, so that the asked node's may be the
 // wrong one. Of two in the middle, it takes the one nearer to the asked node.
 func (e *exam) compareClocks() (c clocks) {
@@ -46,7 +38,7 @@ func (e *exam) compareClocks() (c clocks) {
 	if len(c.timed) == 0 {
 		return c
 	}
-	timeOf := func(m *Member) time.Duration { return m.Offset - e.clockOf(m).Ignored }
+	timeOf := func(m *Member) time.Duration { return m.Offset - m.Report.Clock.Ignored }
 	sorted := slices.SortedStableFunc(slices.Values(c.timed), func(a, b *Member) int { return cmp.Compare(timeOf(a), timeOf(b)) })
 	c.median = sorted[(len(sorted)-1)/2]
 	if high := sorted[len(sorted)/2]; timeOf(high).Abs() < timeOf(c.median).Abs() {
@@ -56,7 +48,7 @@ func (e *exam) compareClocks() (c clocks) {
 	c.right = c.time
 
 	// Most machines have leapt, and the cluster with them. One that agrees with the uptime is the right one.
-	clock := e.clockOf(c.median)
+	clock := c.median.Report.Clock
 	if clock.Lag.Abs() > max(2*clock.MaxSkew, NoticeableLag) {
 		for _, m := range c.timed {
 			if (m.Offset - c.time + clock.Lag).Abs() <= max(clock.MaxSkew, clock.Lag.Abs()/10) {
@@ -70,7 +62,7 @@ func (e *exam) compareClocks() (c clocks) {
 // wrongBy is how far a member's machine is off; 0 if that is within the error or harmless.
 func (e *exam) wrongBy(c clocks, m *Member) time.Duration {
 	offset := m.Offset - c.right
-	if offset.Abs()-m.OffsetError-c.median.OffsetError > e.clockOf(m).MaxSkew/2 {
+	if offset.Abs()-m.OffsetError-c.median.OffsetError > m.Report.Clock.MaxSkew/2 {
 		return offset
 	}
 	return 0
@@ -87,7 +79,7 @@ func (e *exam) checkClocks() {
 	c := e.compareClocks()
 	leapt := e.checkIgnoredLeap(c)
 	for _, m := range c.timed {
-		if !slices.Contains(leapt, m) || e.clockOf(m).Fault != "" {
+		if !slices.Contains(leapt, m) || m.Report.Clock.Fault != "" {
 			e.checkClock(c, m)
 		}
 	}
@@ -97,7 +89,7 @@ func (e *exam) checkClocks() {
 }
 
 func (e *exam) checkClock(c clocks, m *Member) {
-	clock, offset := e.clockOf(m), e.wrongBy(c, m)
+	clock, offset := m.Report.Clock, e.wrongBy(c, m)
 	if offset == 0 && clock.Fault == "" {
 		return
 	}
@@ -127,7 +119,7 @@ func (e *exam) checkClock(c clocks, m *Member) {
 func (e *exam) checkIgnoredLeap(c clocks) (leapt []*Member) {
 	for _, m := range c.timed {
 		alike := slices.DeleteFunc(slices.Clone(c.timed), func(other *Member) bool {
-			clock := e.clockOf(other)
+			clock := other.Report.Clock
 			return clock.Ignored == 0 || (other.Offset-m.Offset).Abs() > clock.MaxSkew
 		})
 		if 2*len(alike) > len(c.timed) {
@@ -203,9 +195,6 @@ func (e *exam) checkLead() {
 			"and a write with a client's timestamp can lose to an earlier one.", about(hlc.LeadEndsIn(worst.Lead))),
 		Fixes: []client.Fix{onMachine(members[0], "Check that the clocks are right now", "timedatectl status")},
 	}
-	if len(e.where(func(m *Member) bool { return m.Timed && (m.Report == nil || !m.Report.Clock.Votes) })) > 0 {
-		f.Detail += " That holds only once all members run release 0.7. Until then tails stall, and writes can be refused or lost."
-	}
 	switch {
 	case worst.Lead > hlc.Day+time.Hour:
 		f.Severity = client.SeverityCritical
@@ -241,7 +230,7 @@ func Clocks(s *Snapshot, o Options) client.Clocks {
 		m := &e.Members[i]
 		node := client.NodeClock{ID: m.ID.String(), Address: m.host(), Error: m.Err}
 		if m.Timed {
-			clock := e.clockOf(m)
+			clock := m.Report.Clock
 			node.Machine = own.Machine.Add(m.Offset).UTC()
 			node.OffsetSeconds = (m.Offset - c.time).Seconds()
 			node.Wrong = e.wrongBy(c, m) != 0

@@ -240,8 +240,6 @@ func (f fact) applyToNode(s *Snapshot) bool {
 		}
 	case "silent": // to the asked node only
 		*m = Member{Member: m.Member, Err: "no response within 3s"}
-	case "old": // it runs release 0.2
-		m.Report = nil
 	case "misses": // PEER
 		r.Unreachable = append(r.Unreachable, kit.Node(f.number(2)))
 	case "state":

@@ -331,14 +331,11 @@ func (e *exam) checkVersions() {
 		level   schema.FeatureLevel
 	}
 	releaseOf := func(m *Member) (r release, uptime time.Duration) {
-		if m.Report == nil {
-			return release{m.Version(), 1}, 0
-		}
 		return release{m.Version(), m.Report.FeatureLevel}, m.Report.Uptime
 	}
 	// Version strings have no reliable order. The older release is the one that supports less, or
 	// else the one whose nodes were not restarted yet.
-	members := e.where((*Member).responded)
+	members := e.reporting()
 	slices.SortStableFunc(members, func(a, b *Member) int {
 		ra, upA := releaseOf(a)
 		rb, upB := releaseOf(b)
@@ -359,9 +356,6 @@ func (e *exam) checkVersions() {
 	var lines []string
 	for _, r := range releases {
 		lines = append(lines, fmt.Sprintf("Version %s (feature level %d): %s.", r.version, r.level, names(groups[r])))
-	}
-	if slices.ContainsFunc(members, func(m *Member) bool { return m.Report == nil }) {
-		lines = append(lines, "Release 0.2 does not report its disk, hints or repair, so those were not checked.")
 	}
 	next := members[0]
 	e.add(client.Finding{

@@ -17,7 +17,7 @@ const (
 )
 
 // diskHangs reports whether the disk has stopped responding. A node that stalls without having
-// completed any slow operation has such a disk too, and release 0.5 tells no more than that.
+// completed any slow operation has such a disk too.
 func (r *Report) diskHangs() bool {
 	return r.DiskSpeed.Oldest.Took >= diskwatch.HangsAfter || (r.Stalled != "" && r.DiskSpeed.Slowest.Took == 0)
 }

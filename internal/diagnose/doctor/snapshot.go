@@ -33,26 +33,26 @@ type Report struct {
 	// MoveIdle is how long it has received nothing of the ranges that it still has to take over.
 	MoveIdle time.Duration `json:"move_idle,omitempty"`
 
-	// These are nil if there was none. Release 0.3 neither sends nor reads them.
+	// These are nil if there was none.
 	Crash  *Crash  `json:"crash,omitempty"`
 	Panics *Panics `json:"panics,omitempty"`
 
-	// LostWrites is nil if it has never lost synced writes. Release 0.6 does not send it.
+	// LostWrites is nil if it has never lost synced writes.
 	LostWrites *LostWrites `json:"lost_writes,omitempty"`
 
-	// Rejections are what it has refused of shippers. Release 0.5 does not send them.
+	// Rejections are what it has refused of shippers.
 	Rejections []rejects.Tally `json:"rejections,omitempty"`
 
 	// Stalled says that it refuses writes, because its disk cannot store the clock's ceiling. If it
-	// refuses reads too, Unready has the same text. Release 0.4 does not send it.
+	// refuses reads too, Unready has the same text.
 	Stalled string `json:"stalled,omitempty"`
-	// DiskSpeed is always current, while Disk may be as old as the oldest operation. Release 0.5 does not send it.
+	// DiskSpeed is always current, while Disk may be as old as the oldest operation.
 	DiskSpeed diskwatch.State `json:"disk_speed,omitzero"`
 
 	// EventsWindow is the setting events.window; 0: it is not set.
 	EventsWindow time.Duration `json:"events_window,omitempty"`
 
-	// Settings are those that should be equal on all members, by key. Release 0.5 does not send them.
+	// Settings are those that should be equal on all members, by key.
 	Settings map[string]string `json:"settings,omitempty"`
 }
 
@@ -62,8 +62,8 @@ type Clock struct {
 	MaxSkew time.Duration `json:"max_skew"`
 	Fault   string        `json:"fault,omitempty"` // why its clock keeps it from coordinating writes
 
-	// Release 0.6 sends none of the fields below. ADR 95 has the terms.
-	Votes      bool          `json:"votes,omitempty"`   // always true
+	// ADR 95 has the terms of the fields below.
+	Votes      bool          `json:"votes,omitempty"`   // always true: the doctor of 0.7 looks for it
 	Ignored    time.Duration `json:"ignored,omitempty"` // how far Machine is ahead of the node's time
 	Lead       time.Duration `json:"lead,omitempty"`
 	Lag        time.Duration `json:"lag,omitempty"` // negative after a step back
@@ -80,7 +80,7 @@ type Disk struct {
 	Reserve uint64        `json:"reserve"`
 	Full    bool          `json:"full,omitempty"`    // writes are refused
 	FullIn  time.Duration `json:"full_in,omitempty"` // see DiskTrend; 0: not soon
-	// DeleteReserve must be free for deletes. Release 0.3 does not send it.
+	// DeleteReserve must be free for deletes.
 	DeleteReserve uint64 `json:"delete_reserve,omitempty"`
 }
 
@@ -108,7 +108,7 @@ type Repair struct {
 	// CorruptReads counts the reads that have met a damaged block since the node started.
 	CorruptReads int `json:"corrupt_reads,omitempty"`
 	// UnreadableFiles have a needed part that the disk cannot read now, and ReplacedFiles had one since the
-	// node started. Their paths are relative to the data directory. Release 0.5 sends neither.
+	// node started. Their paths are relative to the data directory.
 	UnreadableFiles []string `json:"unreadable_files,omitempty"`
 	ReplacedFiles   []string `json:"replaced_files,omitempty"`
 }
@@ -148,12 +148,10 @@ type Snapshot struct {
 // Member is one member, and its response to the request for its report.
 type Member struct {
 	ring.Member
-	// Report is nil if the member did not respond, or runs release 0.2, which has no reports.
+	// Report is nil if the member did not respond.
 	Report *Report
-	// Err says why it did not respond. It is empty for a member of release 0.2 that did.
+	// Err says why it did not respond.
 	Err string
-	// Stored is the size of the data of a member of release 0.2; 0: unknown.
-	Stored uint64
 	// DownFor is how long gossip has known it to be dead; 0: unknown.
 	DownFor time.Duration
 	// Offset is its system time minus that of the asked node, give or take OffsetError.
@@ -181,18 +179,12 @@ type Backup struct {
 	Age                       time.Duration
 }
 
-// versionWithoutReports is the only release that can be a member and does not know the request.
-const versionWithoutReports = "0.2"
-
 // Version is the member's release, or empty if it did not respond.
 func (m *Member) Version() string {
-	switch {
-	case m.Report != nil:
-		return m.Report.Version
-	case m.responded():
-		return versionWithoutReports
+	if m.Report == nil {
+		return ""
 	}
-	return ""
+	return m.Report.Version
 }
 
 func (m *Member) responded() bool { return m.Err == "" }

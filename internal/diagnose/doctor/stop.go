@@ -70,12 +70,10 @@ func (s *Snapshot) doubt(m *Member, stopping []*Member) string {
 		return "is down"
 	case !m.responded():
 		return "does not respond"
-	case m.Report != nil && m.Report.DiskLags():
+	case m.Report.DiskLags():
 		return "has a disk that hangs or is very slow"
 	case len(miss) > 0:
 		return "cannot be reached from " + names(miss)
-	case m.Report == nil:
-		return ""
 	case len(m.Report.Unready) > 0:
 		return "is not ready"
 	case m.Report.Disk.Full:

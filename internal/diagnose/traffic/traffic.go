@@ -13,7 +13,7 @@ import (
 // Cluster is the response to GET /v1/traffic.
 type Cluster struct {
 	Members map[string]*Counters `json:"members"` // by id
-	// Silent are the members that are down, did not respond in time, or run release 0.2.
+	// Silent are the members that are down, or did not respond in time.
 	Silent []string `json:"silent"`
 }
 

@@ -121,9 +121,6 @@ func (s *Server) addReports(ctx context.Context, status *Status) (asked bool) {
 		row.Version = m.Version()
 		pending := snapshot.HintsFor(m.ID)
 		row.HintsPending = &HintCount{Hints: pending.Count, Bytes: pending.Bytes}
-		if m.Stored > 0 {
-			row.Disk = &Disk{StoredBytes: m.Stored}
-		}
 		if m.Report == nil {
 			continue
 		}

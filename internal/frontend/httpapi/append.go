@@ -49,7 +49,7 @@ func (a *API) postStreamEvents(w *answer, r *http.Request) error {
 		return err
 	}
 	var ev event.Event
-	if err := a.limits.ScanWith(body, &ev, &q.times); err != nil {
+	if err := a.limits.Scan(body, &ev, &q.times); err != nil {
 		return err
 	}
 	if ev.HasStream && string(ev.Stream) != string(q.stream) {

@@ -170,7 +170,7 @@ func (c *conditionalAppend) readEvents(w *answer, r *http.Request, media string)
 func (c *conditionalAppend) addEvent(text []byte) error {
 	var ev event.Event
 	limits := &c.api.limits
-	if err := limits.ScanWith(text, &ev, &c.times); err != nil {
+	if err := limits.Scan(text, &ev, &c.times); err != nil {
 		return err
 	}
 	if ev.HasStream && !bytes.Equal(ev.Stream, c.stream) {

@@ -82,7 +82,7 @@ func (a *API) readValue(w *answer, r *http.Request, q *request) (partition []byt
 	}
 	value := rows.EncodeValue(media, body)
 	return partition, func(wr *coordinator.Write) record.Row {
-		ttl, at := rows.ExpiryIn(wr, wr.View().Builtin(schema.KVTable), ttl)
+		ttl, at := rows.Expiry(wr, wr.View().Builtin(schema.KVTable), ttl)
 		ts := int64(wr.Timestamp())
 		return record.Row{Liveness: record.Liveness{Timestamp: ts, TTL: ttl, Expiry: at}, Cells: []record.Cell{
 			{Column: schema.KVValue, Timestamp: ts, TTL: ttl, Expiry: at, Value: value},

@@ -57,15 +57,6 @@ func (p *Parser) Stamps(line string) iter.Seq[Stamp] {
 	}
 }
 
-// Find accepts the first time in a line. Programs can reach it through public types, so it stays.
-func (p *Parser) Find(line string) (t time.Time, offset int, err error) {
-	for stamp := range p.Stamps(line) {
-		p.Accept(stamp)
-		return stamp.Time, stamp.Offset, stamp.Err
-	}
-	return time.Time{}, 0, errNotFound
-}
-
 // StampOf reads the value of a field that may have a line's time. A number counts only if it is a recent time,
 // since a field such as "time" may also have a duration.
 func (p *Parser) StampOf(value string) (Stamp, bool) {

@@ -56,7 +56,7 @@ func TestFind(t *testing.T) {
 			t.Fatal(err)
 		}
 		p.Now = func() time.Time { return time.Date(2026, 3, 14, 0, 0, 0, 0, time.UTC) }
-		at, _, err := p.Find(c.line)
+		at, err := firstTime(&p, c.line)
 		got := at.Format(time.RFC3339Nano)
 		if err != nil {
 			got = err.Error()
@@ -74,7 +74,7 @@ func TestFindTakesNoMessageForAZone(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, message := range []string{"started", "-1200 balance", "CAT scan", "CST is no zone here"} {
-			at, _, err := p.Find("2026-03-01 10:00:00 " + message)
+			at, err := firstTime(&p, "2026-03-01 10:00:00 "+message)
 			if err != nil || at.UTC().Hour() != 10 {
 				t.Errorf("%s before %q: %s, %v", format, message, at, err)
 			}
@@ -89,7 +89,7 @@ func TestFindFollowsALogThroughTheRepeatedHour(t *testing.T) {
 	}
 	var got []string
 	for _, clock := range []string{"01:59:00", "02:30:00", "02:29:59", "02:59:00", "02:01:00", "02:59:30", "03:00:00"} {
-		at, _, err := p.Find("2026-10-25 " + clock + " a")
+		at, err := firstTime(&p, "2026-10-25 "+clock+" a")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -106,4 +106,13 @@ func TestMistakesOfCaseInALayoutAreRefused(t *testing.T) {
 			t.Errorf("%s: %v", format, err)
 		}
 	}
+}
+
+// firstTime accepts the first time in a line.
+func firstTime(p *Parser, line string) (time.Time, error) {
+	for stamp := range p.Stamps(line) {
+		p.Accept(stamp)
+		return stamp.Time, stamp.Err
+	}
+	return time.Time{}, errNotFound
 }

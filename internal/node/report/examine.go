@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/cluster/rebalance"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/members"
@@ -76,28 +75,9 @@ func (r *Reporter) examineMember(ctx context.Context, id ring.NodeID) (doctor.Me
 	body, err := r.env.Call(ctx, id, CallDoctor, nil)
 	roundTrip := time.Since(began)
 	report, err := members.Decode[doctor.Report](body, err)
-	if errors.Is(err, members.ErrTooOld) {
-		return r.examineOldMember(ctx, id, roundTrip), nil
-	}
 	// The member read its clock at some point of the round trip.
 	offset := report.Clock.Machine.Sub(sent.Add(roundTrip / 2))
 	return doctor.Member{Report: &report, Offset: offset, OffsetError: roundTrip / 2, Timed: true}, err
-}
-
-// examineOldMember collects what release 0.2 tells its peers: its clock, and the size of its data.
-func (r *Reporter) examineOldMember(ctx context.Context, id ring.NodeID, roundTrip time.Duration) doctor.Member {
-	m := doctor.Member{OffsetError: roundTrip}
-	for _, p := range r.env.Peers() {
-		if p.ID == id && p.Timed {
-			// The transport measures against the time that this node trusts, not its system time.
-			m.Offset = p.Offset + r.env.Now().Sub(r.env.Physical())
-			m.Timed = true
-		}
-	}
-	if state, err := members.Decode[rebalance.State](r.env.Call(ctx, id, rebalance.Call, nil)); err == nil {
-		m.Stored = state.Stored
-	}
-	return m
 }
 
 func (r *Reporter) explainUnreachable(id ring.NodeID) (m doctor.Member) {

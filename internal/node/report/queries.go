@@ -3,11 +3,9 @@ package report
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/peer/members"
 	"github.com/dunlindb/dunlin/internal/query/running"
 )
 
@@ -52,9 +50,6 @@ func (r *Reporter) askQueries(ctx context.Context, request queriesRequest) (runn
 	list := running.List{Queries: []running.Query{}}
 	for _, reply := range ask[[]running.Query](ctx, r, v, queriesTimeout, CallQueries, body) {
 		queries, err := reply.Get()
-		if errors.Is(err, members.ErrTooOld) {
-			err = errors.New("it runs an older release, which cannot list or cancel queries")
-		}
 		if err != nil {
 			list.Missing = append(list.Missing, running.Missing{Node: reply.Member.String(), Reason: err.Error()})
 		}

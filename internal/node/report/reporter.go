@@ -29,14 +29,13 @@ import (
 	"github.com/dunlindb/dunlin/storage"
 )
 
-// The kinds of control calls that Respond serves. They need no feature level: release 0.2 refuses them.
+// The kinds of control calls that Respond serves.
 const (
-	CallDoctor    = "doctor.report"
-	CallStaleness = "staleness.report"
-	CallTraffic   = "traffic.counters"
-	CallQueries   = "queries.running"
-
-	CallRejections = "shippers.rejections" // releases up to 0.5 refuse it
+	CallDoctor     = "doctor.report"
+	CallStaleness  = "staleness.report"
+	CallTraffic    = "traffic.counters"
+	CallQueries    = "queries.running"
+	CallRejections = "shippers.rejections"
 )
 
 // reportTimeout limits the wait for a member that is connected, but hangs.

@@ -2,7 +2,6 @@ package report
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -10,10 +9,10 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/cluster/membership"
-	"github.com/dunlindb/dunlin/internal/cluster/rebalance"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/members"
 	"github.com/dunlindb/dunlin/internal/peer/transport"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/panics"
@@ -37,8 +36,6 @@ func TestMembersWithoutAReport(t *testing.T) {
 		Reachable: func(id ring.NodeID) bool { return id != kit.Node(down) },
 		Call: func(ctx context.Context, to ring.NodeID, kind string, _ []byte) ([]byte, error) {
 			switch {
-			case to == kit.Node(old) && kind == rebalance.Call:
-				return json.Marshal(rebalance.State{Stored: 7})
 			case to == kit.Node(old):
 				return nil, wire.Refuse("invalid", "unknown request type")
 			case to == kit.Node(refusing):
@@ -57,7 +54,7 @@ func TestMembersWithoutAReport(t *testing.T) {
 		}
 		for number, want := range map[int]doctor.Member{
 			self:     {Err: panicked},
-			old:      {Stored: 7},
+			old:      {Err: members.ErrTooOld.Error()},
 			hanging:  {Err: "no response within 3s"},
 			down:     {Err: "it is not connected"},
 			refusing: {Err: "refused: no"},
@@ -70,7 +67,7 @@ func TestMembersWithoutAReport(t *testing.T) {
 
 		want := []staleness.Member{
 			{Err: panicked},
-			{Up: true, Err: "its release does not measure staleness: upgrade it"},
+			{Up: true, Err: members.ErrTooOld.Error()},
 			{Err: "no response within 3s"},
 			{Err: "it is not reachable"},
 			{Up: true, Err: "refused: no"},

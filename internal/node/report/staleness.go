@@ -45,13 +45,10 @@ func (r *Reporter) Staleness(ctx context.Context, table string, window time.Dura
 
 // stalenessMember counts a member as up if it has sent any response, even a refusal.
 func stalenessMember(report staleness.MemberReport, err error) staleness.Member {
-	switch {
-	case err == nil:
+	if err == nil {
 		return staleness.Member{Up: true, Report: &report}
-	case errors.Is(err, members.ErrTooOld):
-		return staleness.Member{Up: true, Err: "its release does not measure staleness: upgrade it"}
 	}
-	return staleness.Member{Up: wire.RefusalKind(err) != "" || errors.Is(err, members.ErrUnreadable), Err: err.Error()}
+	return staleness.Member{Up: wire.RefusalKind(err) != "" || errors.Is(err, members.ErrTooOld) || errors.Is(err, members.ErrUnreadable), Err: err.Error()}
 }
 
 // localStaleness serves CallStaleness. It reads no rows, and calls no peer.

@@ -400,28 +400,3 @@ func (d *Decoder) set() (s token.Set) {
 	}
 	return s
 }
-
-// Query is a decoded request that is answered with more than a verdict: one of them is set.
-type Query struct {
-	Read *ReadRequest
-	List *ListRequest
-	Scan *ScanRequest
-	Call *Call
-}
-
-// DecodeQuery decodes the payload of a KindRead, KindList, KindScan or KindCall item.
-func DecodeQuery(kind Kind, payload []byte) (Query, error) {
-	switch kind {
-	case KindList:
-		q := new(ListRequest)
-		return Query{List: q}, DecodeListRequest(payload, q)
-	case KindScan:
-		q := new(ScanRequest)
-		return Query{Scan: q}, DecodeScanRequest(payload, q)
-	case KindCall:
-		q := new(Call)
-		return Query{Call: q}, DecodeCall(payload, q)
-	}
-	q := new(ReadRequest)
-	return Query{Read: q}, DecodeReadRequest(payload, q)
-}

@@ -45,11 +45,9 @@ type Sampler struct {
 }
 
 // New makes a Sampler that knows the heaviest partitions, so many, of tables with windows.
-func New(most int) *Sampler { return NewOneOf(1, most) }
-
-// NewOneOf is New for one of several samplers that divide the partitions among them. Together they look
+// It is one of several samplers that divide the partitions among them. Together they look
 // at about as many rows as a single one would, so their number does not add to the cost of a row.
-func NewOneOf(samplers, most int) *Sampler {
+func New(samplers, most int) *Sampler {
 	const exactMin = 256
 	return &Sampler{
 		most: most, exact: max(exact/samplers, exactMin), random: rand.New(rand.NewPCG(1, 2)),

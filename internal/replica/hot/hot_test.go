@@ -21,7 +21,7 @@ func top(s *Sampler) []Count {
 // TestFewRowsAreCounted: each one, for as long as it is of the last minutes.
 func TestFewRowsAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := New(10)
+		s := New(1, 10)
 		for range 10 {
 			s.Row(kit.Days.Key("a", 1), 100)
 			s.Row(kit.Days.Key("a", 2), 100)
@@ -49,7 +49,7 @@ func TestFewRowsAreCounted(t *testing.T) {
 func TestManyRowsAreSampled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const rows, most = 1_000_000, 100
-		s := New(most)
+		s := New(1, most)
 		hot := kit.Days.Key("hot", 1)
 		others := make([][]byte, 100_000)
 		for i := range others {
@@ -71,14 +71,14 @@ func TestManyRowsAreSampled(t *testing.T) {
 }
 
 func BenchmarkRow(b *testing.B) {
-	s, key := New(1000), kit.Days.Key("a", 1)
+	s, key := New(1, 1000), kit.Days.Key("a", 1)
 	for b.Loop() {
 		s.Row(key, 100)
 	}
 }
 
 func TestOneOfManySamplersSkipsAsOftenAsASingleOne(t *testing.T) {
-	single, shared := New(10), NewOneOf(16, 10)
+	single, shared := New(1, 10), New(16, 10)
 	key := kit.Days.Key("a", 1)
 	for row := range 1 << 20 {
 		single.Row(key, 100)

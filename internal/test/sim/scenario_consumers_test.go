@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	api "github.com/dunlindb/dunlin/client"
 	dunlin "github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
@@ -287,7 +286,7 @@ func (s *cqlStory) prepareReturn(way string) (bringBack func()) {
 	case "restore":
 		return s.backUpEvents()
 	}
-	return func() { s.undrop(0, "dunlin.events", api.UndropOptions{}) }
+	return func() { s.undrop(0, "dunlin.events", dunlin.UndropOptions{}) }
 }
 
 // backUpEvents returns what restores them.

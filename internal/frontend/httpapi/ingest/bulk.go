@@ -473,7 +473,7 @@ func (b *bulk) tick() {
 // scan reads a line's event.
 func (b *bulk) scan(text []byte, l *line) error {
 	if b.request.Mapping == nil {
-		return b.g.limits.ScanWith(text, &b.event, &b.request.Times)
+		return b.g.limits.Scan(text, &b.event, &b.request.Times)
 	}
 	notes, err := b.request.Mapping.Read(text, &b.event)
 	notes.Repaired = notes.Repaired || l.notes.Repaired

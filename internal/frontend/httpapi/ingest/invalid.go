@@ -31,7 +31,7 @@ func (b *bulk) keepBytes(text []byte) error {
 		return nil
 	}
 	var exact event.Event
-	if err := b.g.limits.ScanWith(loosejson.EscapeInvalidJSON(text), &exact, &b.request.Times); err != nil {
+	if err := b.g.limits.Scan(loosejson.EscapeInvalidJSON(text), &exact, &b.request.Times); err != nil {
 		return err
 	}
 	b.event.Type = exact.Type

@@ -70,7 +70,7 @@ func (b *bulk) refuse(r Record, l *line) {
 	}
 	kind := strings.TrimPrefix(p.Type, problem.TypePrefix)
 	id := b.g.env.IDs.Next(b.now)
-	row, err := b.maker.AppendFor(b.open.write, refusedFor, []byte(RefusedStream), id, []byte(kind), data)
+	row, err := b.maker.Append(b.open.write, refusedFor, []byte(RefusedStream), id, []byte(kind), data)
 	if err != nil {
 		l.why, l.err = nil, err // the catalog has gone meanwhile
 		return

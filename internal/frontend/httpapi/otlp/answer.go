@@ -12,27 +12,18 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 )
 
-// Answer is Response for a result that has only refusals, which are kept in a stream.
-func Answer(json bool, refused int, stream string) []byte {
-	return response(json, &ingest.Result{Refused: refused}, stream)
-}
-
 // Response is the ExportLogsServiceResponse for a request whose records are all decided. Its partial
 // success counts the refusals; with none rejected it is a warning, as the protocol has it.
 func Response(json bool, result *ingest.Result) []byte {
-	return response(json, result, ingest.RefusedStream)
-}
-
-func response(json bool, result *ingest.Result, stream string) []byte {
 	var says []string
 	if kept := result.Refused - result.NotKept; kept > 0 {
-		says = append(says, fmt.Sprintf("%d refused and stored in the stream %s, with the reasons", kept, stream))
+		says = append(says, fmt.Sprintf("%d refused and stored in the stream %s, with the reasons", kept, ingest.RefusedStream))
 	}
 	if result.Cut > 0 {
 		says = append(says, fmt.Sprintf("%d of them truncated to 8 KiB", result.Cut))
 	}
 	if result.NotKept > 0 {
-		says = append(says, fmt.Sprintf("%d refused and not kept, because %s has reached its daily limit", result.NotKept, stream))
+		says = append(says, fmt.Sprintf("%d refused and not kept, because %s has reached its daily limit", result.NotKept, ingest.RefusedStream))
 	}
 	if result.Repaired > 0 {
 		says = append(says, fmt.Sprintf("%d stored with a repaired or unreadable value, such as an invalid byte or NaN", result.Repaired))

@@ -5,13 +5,12 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"io"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
 	"strings"
 	"testing"
-	"testing/iotest"
 
 	collogs "go.opentelemetry.io/proto/slim/otlp/collector/logs/v1"
 	common "go.opentelemetry.io/proto/slim/otlp/common/v1"
@@ -21,7 +20,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
 )
 
 func str(s string) *common.AnyValue {
@@ -66,13 +67,25 @@ const wanted = `{"stream":"shop","time":"2026-01-02T03:04:05.123456789Z","type":
 {"stream":"unknown_service","data":{"body":"bare","scope":{"name":"lib","version":"1"}}}
 `
 
-func limits() Limits {
-	return Limits{EventBytes: 1 << 20, RequestBytes: 4 << 20, Hold: func(int) error { return nil }}
+// recordLines returns a line for each record of a request: its event, or why it has none.
+func recordLines(body []byte, json bool) (out []byte, _ error) {
+	request, err := Decode(body, Options{JSON: json, EventBytes: 1 << 20})
+	if err != nil {
+		return nil, err
+	}
+	for record := range request.Records() {
+		text := bytes.ReplaceAll(loosejson.EscapeInvalidJSON(record.Text), []byte("\n"), []byte(" "))
+		if record.Size == 0 && record.Err != nil {
+			text = fmt.Appendf(nil, "a log record that cannot be read: %q", record.Err.Error())
+		}
+		out = append(append(out, text...), '\n')
+	}
+	return out, nil
 }
 
-func read(t *testing.T, body io.Reader, json bool) string {
+func read(t *testing.T, body []byte, json bool) string {
 	t.Helper()
-	out, err := io.ReadAll(NewReader(body, json, limits()))
+	out, err := recordLines(body, json)
 	if err != nil {
 		t.Fatalf("%v after %s", err, out)
 	}
@@ -111,12 +124,12 @@ func backwards(b []byte, level int) []byte {
 
 func TestProtobuf(t *testing.T) {
 	b := marshal(t, request())
-	for _, body := range []io.Reader{bytes.NewReader(b), iotest.OneByteReader(bytes.NewReader(b)), bytes.NewReader(backwards(b, 0))} {
+	for _, body := range [][]byte{b, backwards(b, 0)} {
 		if got := read(t, body, false); got != wanted {
 			t.Errorf("got\n%s\nwant\n%s", got, wanted)
 		}
 	}
-	if got := read(t, bytes.NewReader(nil), false); got != "" {
+	if got := read(t, nil, false); got != "" {
 		t.Errorf("nothing has %q", got)
 	}
 }
@@ -133,7 +146,7 @@ func TestJSON(t *testing.T) {
 		{"body":{"stringValue":"later"},"eventName":"order.made","observedTimeUnixNano":1767323046000000000,"severityText":"WARN"}],"scope":{"name":"lib","version":"1"}}],
 		"resource":{"attributes":[{"key":"host.name","value":{"stringValue":"web-1"}},{"key":"service.name","value":{"stringValue":"shop"}}]}},
 		{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"bare"}}],"scope":{"name":"lib","version":"1"}}]}]}`
-	if got := read(t, strings.NewReader(body), true); got != wanted {
+	if got := read(t, []byte(body), true); got != wanted {
 		t.Errorf("got\n%s\nwant\n%s", got, wanted)
 	}
 }
@@ -141,7 +154,7 @@ func TestJSON(t *testing.T) {
 // TestJSONOfOtherEncodings: a text that is no UTF-8 takes no records with it.
 func TestJSONOfOtherEncodings(t *testing.T) {
 	const body = `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"gr` + "\xfc\xdf" + `e"}},{"body":{"stringValue":"next"}}]}]}]}`
-	if got := read(t, strings.NewReader(body), true); !strings.Contains(got, `"body":"gr\\xFC\\xDFe"`) || !strings.Contains(got, `"body":"next"`) {
+	if got := read(t, []byte(body), true); !strings.Contains(got, `"body":"gr\\xFC\\xDFe"`) || !strings.Contains(got, `"body":"next"`) {
 		t.Errorf("%q", got)
 	}
 }
@@ -150,7 +163,7 @@ func TestJSONOfOtherEncodings(t *testing.T) {
 func TestLongRecords(t *testing.T) {
 	r := request()
 	r.ResourceLogs[0].ScopeLogs[0].LogRecords[0].Body = str(strings.Repeat("ü", 1<<20))
-	lines := strings.Split(read(t, bytes.NewReader(marshal(t, r)), false), "\n")
+	lines := strings.Split(read(t, marshal(t, r), false), "\n")
 	if len(lines) != 4 || len(lines[0]) <= 1<<20 || !strings.HasPrefix(lines[0], `{"stream":"shop","time":"2026`) || !strings.Contains(wanted, lines[1]) {
 		t.Errorf("%d lines, the first of %d bytes: %.200s", len(lines), len(lines[0]), lines[0])
 	}
@@ -195,7 +208,7 @@ func TestHostileRecords(t *testing.T) {
 	}
 	inside := protowire.AppendBytes(protowire.AppendTag(nil, 2, protowire.BytesType), scope)
 	all := protowire.AppendBytes(protowire.AppendTag(nil, 1, protowire.BytesType), inside)
-	lines := strings.Split(read(t, bytes.NewReader(all), false), "\n")
+	lines := strings.Split(read(t, all, false), "\n")
 	if len(lines) != 5 || !strings.Contains(lines[0], "nested deeper") || !strings.Contains(lines[1], "cannot be read") || !strings.Contains(lines[2], `\\xFF\\xFE`) || !strings.Contains(lines[3], `"body":"a"`) {
 		t.Errorf("%.500q", lines)
 	}
@@ -210,7 +223,7 @@ func FuzzRead(f *testing.F) {
 	f.Add(bytes.Repeat([]byte{0xff}, 20), false) // no number has so many bytes
 	f.Add([]byte(`{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"bare"}},7]}]}]}`), true)
 	f.Fuzz(func(t *testing.T, body []byte, asJSON bool) {
-		out, err := io.ReadAll(NewReader(bytes.NewReader(body), asJSON, limits()))
+		out, err := recordLines(body, asJSON)
 		if err != nil && !errors.As(err, new(*problem.DamagedError)) {
 			t.Fatal(err)
 		}
@@ -228,13 +241,13 @@ func FuzzRead(f *testing.F) {
 
 func TestAnswer(t *testing.T) {
 	var got collogs.ExportLogsServiceResponse
-	if err := proto.Unmarshal(Answer(false, 3, "s"), &got); err != nil || got.PartialSuccess.GetRejectedLogRecords() != 3 || !strings.Contains(got.PartialSuccess.GetErrorMessage(), "stream s") {
+	if err := proto.Unmarshal(Response(false, &ingest.Result{Refused: 3}), &got); err != nil || got.PartialSuccess.GetRejectedLogRecords() != 3 || !strings.Contains(got.PartialSuccess.GetErrorMessage(), "stream "+ingest.RefusedStream) {
 		t.Errorf("%v %v", &got, err)
 	}
-	if b := Answer(false, 0, "s"); len(b) != 0 {
+	if b := Response(false, &ingest.Result{Refused: 0}); len(b) != 0 {
 		t.Errorf("%s", hex.EncodeToString(b))
 	}
-	if b := Answer(true, 3, "s"); !json.Valid(b) || string(Answer(true, 0, "s")) != "{}" {
+	if b := Response(true, &ingest.Result{Refused: 3}); !json.Valid(b) || string(Response(true, &ingest.Result{Refused: 0})) != "{}" {
 		t.Errorf("%s", b)
 	}
 }

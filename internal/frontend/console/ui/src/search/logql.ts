@@ -48,7 +48,7 @@ function lineFilter({ text, ignoreCase }: Filters): string {
   if (!text) {
     return "";
   }
-  // The table shows a message without JSON's escapes, and a cluster with a node of release 0.4 searches the data only with them.
+  // The table shows a message without JSON's escapes, and a selector on labels searches a line only as it was sent.
   const spellings = [...new Set([text, JSON.stringify(text).slice(1, -1)])];
   if (ignoreCase) {
     return ` |~ ${quotePattern(`(?i)${spellings.map(escapePattern).join("|")}`)}`;
