@@ -40,7 +40,8 @@ func (n *node) watchSums() {
 		w.rows = map[record.Digest]record.LeafContent{}
 		w.kept = map[record.Digest]bool{}
 	}
-	w.Marks, w.node, w.atCut = n.Leaves, n, map[leafTicket]record.LeafContent{}
+	w.Marks, w.node = n.Leaves, n
+	w.atCut = map[leafTicket]record.LeafContent{}
 	n.ae.env.Marks = w
 }
 

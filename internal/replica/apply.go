@@ -174,21 +174,7 @@ func (p *part) Frees() bool { return p.a.group.OnlyDeletes() }
 func (p *part) Stage(b *storage.Batch) {
 	a, c := p.a, &p.a.r.committers[p.committer]
 	view, hasCutoffs := a.r.views.committers[p.committer].view, a.r.views.committers[p.committer].hasCutoffs
-	if !a.deadline.IsZero() && time.Now().After(a.deadline) {
-		a.refuse(wire.Verdict{Code: wire.Expired, Detail: "the deadline passed in the queue"})
-		return
-	}
-	if fence := a.r.Fence.committers[p.committer]; a.group.Born <= fence && fence > 0 {
-		p.refuseFenced()
-		return
-	}
-	if view != a.view {
-		if v := p.check(view); v.Code != wire.OK {
-			a.refuse(v)
-			return
-		}
-	}
-	if a.guard != nil && !a.guard(b) {
+	if !p.mayStage(b, view) {
 		return
 	}
 	if c.leaves.failed.Swap(false) {
@@ -242,6 +228,27 @@ func (p *part) Stage(b *storage.Batch) {
 	}
 	c.storeBound(b, view)
 	p.changed = c.leaves.takeChanged()
+}
+
+// mayStage refuses the group if the part has expired, or the fence or the committer's view forbids it.
+// Otherwise the group's guard decides.
+func (p *part) mayStage(b *storage.Batch, view *schema.View) bool {
+	a := p.a
+	if !a.deadline.IsZero() && time.Now().After(a.deadline) {
+		a.refuse(wire.Verdict{Code: wire.Expired, Detail: "the deadline passed in the queue"})
+		return false
+	}
+	if fence := a.r.Fence.committers[p.committer]; a.group.Born <= fence && fence > 0 {
+		p.refuseFenced()
+		return false
+	}
+	if view != a.view {
+		if v := p.check(view); v.Code != wire.OK {
+			a.refuse(v)
+			return false
+		}
+	}
+	return a.guard == nil || a.guard(b)
 }
 
 // check is plan for the part's rows, by the committer's view, which is a newer one.

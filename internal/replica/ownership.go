@@ -81,7 +81,8 @@ func epochIn(change ownershipEpoch, phase ring.Phase, current, next bool) owners
 // served by. known: those before are known.
 func (e *ownershipEpochs) renew(v *schema.View, placement int, self ring.NodeID, known bool) (after ownershipEpochs, empty []token.RangeID) {
 	me, member := v.Ring.Index(self)
-	change, dropped, phase := ownershipEpoch(v.ChangeNumber()), ownershipEpoch(v.DroppedNumber()), ring.Phase("")
+	change, dropped := ownershipEpoch(v.ChangeNumber()), ownershipEpoch(v.DroppedNumber())
+	var phase ring.Phase
 	if c := v.Ring.Change(); c != nil {
 		phase = c.Phase
 	}

@@ -189,7 +189,10 @@ func (x *Reception) Install(ctx context.Context) error {
 				return err
 			}
 		}
-		defer func() { err = cmp.Or(err, x.markLeaves(context.WithoutCancel(ctx), false)) }()
+		defer func() {
+			failed := x.markLeaves(context.WithoutCancel(ctx), false)
+			err = cmp.Or(err, failed)
+		}()
 		if err := x.markLeaves(ctx, true); err != nil {
 			return err
 		}

@@ -76,7 +76,7 @@ func (r *Replica) sumRanges(ctx context.Context, t *schema.TableView, q *wire.Sc
 // windows. A leaf has a record from the batch of its first row on, so one without a record is empty.
 func (r *Replica) sumWindow(records *storage.Cursor, t *schema.TableView, id token.RangeID, window uint32) (wire.WindowSum, error) {
 	unknown := wire.WindowSum{Unknown: true}
-	if r.Quarantine.Has(id) || t.Windowed() && window < t.Floor {
+	if r.Quarantine.Has(id) || (t.Windowed() && window < t.Floor) {
 		return unknown, nil
 	}
 	if t.Windowed() && !r.Leaves.ranges[id].windows.Has(t.ID, window) {

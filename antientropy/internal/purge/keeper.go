@@ -272,7 +272,9 @@ func (k *Keeper) hear(from ring.NodeID, s message.PurgeState) {
 
 // least is the smallest of what this node and all others say. k.mu is held.
 func (k *Keeper) least() (hints, fence, equal hlc.Timestamp) {
-	hints, fence, equal = k.hints, k.env.Fences.At(), k.progress.equal
+	hints = k.hints
+	fence = k.env.Fences.At()
+	equal = k.progress.equal
 	for _, m := range k.members {
 		hints, fence, equal = min(hints, m.Hints), min(fence, m.Fence), min(equal, m.Equal)
 	}
