@@ -50,7 +50,10 @@ func TestFailedQueryKeepsItsFirstPage(t *testing.T) {
 		"interrupted":   func(_ http.ResponseWriter, interrupt func()) { interrupt() },
 		"403 Forbidden": func(w http.ResponseWriter, _ func()) { w.WriteHeader(http.StatusForbidden) },
 		"may take 1ms (--timeout)": func(w http.ResponseWriter, _ func()) {
-			time.Sleep(time.Millisecond)
+			// A node responds when the query's time is up. The client repeats an earlier 504.
+			query, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+			defer cancel()
+			<-query.Done()
 			w.WriteHeader(http.StatusGatewayTimeout)
 		},
 	} {

@@ -1,4 +1,5 @@
 // Package kv has "dunlin kv", which writes, reads, lists and deletes keys over the HTTP API.
+// A write with a condition that does not hold exits with 3.
 package kv
 
 import "github.com/spf13/cobra"

@@ -94,8 +94,12 @@ func (o Options) node(number int, goos string) node {
 		n.host = net.IPv4(base[0], base[1], base[2], base[3]+byte(i)).String()
 	} else {
 		n.usual = i == 0
-		n.ports.HTTP, n.ports.Internode = n.ports.HTTP+portprobe.Step*i, n.ports.Internode+portprobe.Step*i
-		n.ports.Gossip, n.ports.Admin, n.ports.CQL = n.ports.Gossip+portprobe.Step*i, n.ports.Admin+portprobe.Step*i, n.ports.CQL+portprobe.Step*i
+		offset := portprobe.Step * i
+		n.ports.HTTP += offset
+		n.ports.Internode += offset
+		n.ports.Gossip += offset
+		n.ports.Admin += offset
+		n.ports.CQL += offset
 	}
 	n.dir = filepath.Join(o.Dir, n.name)
 	return n
