@@ -31,7 +31,7 @@ plant 'labels: a selector on names reaches another tenant' \
 
 plant 'labels: a replica does not learn the tenant' \
   --test ./internal/logql TestScripts \
-  --edit internal/logql/rules.go 's/url.QueryEscape(p.tenant)/url.QueryEscape("")/'
+  --edit internal/logql/encode.go 's/url.QueryEscape(p.tenant)/url.QueryEscape("")/'
 
 plant 'live tail: a lost right goes unnoticed' \
   --test ./internal/frontend/httpapi TestLiveTailSaysWhyItEnds \
