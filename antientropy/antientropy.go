@@ -32,8 +32,8 @@ type Replica interface {
 	Apply(from ring.NodeID, g wire.Group, deadline time.Time, sink wire.Sink, tag uint32)
 }
 
-// Marks is what the replica knows of its leaves: *replica.Leaves.
-type Marks interface {
+// Leaves is what the replica knows of its leaves: *replica.Leaves.
+type Leaves interface {
 	Hashes
 	// Activity counts changes of a range's leaves, and its dirty leaves.
 	Activity(id token.RangeID) (changes uint64, dirty int)
@@ -81,15 +81,15 @@ type Clock interface {
 // Env is what AntiEntropy uses of the node around it. Every field is needed unless
 // said otherwise.
 type Env struct {
-	Self    ring.NodeID
-	Replica Replica
-	Marks   Marks
-	Fence   purge.Fences
-	Purger  Purger
-	Gaps    Gaps
-	Past    Past
-	Hints   Hints   // nil: none are kept
-	Tallies Tallies // nil: ranges are compared only by reading them
+	Self      ring.NodeID
+	Replica   Replica
+	Leaves    Leaves
+	Fence     purge.Fences
+	Purger    Purger
+	Gaps      Gaps
+	Watermark Watermark
+	Hints     Hints // nil: none are kept
+	Sums      Sums  // nil: ranges are compared only by reading them
 	// WantedBaselines returns the ranges of a placement for which queries want a newer baseline of a peer; nil: none.
 	WantedBaselines func(peer ring.NodeID, placement string) token.Set
 	// ReceivePacks begins a run for the topology change of a view; nil: new ranges come as rows alone.
@@ -120,8 +120,8 @@ func (e *Env) validate() error {
 	switch {
 	case e.Self == ring.NodeID{}:
 		return errors.New("antientropy: Env.Self is not set")
-	case e.Replica == nil || e.Marks == nil || e.Fence == nil || e.Purger == nil || e.Gaps == nil || e.Past == nil || e.Engine == nil:
-		return errors.New("antientropy: Env.Replica, Env.Marks, Env.Fence, Env.Purger, Env.Gaps, Env.Past and Env.Engine are needed")
+	case e.Replica == nil || e.Leaves == nil || e.Fence == nil || e.Purger == nil || e.Gaps == nil || e.Watermark == nil || e.Engine == nil:
+		return errors.New("antientropy: Env.Replica, Env.Leaves, Env.Fence, Env.Purger, Env.Gaps, Env.Watermark and Env.Engine are needed")
 	case e.Clock == nil || e.Call == nil:
 		return errors.New("antientropy: Env.Clock and Env.Call are needed")
 	case e.Logger == nil || e.Registerer == nil:
@@ -148,11 +148,11 @@ type AntiEntropy struct {
 	ledger    *ledger.Ledger
 	pages     sync.Pool           // of *[]byte: room for the rows of an answer
 	serving   chan struct{}       // slots of answers that read rows
-	kept      atomic.Int64        // bytes in all intakes
+	kept      atomic.Int64        // bytes in all pull buffers
 	lost      atomic.Int64        // Status.LostRanges
 	atRisk    atomic.Int64        // Status.PossiblyLostRanges
-	large     chan struct{}       // slots of intakes that keep much
-	bulk      *semaphore.Weighted // one permit: intake.bulk
+	large     chan struct{}       // slots of pull buffers that keep much
+	bulk      *semaphore.Weighted // one permit: pullBuffer.bulk
 	links     links
 	reader    *leafReader
 	summaries summaryCache
@@ -164,13 +164,13 @@ type AntiEntropy struct {
 	wake      chan struct{}    // one slot
 	hasher    *hasher
 
-	mu       sync.Mutex        // guards the fields below
-	busy     map[pair]struct{} // ranges that are being changed on behalf of a peer
-	urged    []Scope           // that Run has not taken up
-	parked   map[pair]*intake  // between two pulls of a peer
-	ticket   uint64            // the last that one was given; those of an earlier start are others
-	requests requests
-	pulled   map[uint32]amount // by table
+	mu          sync.Mutex           // guards the fields below
+	busy        map[pair]struct{}    // ranges that are being changed on behalf of a peer
+	prioritized []Scope              // that Run has not taken up
+	parked      map[pair]*pullBuffer // between two pulls of a peer
+	ticket      uint64               // the last that one was given; those of an earlier start are others
+	requests    requests
+	pulled      map[uint32]amount // by table
 }
 
 // pair is a range and a peer.
@@ -192,10 +192,10 @@ func New(cfg Config, env Env) (*AntiEntropy, error) {
 	a := &AntiEntropy{
 		Incoming: Incoming{self: env.Self},
 		cfg:      cfg, env: env, metrics: newMetrics(env.Registerer, env.Pace),
-		throttle: throttle{calm: float64(cfg.CalmBytes), urgent: moveCost * float64(cfg.UrgentBytes), pace: env.Pace},
+		throttle: throttle{background: float64(cfg.BackgroundBytes), urgent: moveCost * float64(cfg.UrgentBytes), pace: env.Pace},
 		serving:  make(chan struct{}, cfg.Serving), wake: make(chan struct{}, 1),
 		bulk:  semaphore.NewWeighted(1),
-		large: make(chan struct{}, largeMax), parked: map[pair]*intake{}, ticket: uint64(time.Now().UnixNano()),
+		large: make(chan struct{}, largeMax), parked: map[pair]*pullBuffer{}, ticket: uint64(time.Now().UnixNano()),
 		busy: map[pair]struct{}{}, pulled: map[uint32]amount{}, ledger: ledger.New(env.Self),
 	}
 	a.env.Call = a.distances.timed(env.Call, cfg.CallTimeout/10)
@@ -217,11 +217,11 @@ func New(cfg Config, env Env) (*AntiEntropy, error) {
 		reader: a.reader, summaries: &a.summaries, links: &a.links, copiesPacks: a.headStart.copiesPacks,
 		copied: map[token.RangeID]struct{}{}, corrupt: map[record.Leaf]struct{}{},
 	}
-	a.hasher.rests = a.hasher.loadRests()
+	a.hasher.cooldowns = a.hasher.loadCooldowns()
 	return a, nil
 }
 
-// Scope is what Urge makes urgent. Zero values mean all.
+// Scope is what Prioritize makes urgent. Zero values mean all.
 type Scope struct {
 	Peer   ring.NodeID
 	Table  uint32 // all that is placed like it is compared
@@ -234,22 +234,22 @@ type Scope struct {
 	Hinted bool
 }
 
-// Urge has ranges compared at once, without waiting for settling or for their
+// Prioritize has ranges compared at once, without waiting for settling or for their
 // turn, until they were equal: after a peer has come back, after hints were
 // dropped, or when somebody asks for it.
-func (a *AntiEntropy) Urge(s Scope) {
+func (a *AntiEntropy) Prioritize(s Scope) {
 	for id := range token.RangeID(token.Ranges) {
 		if s.Full && (s.Ranges == nil || slices.Contains(s.Ranges, id)) {
-			a.hasher.endRests[id].Store(true)
+			a.hasher.endCooldowns[id].Store(true)
 		}
 	}
 	a.mu.Lock()
 	if s.Full {
 		a.requests.add(time.Now())
 	}
-	a.urged = append(a.urged, s)
-	if len(a.urged) > token.Ranges { // nobody takes them up: all is urgent
-		a.urged = []Scope{{Full: slices.ContainsFunc(a.urged, func(s Scope) bool { return s.Full })}}
+	a.prioritized = append(a.prioritized, s)
+	if len(a.prioritized) > token.Ranges { // nobody takes them up: all is urgent
+		a.prioritized = []Scope{{Full: slices.ContainsFunc(a.prioritized, func(s Scope) bool { return s.Full })}}
 	}
 	a.mu.Unlock()
 	a.Wake()

@@ -47,7 +47,7 @@ func BenchmarkCleanRound(b *testing.B) {
 		}
 	}
 	var plan schedule
-	n.ae.meet(&plan, n.View())
+	n.ae.adopt(&plan, n.View())
 	p := plan.order[0]
 	round := func() {
 		alike, err := n.ae.compareRoots(b.Context(), n.View(), p.id, p.ranges)

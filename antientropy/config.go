@@ -17,10 +17,10 @@ type Config struct {
 	Deferrals int
 	// Round is the least time between two comparisons of all roots with a peer.
 	Round time.Duration
-	// CalmBytes is how much is read a second, for this node and for peers, of what is not
+	// BackgroundBytes is how much is read a second, for this node and for peers, of what is not
 	// urgent; UrgentBytes how much of what is urgent is sent or stored if Env.Pace is 1. To
 	// compare it costs a quarter.
-	CalmBytes, UrgentBytes int
+	BackgroundBytes, UrgentBytes int
 	// Sessions is how many are open at once.
 	Sessions int
 	// FarSessions is how many sessions with a distant peer may count as one of those; 0 means 1.
@@ -50,7 +50,7 @@ type Config struct {
 func DefaultConfig() Config {
 	return Config{
 		Settle: 10 * time.Second, Deferrals: 30, Round: 10 * time.Second,
-		CalmBytes: 8 << 20, UrgentBytes: 64 << 20, Sessions: 16, FarSessions: 8,
+		BackgroundBytes: 8 << 20, UrgentBytes: 64 << 20, Sessions: 16, FarSessions: 8,
 		PieceRows: 10_000, PieceTime: 2 * time.Millisecond, AnswerBytes: 128 << 10, WholeBytes: 8 << 20, Serving: 16,
 		CallTimeout: 10 * time.Second, BackoffMin: time.Second, BackoffMax: time.Minute,
 		Rebuild: 2 * time.Second, Purge: purge.DefaultConfig(),
@@ -71,8 +71,8 @@ func (c Config) Validate() error {
 		}
 	}
 	switch {
-	case c.CalmBytes < 1 || c.UrgentBytes < 1:
-		return fmt.Errorf("antientropy: CalmBytes is %d and UrgentBytes %d: give at least 1", c.CalmBytes, c.UrgentBytes)
+	case c.BackgroundBytes < 1 || c.UrgentBytes < 1:
+		return fmt.Errorf("antientropy: BackgroundBytes is %d and UrgentBytes %d: give at least 1", c.BackgroundBytes, c.UrgentBytes)
 	case c.Deferrals < 0:
 		return fmt.Errorf("antientropy: Deferrals is %d: give 0 or more", c.Deferrals)
 	case c.PieceRows < 1 || c.Serving < 1 || c.Sessions < 1:

@@ -52,13 +52,13 @@ func (h *hasher) worthALook(ctx context.Context, v *schema.View, id token.RangeI
 	if h.isCopied(id) {
 		return false, nil // what is dirty now will be known when the copy ends
 	}
-	_, dirty := h.env.Marks.Activity(id)
+	_, dirty := h.env.Leaves.Activity(id)
 	if dirty == 0 {
 		h.awaited[id] = false
 		return h.purgeable(ctx, v, id)
 	}
 	wait := &h.waits[id]
-	if wait.passes > 0 && wait.dirty == dirty && !h.full && !h.endRests[id].Load() {
+	if wait.passes > 0 && wait.dirty == dirty && !h.full && !h.endCooldowns[id].Load() {
 		wait.passes--
 		return false, nil
 	}
@@ -68,18 +68,18 @@ func (h *hasher) worthALook(ctx context.Context, v *schema.View, id token.RangeI
 
 // findDueLeaves adds to hasher.todo, which is empty.
 func (h *hasher) findDueLeaves(ctx context.Context, v *schema.View, id token.RangeID) error {
-	leaves, err := h.env.Marks.InRange(ctx, id)
+	leaves, err := h.env.Leaves.InRange(ctx, id)
 	if err != nil {
 		return err
 	}
 	hot := h.hotLeavesDue(id)
-	rested := h.endRests[id].Swap(false)
-	h.awaited[id] = h.awaited[id] || rested
+	ended := h.endCooldowns[id].Swap(false)
+	h.awaited[id] = h.awaited[id] || ended
 	waits := false
 	for i := range leaves {
 		l := &leaves[i]
-		if rested {
-			delete(h.rests, l.Leaf)
+		if ended {
+			delete(h.cooldowns, l.Leaf)
 		}
 		switch {
 		case !h.awaited[id] && h.leftToSeal(v, l):

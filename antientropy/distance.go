@@ -101,7 +101,7 @@ func (c *Config) pullsMax() int64 { return int64(4 * c.Sessions * max(c.FarSessi
 // room, since it may be slow. What is not urgent has half of the room too, however far its peers are.
 func (s *schedule) hasRoom(p *peer, urgent bool) bool {
 	half := (s.cfg.Sessions + 1) / 2
-	if !urgent && (p.open >= half || s.calm >= half) {
+	if !urgent && (p.open >= half || s.background >= half) {
 		return false
 	}
 	if p.open >= half && p.open >= half*s.farnessOf(p) {

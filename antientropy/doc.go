@@ -3,7 +3,7 @@
 //
 // What is compared is a tree. A leaf is rows of one table and range, and in windowed tables
 // of one window; or partition heads. Its content is hashed in canonical form (record.Canon),
-// once: the replica's marks tell when it was written since. A root is the hash of a range's
+// once: the replica tells when it was written since. A root is the hash of a range's
 // leaves in one placement. One message compares the roots of all ranges that two nodes share.
 // A range that differs gets a session:
 //
@@ -59,6 +59,17 @@
 //     but nobody waits for those that are dead or were given up.
 //   - Every piece of work, here and for peers, is paid for in one place (throttle). But an answer
 //     waits at most a quarter of Config.CallTimeout for that, and owes nothing beyond.
+//
+// AntiEntropy runs the sessions, and serves those of peers. It uses these parts:
+//
+//	schedule      decides what to do next with which peer, and does no I/O
+//	hasher        hashes the leaves that have settled, and drops their garbage
+//	leafReader    reads leaves, for the hasher, for sessions and for peers
+//	summaryCache  holds the roots of each range
+//	links         hold what the sums have shown of each range and peer
+//	Incoming      follows the ranges that a topology change brings here
+//
+// A range that stays unverified is logged with its obstacle (overdue.go).
 //
 // Run owns every goroutine; Handle answers peers on its callers'.
 package antientropy

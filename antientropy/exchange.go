@@ -126,7 +126,7 @@ func (s *session) take(ctx context.Context, parts []message.Part) (rest []messag
 // takeAnd pulls parts, the next page while the one before is stored. It shows each page first, with
 // the parts that were asked for.
 func (s *session) takeAnd(ctx context.Context, parts []message.Part, see func(*page, []message.Part)) (rest []message.Part, err error) {
-	in := intake{a: s.a}
+	in := pullBuffer{a: s.a}
 	defer in.close()
 	if s.whole {
 		order.Sort(parts)

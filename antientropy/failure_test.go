@@ -28,7 +28,7 @@ func TestFailureAfterDamage(t *testing.T) {
 				return err
 			}
 			s := session{a: a.ae, peer: b.id, whole: whole, subject: a.ae.subject(a.view, shared{a.view.Ring.PlacementName(0), rangeOf("p")})}
-			if err := s.run(t.Context()); came(err) {
+			if err := s.run(t.Context()); pulledAll(err) {
 				t.Errorf("whole %v: the range has come, with %v", whole, err)
 			}
 		})
@@ -100,7 +100,7 @@ func TestFullDiskTakesDeletions(t *testing.T) {
 		b.apply(t, kit.Rows.Entry(inOneRange(1)[0], 1, 3, "new"))
 		disk.full.Store(true)
 		time.Sleep(time.Minute)
-		if err := a.session(t, b); came(err) {
+		if err := a.session(t, b); pulledAll(err) {
 			t.Errorf("the range has come, with %v", err)
 		}
 		if a.shows(t, kit.Rows, "p") != b.shows(t, kit.Rows, "p") {

@@ -21,7 +21,7 @@ import (
 // show has a peer read all of a gap. An error: it could not.
 //
 // A peer that has started with a damaged log may have lost a whole leaf, and would read that leaf
-// without an error. Such a peer refuses only the request for its horizon: see vouch.
+// without an error. Such a peer refuses only the request for its horizon: see checkHorizonRequest.
 func (a *AntiEntropy) show(ctx context.Context, v *schema.View, peer ring.NodeID, g storage.Gap) error {
 	about, p := a.gapIn(v, g)
 	if _, err := a.horizonOf(ctx, peer, about); err != nil {

@@ -67,7 +67,7 @@ type node struct {
 func newCluster(tb testing.TB, nodes int, change func(*Config)) *cluster {
 	tb.Helper()
 	c := &cluster{catalog: kit.Cluster(tb, kit.Members(nodes), nodes, kit.Rows, kit.Days), cfg: DefaultConfig(), calls: map[string]int{}, bytes: map[string]int{}}
-	c.cfg.CalmBytes, c.cfg.UrgentBytes = 1<<30, 1<<30
+	c.cfg.BackgroundBytes, c.cfg.UrgentBytes = 1<<30, 1<<30
 	if change != nil {
 		change(&c.cfg)
 	}
@@ -103,7 +103,7 @@ func (c *cluster) open(tb testing.TB, n *node) {
 	clock := hlc.New(time.Now, 0, time.Hour)
 	clock.Raise(hlc.FromTime(time.Now().Add(1e6 * time.Hour)))
 	n.ae, err = New(c.cfg, Env{
-		Self: n.id, Replica: n.Replica, Marks: n.Leaves, Fence: n.Fence, Purger: n.Purger, Gaps: unfilled{n.Quarantine}, Past: n.Watermark, Tallies: lagging{n.Sums, &n.behind},
+		Self: n.id, Replica: n.Replica, Leaves: n.Leaves, Fence: n.Fence, Purger: n.Purger, Gaps: unfilled{n.Quarantine}, Watermark: n.Watermark, Sums: lagging{n.Sums, &n.behind},
 		WantedBaselines: n.Sums.WantedBaselines,
 		ReceivePacks:    func(v *schema.View) (Reception, error) { return n.Replica.ReceivePacks(v) },
 		Hints:           &n.hints, Engine: n.engine, Clock: trusted{clock},

@@ -28,7 +28,7 @@ const (
 )
 
 // hasher finds leaves that were written and have settled, hashes them, and drops their garbage on the
-// way. It belongs to one goroutine of Run, except for copying and endRests.
+// way. It belongs to one goroutine of Run, except for copying and endCooldowns.
 type hasher struct {
 	cfg         *Config
 	env         *Env
@@ -64,20 +64,20 @@ type hasher struct {
 	// go of them goes all the same.
 	hot [token.Ranges]time.Time
 
-	rests    rests
-	unsaved  uint64                    // rows of the leaves that were read since rests were saved
-	endRests [token.Ranges]atomic.Bool // any goroutine may set them
+	cooldowns    cooldowns
+	unsaved      uint64                    // rows of the leaves that were read since cooldowns were saved
+	endCooldowns [token.Ranges]atomic.Bool // any goroutine may set them
 	// awaited says that a comparison has asked for a range's hashes, and not all are there yet. Its leaves
 	// then wait for no seal.
 	awaited [token.Ranges]bool
 	waits   [token.Ranges]sealWait
 }
 
-// hotRest is how much longer a range's hot leaves are left alone than the last of
-// them took; plainRest is for how many times Pace if it had nothing that may ever go.
+// hotCooldown is how much longer a range's hot leaves are left alone than the last of
+// them took; plainCooldown is for how many times Pace if it had nothing that may ever go.
 const (
-	hotRest   = 20
-	plainRest = 5
+	hotCooldown   = 20
+	plainCooldown = 5
 )
 
 // step does one piece of what is to be done without any peer: hashing, and now and then
@@ -90,7 +90,7 @@ func (h *hasher) step(ctx context.Context) (idle time.Duration, err error) {
 	case !now.Before(h.rotate):
 		h.rotate = now.Add(h.cfg.Settle)
 		h.setGauges(v)
-		return 0, errors.Join(h.env.Marks.Rotate(ctx), h.saveRests(v))
+		return 0, errors.Join(h.env.Leaves.Rotate(ctx), h.saveCooldowns(v))
 	}
 	h.full = h.env.Engine.Disk.Shortfall() > 0
 	worked, err := h.hash(ctx, v)
@@ -128,7 +128,7 @@ func (h *hasher) hash(ctx context.Context, v *schema.View) (worked bool, err err
 		if !h.full && h.env.Engine.Sealed.IsSealing(leaf) {
 			return true, nil // the next pass finds the seal's sum, and need not hash the rows a second time
 		}
-		ticket, err := h.env.Marks.BeginHash(ctx, leaf)
+		ticket, err := h.env.Leaves.BeginHash(ctx, leaf)
 		if err != nil {
 			return true, err
 		}
@@ -180,7 +180,7 @@ func (h *hasher) nextInterruption() time.Time {
 // partition headers, and on a full disk those whose rows these headers may shadow.
 func (h *hasher) urgentLeaves(ctx context.Context, v *schema.View) (due []record.Leaf, err error) {
 	for id := range token.RangeID(token.Ranges) {
-		leaves, err := h.env.Marks.InRange(ctx, id)
+		leaves, err := h.env.Leaves.InRange(ctx, id)
 		if err != nil {
 			return nil, err
 		}
@@ -270,15 +270,15 @@ func (h *hasher) hashedPiece() {
 		h.since = time.Now()
 	}
 	if now, id := time.Now(), h.current.Range; now.Before(h.hot[id]) {
-		h.hot[id] = h.hot[id].Add(hotRest * now.Sub(h.begun))
+		h.hot[id] = h.hot[id].Add(hotCooldown * now.Sub(h.begun))
 		if h.current.Oldest == record.Never {
-			h.hot[id] = h.hot[id].Add(plainRest * h.cfg.Purge.Pace)
+			h.hot[id] = h.hot[id].Add(plainCooldown * h.cfg.Purge.Pace)
 		}
 	}
 	if h.summed != nil {
 		h.reader.recounts.judge(h.current, h.summed)
 	}
-	h.rests.begin(time.Now(), h.current)
+	h.cooldowns.begin(time.Now(), h.current)
 	h.unsaved += h.current.Keys
 	h.hashed, h.current = append(h.hashed, *h.current), nil
 	h.metrics.leaves.Inc()
@@ -307,7 +307,7 @@ func (h *hasher) copying(id token.RangeID) (end func()) {
 
 // keep records what was hashed.
 func (h *hasher) keep(ctx context.Context) error {
-	_, err := h.env.Marks.RecordHashes(ctx, h.hashed)
+	_, err := h.env.Leaves.RecordHashes(ctx, h.hashed)
 	if err == nil || len(h.hashed) >= 4*keepAt {
 		h.hashed = nil // else once more, when the committers have room
 	}
@@ -344,10 +344,10 @@ func (h *hasher) hashBySums(ctx context.Context) (ended bool, err error) {
 		h.hashedPiece()
 		h.metrics.summed.Inc()
 	}
-	// The rest follows what was read, and not the size of the leaf.
+	// The cooldown follows what was read, and not the size of the leaf.
 	read := record.LeafCut{Leaf: c.Leaf}
 	read.Keys, read.Dropped = uint64(sum.Read+sum.Runs), sum.Dropped
-	h.rests.begin(time.Now(), &read)
+	h.cooldowns.begin(time.Now(), &read)
 	return true, nil
 }
 

@@ -77,8 +77,8 @@ func wantsLeaf(v *schema.View, ranges map[string]token.Set, l record.Leaf) bool 
 	return t != nil && ranges[v.Ring.PlacementName(t.Placement)].Has(l.Range)
 }
 
-// steer begins the head start of a view's topology change, and ends that of another. work owns it.
-func (a *AntiEntropy) steer(ctx context.Context, work *sync.WaitGroup, v *schema.View) *headStart {
+// updateHeadStart begins the head start of a view's topology change, and ends that of another. work owns it.
+func (a *AntiEntropy) updateHeadStart(ctx context.Context, work *sync.WaitGroup, v *schema.View) *headStart {
 	change, streaming := streamingChange(v)
 	if h := a.headStart.Load(); h != nil {
 		if streaming && h.change == change {
@@ -256,7 +256,7 @@ func (h *headStart) chooseSources(ctx context.Context) (map[ring.NodeID]map[stri
 // hasOldRows reports whether a range has more here than what clients have just written. It was then
 // streamed before, such as for the change that a recovery has replaced, and packs would be duplicates.
 func (h *headStart) hasOldRows(ctx context.Context, t overlap.Range) (bool, error) {
-	leaves, err := h.a.env.Marks.InRange(ctx, t.ID)
+	leaves, err := h.a.env.Leaves.InRange(ctx, t.ID)
 	old := func(l record.LeafState) bool {
 		return l.Space == record.SpaceWindows && !l.Recent && overlap.Covers(h.view, t, l.Leaf)
 	}

@@ -32,23 +32,23 @@ func TestAnswersAreNotHeldTooLong(t *testing.T) {
 	long(t)
 	usual := DefaultConfig()
 	for name, s := range map[string]struct {
-		calm, urgent int // the second node joins if urgent is set, at the least pace
-		write        func(t *testing.T, a, b *node)
+		background, urgent int // the second node joins if urgent is set, at the least pace
+		write              func(t *testing.T, a, b *node)
 	}{
-		"many rows are compared": {calm: usual.CalmBytes / 32, write: func(t *testing.T, a, b *node) {
+		"many rows are compared": {background: usual.BackgroundBytes / 32, write: func(t *testing.T, a, b *node) {
 			a.fill(t, 2700, 1<<10)
 			b.fill(t, 2699, 1<<10)
 		}},
-		"a page at a small rate": {calm: 4 << 10, write: func(t *testing.T, a, _ *node) { a.fill(t, 2000, 1<<10) }},
-		"a large row is offered": {calm: usual.CalmBytes, write: func(t *testing.T, _, b *node) { b.grow(t, 0, 13) }},
-		"a join at a small rate": {calm: usual.CalmBytes, urgent: 64 << 10, write: func(t *testing.T, a, _ *node) { a.fill(t, 2000, 1<<10) }},
-		"a joiner has one cell more": {calm: usual.CalmBytes, urgent: usual.UrgentBytes, write: func(t *testing.T, a, b *node) {
+		"a page at a small rate": {background: 4 << 10, write: func(t *testing.T, a, _ *node) { a.fill(t, 2000, 1<<10) }},
+		"a large row is offered": {background: usual.BackgroundBytes, write: func(t *testing.T, _, b *node) { b.grow(t, 0, 13) }},
+		"a join at a small rate": {background: usual.BackgroundBytes, urgent: 64 << 10, write: func(t *testing.T, a, _ *node) { a.fill(t, 2000, 1<<10) }},
+		"a joiner has one cell more": {background: usual.BackgroundBytes, urgent: usual.UrgentBytes, write: func(t *testing.T, a, b *node) {
 			a.grow(t, 0, 15)
 			b.grow(t, 15, 16)
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(cfg *Config) { cfg.CalmBytes, cfg.UrgentBytes = s.calm, max(s.urgent, 1) }, func(t *testing.T, c *cluster, a, b *node) {
+			bubble(t, func(cfg *Config) { cfg.BackgroundBytes, cfg.UrgentBytes = s.background, max(s.urgent, 1) }, func(t *testing.T, c *cluster, a, b *node) {
 				if s.urgent > 0 {
 					c.secondJoins(t)
 				}

@@ -32,7 +32,7 @@ func (s *session) runWithSums(ctx context.Context, v *schema.View, t task) (comp
 	a.links.unlock()
 	if compared && reasonOf(err) == reasonFailed {
 		// Without new hashes, the next session would read again what this session has repaired.
-		a.hasher.endRests[t.of.id].Store(true)
+		a.hasher.endCooldowns[t.of.id].Store(true)
 	}
 	return compared, err
 }
@@ -70,7 +70,7 @@ func (s *session) follow(ctx context.Context, v *schema.View, r shared, plan *ve
 		return true, nil
 	}
 	baseline := tally.Advance{Range: rangeAt(v, r.id), Epoch: sample.Own.Epoch, Mark: sample.Peer.Mark}
-	return true, a.env.Tallies.AdvanceBaselines(ctx, s.peer, q, []tally.Advance{baseline})
+	return true, a.env.Sums.AdvanceBaselines(ctx, s.peer, q, []tally.Advance{baseline})
 }
 
 // runIncremental makes equal what has arrived on either side since the other's baseline, and then the

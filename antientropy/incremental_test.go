@@ -276,7 +276,7 @@ func TestWriteBetweenTwoPurges(t *testing.T) {
 		for _, n := range s.nodes {
 			n.apply(s.t, record.AppendEntry(nil, key, deletion.Append(nil)))
 		}
-		s.write(3 * time.Minute) // both have read the leaf, and let it rest
+		s.write(3 * time.Minute) // both have read the leaf, and begun its cooldown
 		if _, err := a.Purger.PurgeRows(s.t.Context(), id, [][]byte{key}, record.PurgeForm{Horizon: a.ae.Horizon(id)}); err != nil {
 			s.t.Fatal(err)
 		}
@@ -322,7 +322,7 @@ func TestFullScopeTrustsNothing(t *testing.T) {
 		if err != nil {
 			s.t.Fatal(err)
 		}
-		a.ae.Urge(Scope{Full: true})
+		a.ae.Prioritize(Scope{Full: true})
 		s.write(2 * time.Second)
 		s.checkEqual(s.t)
 	})

@@ -15,7 +15,7 @@ import (
 const piecesMax = 64
 
 // complete fetches the fragment that was too large for an answer's rows, if there is one.
-func (a *AntiEntropy) complete(ctx context.Context, from ring.NodeID, about *message.Subject, rows []byte, in *intake) ([]byte, error) {
+func (a *AntiEntropy) complete(ctx context.Context, from ring.NodeID, about *message.Subject, rows []byte, in *pullBuffer) ([]byte, error) {
 	key, fragment, rest, err := record.NextEntry(rows)
 	if err != nil || len(fragment) > 0 {
 		return rows, nil // they are checked later

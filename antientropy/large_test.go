@@ -21,7 +21,7 @@ func TestRowsOutgrowMessages(t *testing.T) {
 		leaf, _ := record.LeafOf(kit.Rows.Key("p", 2))
 		about := a.ae.subject(a.view, shared{a.view.Ring.PlacementName(0), leaf.Range})
 		var got amount
-		in := intake{a: a.ae}
+		in := pullBuffer{a: a.ae}
 		defer in.close()
 		for parts := []message.Part{{Leaf: leaf}}; len(parts) > 0; {
 			p, err := a.ae.page(t.Context(), kit.Node(2), &about, parts, &in)
@@ -47,12 +47,12 @@ func TestACellOutgrowsAPiece(t *testing.T) {
 		b.apply(t, record.AppendEntry(nil, kit.Rows.Key("p", 2), row.Append(nil)))
 		leaf, _ := record.LeafOf(kit.Rows.Key("p", 2))
 		about := a.ae.subject(a.view, shared{a.view.Ring.PlacementName(0), leaf.Range})
-		pull := func(in *intake) (page, error) {
+		pull := func(in *pullBuffer) (page, error) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			return a.ae.page(ctx, kit.Node(2), &about, []message.Part{{Leaf: leaf}}, in)
 		}
-		first, second := intake{a: a.ae}, intake{a: a.ae}
+		first, second := pullBuffer{a: a.ae}, pullBuffer{a: a.ae}
 		defer second.close()
 		if p, err := pull(&first); err != nil || p.bytes>>20 != 16 {
 			t.Fatalf("%+v have travelled: %v", p.amount, err)

@@ -38,7 +38,7 @@ const (
 // ever be a witness then. So they drop their blocks without one, and exchange the rest. fill finds out
 // whether that has brought anything back.
 func (p *pass) drop(ctx context.Context, g storage.Gap) error {
-	parts, err := p.a.env.Marks.Parts(ctx, g)
+	parts, err := p.a.env.Leaves.Parts(ctx, g)
 	if err != nil {
 		return err
 	}

@@ -14,9 +14,9 @@ import (
 // it takes this node's word that rows were deleted: see check.
 const horizonOnly = math.MaxUint32
 
-// vouch refuses that request while this node may lack rows for which it has no gap. The peer would take
+// checkHorizonRequest refuses that request while this node may lack rows for which it has no gap. The peer would take
 // them for deleted, and may have their last copy.
-func (a *AntiEntropy) vouch(m *message.LeavesRequest) error {
+func (a *AntiEntropy) checkHorizonRequest(m *message.LeavesRequest) error {
 	if m.After == nil || m.After.Table != horizonOnly || a.env.LostLog == nil || !a.env.LostLog(m.ID) {
 		return nil
 	}

@@ -60,7 +60,7 @@ func TestSlowPeer(t *testing.T) {
 				return nil
 			}
 			if urgent {
-				a.ae.Urge(Scope{})
+				a.ae.Prioritize(Scope{})
 			}
 			verified := func(peer int) func() bool {
 				return func() bool {
@@ -155,7 +155,7 @@ func TestCopiesAreKnown(t *testing.T) {
 				}
 				return nil
 			}
-			b.ae.Urge(Scope{})
+			b.ae.Prioritize(Scope{})
 			b.alone(t, 5*time.Second+50*slow)
 			clean, read := b.checkClean(t), b.counter(b.ae.metrics.rowsRead)
 			if clean == 0 || !meanwhile && read > 0 {

@@ -75,9 +75,9 @@ func (s *schedule) mayWait(id token.RangeID) bool {
 	return !abstains
 }
 
-// weigh takes the outcomes of a comparison, before compared does. It notes drift, and decides for each
+// noteOutcomes takes the outcomes of a comparison, before compared does. It notes drift, and decides for each
 // range in peer.hinted whether the hints have sufficed, or the range becomes urgent.
-func (s *schedule) weigh(now time.Time, p *peer, ranges []shared, outcomes []verify.Outcome) {
+func (s *schedule) noteOutcomes(now time.Time, p *peer, ranges []shared, outcomes []verify.Outcome) {
 	if slices.ContainsFunc(outcomes, func(o verify.Outcome) bool { return o.Drift }) {
 		p.postponement.extend(now, s.cfg.Round)
 	}

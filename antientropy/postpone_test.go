@@ -46,7 +46,7 @@ func (s *steady) fallBehind(d time.Duration) (missed [][]byte) {
 
 func (s *steady) welcome() {
 	for _, n := range s.nodes {
-		n.ae.Urge(Scope{Peer: s.nodes[1-n.number].id, Hinted: true})
+		n.ae.Prioritize(Scope{Peer: s.nodes[1-n.number].id, Hinted: true})
 	}
 }
 
@@ -123,7 +123,7 @@ func newDrifting() *drifting {
 // rounds compares so many times, and returns the kind of session that could begin after the last.
 func (d *drifting) rounds(n int, drift bool) string {
 	for range n {
-		d.weigh(d.now, d.peer, d.peer.ranges, []verify.Outcome{{Likeness: message.Different, SumsApply: true, Drift: drift}})
+		d.noteOutcomes(d.now, d.peer, d.peer.ranges, []verify.Outcome{{Likeness: message.Different, SumsApply: true, Drift: drift}})
 		d.compared(d.now, d.peer, d.peer.ranges, []message.Likeness{message.Different})
 		d.now = d.now.Add(d.cfg.Round)
 	}
@@ -148,7 +148,7 @@ func TestPostponedSchedule(t *testing.T) {
 		d := newDrifting()
 		expect(t, d.rounds(3, true), "no")
 		d.now = d.now.Add(time.Hour)
-		d.urge(d.now, Scope{Hinted: true}, "")
+		d.prioritize(d.now, Scope{Hinted: true}, "")
 		expect(t, d.rounds(1, false), "no") // the first hint has not come yet
 		expect(t, d.rounds(postponeRounds-1, true), "no")
 		expect(t, d.rounds(2, false), "urgent") // the hints have not sufficed
@@ -179,8 +179,8 @@ func TestPostponementHasALimit(t *testing.T) {
 
 // TestUrgentSessionsAreNotPostponed: an operator has asked, or a restart has made the sums useless.
 func TestUrgentSessionsAreNotPostponed(t *testing.T) {
-	for name, urge := range map[string]func(s *steady, a, b *node){
-		"asked": func(_ *steady, a, _ *node) { a.ae.Urge(Scope{Ranges: []token.RangeID{rangeOf(steadyPartition)}}) },
+	for name, prioritize := range map[string]func(s *steady, a, b *node){
+		"asked": func(_ *steady, a, _ *node) { a.ae.Prioritize(Scope{Ranges: []token.RangeID{rangeOf(steadyPartition)}}) },
 		"restarted": func(s *steady, _, b *node) {
 			s.restart(b, b.fs)
 			s.welcome()
@@ -189,7 +189,7 @@ func TestUrgentSessionsAreNotPostponed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			steadily(t, func(s *steady, a, b *node) {
 				s.fallBehind(40 * time.Second)
-				urge(s, a, b)
+				prioritize(s, a, b)
 				time.Sleep(5 * time.Second)
 				s.checkEqual(s.t)
 			})

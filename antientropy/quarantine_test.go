@@ -56,7 +56,7 @@ func TestVerifiedWithWhatIsNotWhole(t *testing.T) {
 		source.apply(t, kit.Rows.Entry("p1", 1, now, "acknowledged"), kit.Days.Entry("p1", 1, now, "beside it"))
 		source.drop(t, "p1")
 		source.apply(t, kit.Rows.Entry("p1", 2, now, "since then"))
-		gains.ae.Urge(Scope{Peer: source.id, Ranges: []token.RangeID{id}})
+		gains.ae.Prioritize(Scope{Peer: source.id, Ranges: []token.RangeID{id}})
 		c.run(t, 5*time.Minute)
 		if gains.ae.VerifiedBy(gains.view, gains.view.Ring.PlacementName(0), id, source.id) {
 			t.Error("a range counts as verified with a replica that lacks something of it")

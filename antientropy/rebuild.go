@@ -265,7 +265,7 @@ func (p *pass) record() error {
 	if len(restored) > 0 {
 		p.a.env.Logger.Info("range restored; quarantine lifted", "ranges", restored, "after", done[0].Reason)
 		p.a.metrics.rebuilt.Add(float64(len(restored)))
-		p.a.Urge(Scope{Ranges: restored})
+		p.a.Prioritize(Scope{Ranges: restored})
 	}
 	return nil
 }

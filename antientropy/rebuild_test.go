@@ -50,7 +50,7 @@ func (f *fake) Advance(done []storage.Gap) error {
 }
 
 // oneLeaf has all of each gap in one leaf.
-type oneLeaf struct{ Marks }
+type oneLeaf struct{ Leaves }
 
 func (oneLeaf) Parts(_ context.Context, g storage.Gap) ([]storage.Gap, error) {
 	return []storage.Gap{g}, nil
@@ -159,7 +159,7 @@ func testRebuild(t *testing.T) {
 			f.reads[kit.Node(i)] = true
 		}
 		a := &AntiEntropy{cfg: DefaultConfig(), metrics: newMetrics(prometheus.NewRegistry(), func() float64 { return 1 }), wake: make(chan struct{}, 1), env: Env{
-			Self: kit.Node(1), Replica: viewed{v: v}, Marks: oneLeaf{}, Gaps: f, Logger: kit.Logger(),
+			Self: kit.Node(1), Replica: viewed{v: v}, Leaves: oneLeaf{}, Gaps: f, Logger: kit.Logger(),
 			Alive: func(id ring.NodeID) bool { return !slices.Contains(c.away, int(id[0])) },
 		}}
 		r := newRebuild(a, f)
@@ -219,7 +219,7 @@ func TestLossIsRecordedFirst(t *testing.T) {
 			f := &fake{gaps: []storage.Gap{g}, damaged: true, filled: map[ring.NodeID]int{}}
 			failure, calls := errors.New("no majority"), 0
 			a := &AntiEntropy{cfg: DefaultConfig(), metrics: newMetrics(prometheus.NewRegistry(), func() float64 { return 1 }), wake: make(chan struct{}, 1), env: Env{
-				Self: kit.Node(1), Replica: viewed{v: v}, Marks: oneLeaf{}, Gaps: f, Logger: kit.Logger(), Alive: func(ring.NodeID) bool { return true },
+				Self: kit.Node(1), Replica: viewed{v: v}, Leaves: oneLeaf{}, Gaps: f, Logger: kit.Logger(), Alive: func(ring.NodeID) bool { return true },
 			}}
 			a.env.RecordLoss = func(context.Context) error {
 				calls++

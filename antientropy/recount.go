@@ -32,7 +32,7 @@ type recount struct {
 type recounts struct {
 	mu   sync.Mutex // guards the fields below
 	open map[record.Leaf]*recount
-	// miscounted are the leaves whose sums were not their hash. They are hashed by reading, and so rest.
+	// miscounted are the leaves whose sums were not their hash. They are hashed by reading, and so have cooldowns.
 	// Otherwise each write to them would cost a session that reads all of the leaf.
 	miscounted map[record.Leaf]struct{}
 }
@@ -95,7 +95,7 @@ func (rs *recounts) isMiscounted(l record.Leaf) bool {
 func (lr *leafReader) beginRecount(ctx context.Context, r *recount, horizon int64) {
 	l := r.Leaf
 	state := func() *record.LeafState {
-		leaves, _ := lr.env.Marks.InRange(ctx, l.Range) // without them there is no recount
+		leaves, _ := lr.env.Leaves.InRange(ctx, l.Range) // without them there is no recount
 		if s := findLeaf(leaves, l); s != nil && s.Clean && s.Summed && s.Oldest > horizon {
 			return s
 		}
@@ -104,7 +104,7 @@ func (lr *leafReader) beginRecount(ctx context.Context, r *recount, horizon int6
 	if state() == nil { // the cut of a dirty leaf would spoil that of hashing
 		return
 	}
-	ticket, err := lr.env.Marks.BeginHash(ctx, l)
+	ticket, err := lr.env.Leaves.BeginHash(ctx, l)
 	s := state() // a write may have come before the cut
 	if err != nil || s == nil {
 		return
@@ -155,7 +155,7 @@ func (lr *leafReader) readAndRecount(ctx context.Context, urgent bool, p message
 
 // keepRecount records the hash, unless the leaf was written meanwhile. A failure only costs another read.
 func (lr *leafReader) keepRecount(ctx context.Context, r *recount) error {
-	if kept, _ := lr.env.Marks.RecordHashes(ctx, []record.LeafCut{r.LeafCut}); kept > 0 {
+	if kept, _ := lr.env.Leaves.RecordHashes(ctx, []record.LeafCut{r.LeafCut}); kept > 0 {
 		lr.recounts.judge(&r.LeafCut, &r.summed)
 		lr.metrics.recounted.Inc()
 	}

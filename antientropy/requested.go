@@ -27,7 +27,7 @@ type PeerProgress struct {
 	FailedSessions int
 }
 
-// requests follows the calls of Urge with Scope.Full. AntiEntropy.mu guards it.
+// requests follows the calls of Prioritize with Scope.Full. AntiEntropy.mu guards it.
 type requests struct {
 	first       time.Time
 	made, taken int

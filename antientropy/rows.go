@@ -115,7 +115,7 @@ type page struct {
 }
 
 // page asks a peer for the next rows of parts.
-func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message.Subject, parts []message.Part, in *intake) (p page, err error) {
+func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message.Subject, parts []message.Part, in *pullBuffer) (p page, err error) {
 	v, err := a.current(about)
 	if err != nil {
 		return p, err

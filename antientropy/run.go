@@ -22,8 +22,8 @@ func (a *AntiEntropy) Run(ctx context.Context) error {
 	defer work.Wait()
 	work.Go(func() { a.repeat(ctx, "hash leaves", a.hasher.step) })
 	work.Go(func() { a.repeat(ctx, "restore damaged data", a.rebuild.step) })
-	work.Go(func() { a.repeat(ctx, "discard abandoned pulls", a.abandon) })
-	if a.env.Tallies != nil {
+	work.Go(func() { a.repeat(ctx, "discard abandoned pulls", a.discardAbandoned) })
+	if a.env.Sums != nil {
 		work.Go(func() { a.repeat(ctx, "save baselines", a.saveBaselines) })
 	}
 	defer a.headStart.Store(nil)
@@ -34,11 +34,11 @@ func (a *AntiEntropy) Run(ctx context.Context) error {
 	for {
 		if v := a.env.Replica.View(); v != nil && v != view {
 			view = v
-			a.meet(&plan, v)
-			plan.headStart = a.steer(ctx, &work, v)
+			a.adopt(&plan, v)
+			plan.headStart = a.updateHeadStart(ctx, &work, v)
 		}
 		if view != nil {
-			a.takeUp(&plan, view)
+			a.applyPriorities(&plan, view)
 		}
 		if time.Since(checked) >= a.cfg.overdueAfter()/2 {
 			checked = time.Now()
@@ -85,18 +85,18 @@ func (a *AntiEntropy) repeat(ctx context.Context, what string, piece func(contex
 	}
 }
 
-// meet takes up a new view.
-func (a *AntiEntropy) meet(plan *schedule, v *schema.View) {
-	plan.meet(v, a.env.Self,
+// adopt takes up a new view.
+func (a *AntiEntropy) adopt(plan *schedule, v *schema.View) {
+	plan.adopt(v, a.env.Self,
 		func(r shared, peer ring.NodeID) bool { return a.VerifiedBy(v, r.placement, r.id, peer) },
 		func(r shared) bool { return a.Incoming.awaits(v, r) })
 }
 
-// takeUp takes up what has become urgent.
-func (a *AntiEntropy) takeUp(plan *schedule, v *schema.View) {
+// applyPriorities takes up what has become urgent.
+func (a *AntiEntropy) applyPriorities(plan *schedule, v *schema.View) {
 	a.mu.Lock()
-	scopes := a.urged
-	a.urged = nil
+	scopes := a.prioritized
+	a.prioritized = nil
 	requests := a.requests.made
 	a.mu.Unlock()
 	for _, scope := range scopes {
@@ -106,7 +106,7 @@ func (a *AntiEntropy) takeUp(plan *schedule, v *schema.View) {
 		} else if scope.Table != 0 {
 			continue
 		}
-		plan.urge(time.Now(), scope, placement)
+		plan.prioritize(time.Now(), scope, placement)
 	}
 	a.publishProgress(plan, requests)
 }
@@ -125,7 +125,7 @@ func (a *AntiEntropy) do(ctx context.Context, plan *schedule, v *schema.View, t 
 				a.failed(plan, now, t.peer, "compare roots", err)
 				return
 			}
-			plan.weigh(now, t.peer, t.roots, outcomes)
+			plan.noteOutcomes(now, t.peer, t.roots, outcomes)
 			alike := make([]message.Likeness, len(outcomes))
 			for i, r := range t.roots {
 				alike[i] = outcomes[i].Likeness

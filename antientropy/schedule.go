@@ -22,12 +22,12 @@ type shared struct {
 // schedule decides what is done next with which peer. It does nothing itself: it is told
 // what has happened, and when. It belongs to Run's goroutine.
 type schedule struct {
-	cfg   *Config
-	alive func(ring.NodeID) bool
-	order []*peer // by id
-	turn  int     // in order: who comes next
-	open  map[token.RangeID]struct{}
-	calm  int // open sessions that are not urgent
+	cfg        *Config
+	alive      func(ring.NodeID) bool
+	order      []*peer // by id
+	turn       int     // in order: who comes next
+	open       map[token.RangeID]struct{}
+	background int // open sessions that are not urgent
 	// sources are the peers that ranges come from which are new here and have not come yet.
 	sources map[shared][]*peer
 	// headStart precedes the sessions of those ranges; nil: there is none.
@@ -51,7 +51,7 @@ type peer struct {
 	failures   int
 	skipped    time.Time       // when unreadable rows of a session were last logged
 	queue      []shared        // that want a session
-	wasShared  map[shared]bool // during meet: the requested ranges of the earlier view
+	wasShared  map[shared]bool // during adopt: the requested ranges of the earlier view
 	deferred   map[shared]int
 	lastError  map[shared]error // of the last session, if that has failed
 	urgent     map[shared]struct{}
@@ -91,9 +91,9 @@ const (
 	soon  = 100 * time.Millisecond
 )
 
-// meet takes up a view: what is shared with each peer, and what this node takes over. Of
+// adopt takes up a view: what is shared with each peer, and what this node takes over. Of
 // that complete tells what is equal with a peer already, and awaits what has not come yet.
-func (s *schedule) meet(v *schema.View, self ring.NodeID, complete func(shared, ring.NodeID) bool, awaits func(shared) bool) {
+func (s *schedule) adopt(v *schema.View, self ring.NodeID, complete func(shared, ring.NodeID) bool, awaits func(shared) bool) {
 	before := map[ring.NodeID]*peer{}
 	requested := map[shared]struct{}{} // of any peer
 	for _, p := range s.order {
@@ -197,8 +197,8 @@ func (p *peer) inherit(requested map[shared]struct{}) {
 	p.wasShared = nil
 }
 
-// urge makes ranges urgent: placement is that of a scope's table; "" means all.
-func (s *schedule) urge(now time.Time, scope Scope, placement string) {
+// prioritize makes ranges urgent: placement is that of a scope's table; "" means all.
+func (s *schedule) prioritize(now time.Time, scope Scope, placement string) {
 	for _, p := range s.order {
 		if scope.Peer != (ring.NodeID{}) && scope.Peer != p.id {
 			continue
@@ -287,7 +287,7 @@ func (s *schedule) session(p *peer, urgent bool, now time.Time) (t task, ok bool
 	p.queue = slices.Delete(p.queue, at, at+1)
 	s.open[t.of.id] = struct{}{}
 	if p.open++; !urgent {
-		s.calm++
+		s.background++
 	}
 	return t, true
 }
@@ -389,7 +389,7 @@ func (p *peer) enqueue(r shared) {
 func (s *schedule) ended(now time.Time, t task, err error) {
 	delete(s.open, t.of.id)
 	if t.peer.open--; !t.urgent {
-		s.calm--
+		s.background--
 	}
 	if err == nil {
 		t.peer.failures = 0
@@ -410,7 +410,7 @@ func (s *schedule) ended(now time.Time, t task, err error) {
 	case reasonOf(err) != reasonBusy:
 		t.peer.failedFull++
 	}
-	if came(err) {
+	if pulledAll(err) {
 		delete(s.sources, t.of)
 	}
 	s.retry(now, t.peer)

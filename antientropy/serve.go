@@ -93,7 +93,7 @@ func (a *AntiEntropy) handle(ctx context.Context, from ring.NodeID, kind string,
 	case message.Runs:
 		return a.serveRuns(body)
 	case message.Closed:
-		return binary.BigEndian.AppendUint64(nil, uint64(a.env.Past.Closed())), nil
+		return binary.BigEndian.AppendUint64(nil, uint64(a.env.Watermark.Closed())), nil
 	}
 	select {
 	case a.serving <- struct{}{}:
@@ -223,14 +223,14 @@ func (a *AntiEntropy) serveLeaves(ctx context.Context, from ring.NodeID, body []
 	if err != nil {
 		return nil, err
 	}
-	if err := a.vouch(&m); err != nil {
+	if err := a.checkHorizonRequest(&m); err != nil {
 		return nil, err
 	}
 	answer := message.LeavesAnswer{Horizon: a.purge.Horizon(m.ID)}
 	if answer.Horizon > m.Horizon {
 		return answer.Encode(), nil
 	}
-	leaves, err := a.env.Marks.InRange(ctx, m.ID)
+	leaves, err := a.env.Leaves.InRange(ctx, m.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -355,7 +355,7 @@ func (a *AntiEntropy) servePull(ctx context.Context, from ring.NodeID, body []by
 }
 
 // pull fetches one page for a peer, and stores the partitions that are complete with it.
-func (a *AntiEntropy) pull(ctx context.Context, from ring.NodeID, m *message.PullRequest, in *intake) (p page, err error) {
+func (a *AntiEntropy) pull(ctx context.Context, from ring.NodeID, m *message.PullRequest, in *pullBuffer) (p page, err error) {
 	waiting, cancel := context.WithTimeout(ctx, a.cfg.CallTimeout/2) // the peer has other ranges to go on with
 	defer cancel()
 	if err := in.room(waiting); err != nil {

@@ -42,7 +42,7 @@ func (a *AntiEntropy) converge(ctx context.Context, v *schema.View, t task) (err
 	s.full = t.full
 	s.whole = !a.Incoming.awaits(v, t.of)
 	compared := true
-	if a.env.Tallies != nil && s.whole {
+	if a.env.Sums != nil && s.whole {
 		compared, err = s.runWithSums(ctx, v, t)
 	} else {
 		err = s.run(ctx)
@@ -54,12 +54,12 @@ func (a *AntiEntropy) converge(ctx context.Context, v *schema.View, t task) (err
 		err = a.inherit(ctx, v, t.peer.id)
 	}
 	a.metrics.sessions.WithLabelValues(outcome(err)).Inc()
-	if came(err) {
+	if pulledAll(err) {
 		a.Incoming.noteArrived(s.change, t.of, s.pulled)
 	}
 	if placement, ok := v.Ring.PlacementNamed(t.of.placement); err == nil && ok {
 		a.ledger.Credit(v, overlap.Range{Placement: placement, ID: t.of.id}, t.peer.id, began)
-	} else if came(err) {
+	} else if pulledAll(err) {
 		a.ledger.Unread(t.of.id, began)
 	}
 	if s.pulled.rows+s.offered.rows > 0 {
@@ -69,8 +69,8 @@ func (a *AntiEntropy) converge(ctx context.Context, v *schema.View, t task) (err
 	return err
 }
 
-// came reports whether a session that ended like that has pulled all that the peer can show.
-func came(err error) bool {
+// pulledAll reports whether a session that ended like that has pulled all that the peer can show.
+func pulledAll(err error) bool {
 	reason := reasonOf(err)
 	return err == nil || reason == reasonPartly || reason == reasonCorrupt
 }
@@ -222,7 +222,7 @@ func (s *session) copy(ctx context.Context, missing []message.Part) (err error) 
 		leaves[i] = missing[i].Leaf
 		s.copies.leaves[leaves[i]] = &record.LeafContent{Oldest: record.Never, Expires: record.Never}
 	}
-	if s.copies.ticket, err = s.a.env.Marks.BeginCopy(ctx, leaves); err != nil {
+	if s.copies.ticket, err = s.a.env.Leaves.BeginCopy(ctx, leaves); err != nil {
 		return err
 	}
 	before := s.partly
@@ -257,7 +257,7 @@ func (s *session) differences(ctx context.Context) (heads, rows []difference, er
 	if err != nil {
 		return nil, nil, err
 	}
-	ours, err := s.a.env.Marks.InRange(ctx, s.subject.ID)
+	ours, err := s.a.env.Leaves.InRange(ctx, s.subject.ID)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -364,6 +364,6 @@ func (a *AntiEntropy) keepCopies(ctx context.Context, c copies) error {
 	for l, content := range c.leaves {
 		cuts = append(cuts, record.LeafCut{Leaf: l, LeafContent: *content, Ticket: c.ticket})
 	}
-	_, err := a.env.Marks.RecordHashes(ctx, cuts)
+	_, err := a.env.Leaves.RecordHashes(ctx, cuts)
 	return err
 }

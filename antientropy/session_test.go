@@ -225,12 +225,12 @@ func TestUrge(t *testing.T) {
 		c.run(t, 2*time.Minute)
 		a.apply(t, kit.Rows.Entry("p", 1, 1, "v"))
 		a.apply(t, kit.Rows.Entry("q", 1, 1, "v"))
-		a.ae.Urge(Scope{Table: kit.Rows.ID, Ranges: []token.RangeID{rangeOf("p")}, Peer: kit.Node(2)})
+		a.ae.Prioritize(Scope{Table: kit.Rows.ID, Ranges: []token.RangeID{rangeOf("p")}, Peer: kit.Node(2)})
 		c.run(t, time.Second)
 		if rows := b.content(t); len(rows) != 1 {
 			t.Errorf("%d rows are there, one was urgent", len(rows))
 		}
-		a.ae.Urge(Scope{})
+		a.ae.Prioritize(Scope{})
 		c.run(t, time.Second)
 		c.checkEqual(t)
 	})
@@ -415,7 +415,7 @@ func TestUnreachablePeerIsLeftAlone(t *testing.T) {
 			t.Errorf("status %+v", s)
 		}
 		c.intercept = nil
-		a.ae.Urge(Scope{Peer: kit.Node(2)})
+		a.ae.Prioritize(Scope{Peer: kit.Node(2)})
 		c.run(t, 2*time.Second)
 		c.checkEqual(t)
 	})
@@ -507,7 +507,7 @@ func TestRefusals(t *testing.T) {
 // do it; what is urgent does not wait for the rest.
 func TestThrottle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		th := throttle{calm: 1000, urgent: 100_000, pace: func() float64 { return 0.5 }}
+		th := throttle{background: 1000, urgent: 100_000, pace: func() float64 { return 0.5 }}
 		took := func(urgent bool, pieces int) time.Duration {
 			began := time.Now()
 			var all sync.WaitGroup
@@ -526,12 +526,12 @@ func TestThrottle(t *testing.T) {
 		if d := took(false, 10); d != 5*time.Second {
 			t.Errorf("5,000 bytes took %s", d)
 		}
-		var calm sync.WaitGroup
-		calm.Go(func() { took(false, 10) })
+		var background sync.WaitGroup
+		background.Go(func() { took(false, 10) })
 		if d := took(true, 100); d != time.Second {
 			t.Errorf("50,000 urgent bytes took %s at half the pace", d)
 		}
-		calm.Wait()
+		background.Wait()
 	})
 }
 
@@ -540,7 +540,7 @@ func TestConfig(t *testing.T) {
 		t.Error(err)
 	}
 	for name, spoil := range map[string]func(*Config){
-		"settle": func(c *Config) { c.Settle = 0 }, "bytes": func(c *Config) { c.CalmBytes = 0 },
+		"settle": func(c *Config) { c.Settle = 0 }, "bytes": func(c *Config) { c.BackgroundBytes = 0 },
 		"deferrals": func(c *Config) { c.Deferrals = -1 }, "serving": func(c *Config) { c.Serving = 0 }, "sessions": func(c *Config) { c.Sessions = 0 },
 		"answer": func(c *Config) { c.AnswerBytes = 1 << 30 }, "backoff": func(c *Config) { c.BackoffMax = 1 },
 	} {

@@ -14,7 +14,7 @@ import (
 // TestFewRowsOfManyLeaves: to find them all takes longer than a call may, though they fit one answer.
 func TestFewRowsOfManyLeaves(t *testing.T) {
 	for ahead := range 2 {
-		bubble(t, func(cfg *Config) { cfg.CalmBytes = 16 << 10 }, func(t *testing.T, c *cluster, a, b *node) {
+		bubble(t, func(cfg *Config) { cfg.BackgroundBytes = 16 << 10 }, func(t *testing.T, c *cluster, a, b *node) {
 			for day := range 40 {
 				for _, n := range c.nodes {
 					n.apply(t, kit.Days.Entry("p", 1+day, 1, strings.Repeat("v", 8<<10)))

@@ -54,14 +54,14 @@ type summaryCache struct {
 
 // of returns what is known of a range, as of a moment after the call.
 func (c *summaryCache) of(ctx context.Context, v *schema.View, id token.RangeID) (*summary, error) {
-	changes, _ := c.env.Marks.Activity(id)
+	changes, _ := c.env.Leaves.Activity(id)
 	c.mu.Lock()
 	known := c.byRange[id]
 	c.mu.Unlock()
 	if known != nil && known.view == v && known.changes == changes {
 		return known, nil
 	}
-	leaves, err := c.env.Marks.InRange(ctx, id)
+	leaves, err := c.env.Leaves.InRange(ctx, id)
 	if err != nil {
 		return nil, err
 	}

@@ -66,7 +66,7 @@ func (s *session) withoutEqualSums(ctx context.Context, rows []difference) ([]di
 	if err != nil {
 		return nil, err
 	}
-	ours, err := s.a.env.Marks.InRange(ctx, s.subject.ID)
+	ours, err := s.a.env.Leaves.InRange(ctx, s.subject.ID)
 	if err != nil {
 		return nil, err
 	}

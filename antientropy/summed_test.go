@@ -40,14 +40,14 @@ func (n *node) expectRead(t *testing.T, least, most int) {
 
 func TestSealedRowsAreReadOnlyOnRequest(t *testing.T) {
 	sealed(t, func(t *testing.T, c *cluster, a, b *node) {
-		a.ae.Urge(Scope{}) // a session comes before any hash
+		a.ae.Prioritize(Scope{}) // a session comes before any hash
 		c.run(t, 2*time.Minute)
 		a.expectRead(t, 0, 0)
 		b.expectRead(t, 0, 0)
 		if a.checkClean(t) != 1 || a.counter(a.ae.metrics.summed) != 1 {
 			t.Error("the leaf was not hashed from its sums")
 		}
-		a.ae.Urge(Scope{Full: true})
+		a.ae.Prioritize(Scope{Full: true})
 		c.run(t, time.Minute)
 		a.expectRead(t, sealedRows, 2*sealedRows)
 		b.expectRead(t, sealedRows, 2*sealedRows)
@@ -111,7 +111,7 @@ func TestRepairReadsWhatOnlyThePeerHasSummed(t *testing.T) {
 		c.run(t, time.Minute)
 		a.expectRead(t, sealedRows, sealedRows)
 		b.expectRead(t, 0, 0)
-		a.ae.Urge(Scope{Full: true})
+		a.ae.Prioritize(Scope{Full: true})
 		c.run(t, time.Minute)
 		b.expectRead(t, sealedRows, 2*sealedRows)
 	})

@@ -16,8 +16,8 @@ import (
 	"github.com/dunlindb/dunlin/ring/token"
 )
 
-// Tallies is what the replica knows of the rows that it has applied: *replica.Sums.
-type Tallies interface {
+// Sums is what the replica knows of the rows that it has applied: *replica.Sums.
+type Sums interface {
 	// Read returns a reading of each range of a query, for a peer.
 	Read(ctx context.Context, peer ring.NodeID, q *tally.Query) ([]tally.Reading, error)
 	// AdvanceBaselines records that this replica has all that arrived at a peer before some marks.
@@ -107,10 +107,10 @@ func (a *AntiEntropy) sample(ctx context.Context, peer ring.NodeID, q *tally.Que
 
 // readings are this node's. Those of ranges that it cannot compare with the peer are not valid.
 func (a *AntiEntropy) readings(ctx context.Context, peer ring.NodeID, q *tally.Query) ([]tally.Reading, error) {
-	if a.env.Tallies == nil {
+	if a.env.Sums == nil {
 		return make([]tally.Reading, len(q.Ranges)), nil
 	}
-	readings, err := a.env.Tallies.Read(ctx, peer, q)
+	readings, err := a.env.Sums.Read(ctx, peer, q)
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +147,7 @@ func (a *AntiEntropy) serveSums(ctx context.Context, from ring.NodeID, body []by
 // compareRanges compares ranges with a peer without reading a row: by their roots, and by their sums
 // where the roots have not settled. The ranges of a placement follow each other.
 func (a *AntiEntropy) compareRanges(ctx context.Context, v *schema.View, peer ring.NodeID, ranges []shared) (outcomes []verify.Outcome, err error) {
-	if a.env.Tallies == nil {
+	if a.env.Sums == nil {
 		alike, err := a.compareRoots(ctx, v, peer, ranges)
 		for _, likeness := range alike {
 			outcomes = append(outcomes, verify.Outcome{Likeness: likeness})
@@ -203,8 +203,8 @@ func (a *AntiEntropy) comparePlacement(ctx context.Context, v *schema.View, peer
 		a.links.unlock()
 
 		outcomes[i] = outcome
-		if outcome.EndRests {
-			a.hasher.endRests[r.id].Store(true)
+		if outcome.EndCooldowns {
+			a.hasher.endCooldowns[r.id].Store(true)
 		}
 		if !outcome.BySums.IsZero() {
 			a.creditSums(v, r, peer, outcome.BySums)
@@ -213,7 +213,7 @@ func (a *AntiEntropy) comparePlacement(ctx context.Context, v *schema.View, peer
 			advances = append(advances, tally.Advance{Range: rangeAt(v, r.id), Epoch: sample.Own.Epoch, Mark: outcome.Baseline})
 		}
 	}
-	return outcomes, a.env.Tallies.AdvanceBaselines(ctx, peer, q, advances)
+	return outcomes, a.env.Sums.AdvanceBaselines(ctx, peer, q, advances)
 }
 
 // active lists the ranges of one placement that need a sample.
@@ -246,5 +246,5 @@ func (a *AntiEntropy) creditSums(v *schema.View, r shared, peer ring.NodeID, upT
 
 // saveBaselines is a job of Run.
 func (a *AntiEntropy) saveBaselines(ctx context.Context) (idle time.Duration, err error) {
-	return saveRounds * a.cfg.Round, a.env.Tallies.SaveBaselines(ctx)
+	return saveRounds * a.cfg.Round, a.env.Sums.SaveBaselines(ctx)
 }

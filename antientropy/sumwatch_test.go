@@ -11,7 +11,7 @@ import (
 // sumWatch remembers which rows each hash by sums stands for. Such a hash counts an overwritten row
 // once for each run that has some of it, so a later read of the leaf cannot tell whether the hash is stale.
 type sumWatch struct {
-	Marks
+	Leaves
 	node *node
 
 	mu    sync.Mutex // guards the fields below
@@ -40,13 +40,13 @@ func (n *node) watchSums() {
 		w.rows = map[record.Digest]record.LeafContent{}
 		w.kept = map[record.Digest]bool{}
 	}
-	w.Marks, w.node = n.Leaves, n
+	w.Leaves, w.node = n.Leaves, n
 	w.atCut = map[leafTicket]record.LeafContent{}
-	n.ae.env.Marks = w
+	n.ae.env.Leaves = w
 }
 
 func (w *sumWatch) BeginHash(ctx context.Context, l record.Leaf) (uint64, error) {
-	ticket, err := w.Marks.BeginHash(ctx, l)
+	ticket, err := w.Leaves.BeginHash(ctx, l)
 	if err != nil {
 		return 0, err
 	}
@@ -67,7 +67,7 @@ func (w *sumWatch) RecordHashes(ctx context.Context, cuts []record.LeafCut) (int
 	}
 	w.mu.Unlock()
 
-	kept, err := w.Marks.RecordHashes(ctx, cuts)
+	kept, err := w.Leaves.RecordHashes(ctx, cuts)
 	if kept < len(cuts) {
 		return kept, err // a refused hash may include writes that followed its cut
 	}

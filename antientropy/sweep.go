@@ -118,7 +118,7 @@ func visitAll([]byte, []byte, record.Digest, bool) bool { return true }
 // beginSweep chooses the heads that are swept together, and finds the leaves of their rows.
 func (h *hasher) beginSweep(ctx context.Context) error {
 	s, c := &h.sweep, h.current
-	leaves, err := h.env.Marks.InRange(ctx, c.Range)
+	leaves, err := h.env.Leaves.InRange(ctx, c.Range)
 	if err != nil {
 		return err
 	}
@@ -200,7 +200,7 @@ func (h *hasher) purgeHeads(ctx context.Context) error {
 func (h *hasher) notePurged(leaves []record.Leaf, first, last []byte) {
 	v := h.env.Replica.View()
 	table := v.Table(leaves[0].Table)
-	if table == nil || h.env.Tallies == nil {
+	if table == nil || h.env.Sums == nil {
 		return
 	}
 	from, _ := record.KeyToken(first)

@@ -11,10 +11,10 @@ import (
 // bytes it has read, sent or stored, whether for this node or for a peer, and waits until that
 // is paid for. What is not urgent has a budget of its own.
 type throttle struct {
-	calm, urgent float64        // bytes a second
-	pace         func() float64 // which part of urgent clients allow
+	background, urgent float64        // bytes a second
+	pace               func() float64 // which part of urgent clients allow
 
-	calmDebt, urgentDebt conc.Rate
+	backgroundDebt, urgentDebt conc.Rate
 }
 
 // Costs are in bytes that are read and hashed: of a row, beside its bytes, and of a byte that
@@ -24,8 +24,8 @@ const (
 	moveCost = 4
 )
 
-// restLook is how often work that is to rest looks whether it may go on.
-const restLook = 100 * time.Millisecond
+// pausePoll is how often paused work looks whether it may go on.
+const pausePoll = 100 * time.Millisecond
 
 type dueKey struct{}
 
@@ -37,12 +37,12 @@ func dueIn(ctx context.Context, d time.Duration) context.Context {
 
 // spend charges a piece of work, and returns when the next one may begin.
 func (t *throttle) spend(ctx context.Context, urgent bool, bytes int) error {
-	rate, debt := t.calm, &t.calmDebt
+	rate, debt := t.background, &t.backgroundDebt
 	if urgent {
 		rate, debt = t.urgent*t.pace(), &t.urgentDebt
 	}
-	for ; rate == 0; rate = t.urgent * t.pace() { // a price for the rest would be owed long after it
-		if err := conc.Sleep(ctx, restLook); err != nil {
+	for ; rate == 0; rate = t.urgent * t.pace() { // a price for the pause would be owed long after it
+		if err := conc.Sleep(ctx, pausePoll); err != nil {
 			return err
 		}
 	}

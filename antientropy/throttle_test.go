@@ -22,7 +22,7 @@ func TestARestLeavesNoDebt(t *testing.T) {
 		for range 16 {
 			sessions.Go(func() {
 				err := th.spend(t.Context(), true, 512<<10)
-				if took := time.Since(began); err != nil || took < rest || took > rest+2*restLook {
+				if took := time.Since(began); err != nil || took < rest || took > rest+2*pausePoll {
 					t.Errorf("a piece goes on after %s of a rest of %s: %v", took, rest, err)
 				}
 			})

@@ -49,7 +49,7 @@ func TestUnreadableBlockNeedsAWitness(t *testing.T) {
 					f.reads[kit.Node(i)] = true
 				}
 				a := &AntiEntropy{cfg: DefaultConfig(), metrics: newMetrics(prometheus.NewRegistry(), func() float64 { return 1 }), wake: make(chan struct{}, 1), env: Env{
-					Self: kit.Node(1), Replica: viewed{v: v}, Marks: oneLeaf{}, Gaps: f, Logger: kit.Logger(),
+					Self: kit.Node(1), Replica: viewed{v: v}, Leaves: oneLeaf{}, Gaps: f, Logger: kit.Logger(),
 					Alive: func(id ring.NodeID) bool { return !slices.Contains(c.away, int(id[0])) },
 				}}
 				a.rebuild = newRebuild(a, f)

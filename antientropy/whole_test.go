@@ -131,7 +131,7 @@ func TestRowsThatWereNotKept(t *testing.T) {
 		c.intercept = func(_, _ int, kind string, _ []byte) error {
 			if kind == message.Pull && len(b.ae.large) > 0 {
 				b.ae.parked[pair{rangeOf("p"), a.id}].parked = time.Time{}
-				_, _ = b.ae.abandon(t.Context())
+				_, _ = b.ae.discardAbandoned(t.Context())
 			}
 			return nil
 		}

@@ -65,7 +65,7 @@ func (h *Healing) onReturn(id ring.NodeID, joining bool) {
 		h.hints.Wake()
 	}
 	if h.antientropy != nil && !joining {
-		h.antientropy.Urge(antientropy.Scope{Peer: id, Hinted: h.hints != nil})
+		h.antientropy.Prioritize(antientropy.Scope{Peer: id, Hinted: h.hints != nil})
 	}
 }
 
@@ -73,7 +73,7 @@ func (h *Healing) onReturn(id ring.NodeID, joining bool) {
 // repaired urgently, once the hints that were kept have arrived. No ranges means all.
 func (h *Healing) onDroppedHints(target ring.NodeID, ranges []token.RangeID, _ []uint32) {
 	if h.antientropy != nil {
-		h.antientropy.Urge(antientropy.Scope{Peer: target, Ranges: ranges, Hinted: true})
+		h.antientropy.Prioritize(antientropy.Scope{Peer: target, Ranges: ranges, Hinted: true})
 	}
 }
 
@@ -105,7 +105,7 @@ func (h *Healing) RepairNow(table string) error {
 		}
 		scope.Table = t.ID
 	}
-	h.antientropy.Urge(scope)
+	h.antientropy.Prioritize(scope)
 	return nil
 }
 

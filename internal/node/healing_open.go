@@ -39,8 +39,8 @@ func (n *Node) openAntiEntropy() error {
 		return nil
 	}
 	env := antientropy.Env{
-		Self: n.catalog.Self(), Replica: n.replica, Marks: n.replica.Leaves, Fence: n.replica.Fence, Purger: n.replica.Purger,
-		Gaps: n.replica.Quarantine, Past: n.replica.Watermark, Tallies: n.replica.Sums,
+		Self: n.catalog.Self(), Replica: n.replica, Leaves: n.replica.Leaves, Fence: n.replica.Fence, Purger: n.replica.Purger,
+		Gaps: n.replica.Quarantine, Watermark: n.replica.Watermark, Sums: n.replica.Sums,
 		WantedBaselines: n.replica.Sums.WantedBaselines,
 		ReceivePacks:    func(v *schema.View) (antientropy.Reception, error) { return n.replica.ReceivePacks(v) },
 		Engine:          n.engine, Clock: n.clock,

@@ -198,7 +198,7 @@ func (a AntiEntropy) cpuPercent(cores int) int {
 
 func (c Config) antientropy() antientropy.Config {
 	s := antientropy.DefaultConfig()
-	s.CalmBytes, s.UrgentBytes = c.AntiEntropy.cpuPercent(runtime.GOMAXPROCS(0))*(coreBytes/100), int(c.Rebalance.BytesPerSecond)
+	s.BackgroundBytes, s.UrgentBytes = c.AntiEntropy.cpuPercent(runtime.GOMAXPROCS(0))*(coreBytes/100), int(c.Rebalance.BytesPerSecond)
 	s.Purge.Lag, s.Purge.Pace, s.Purge.Skew = c.AntiEntropy.PurgeLag, c.AntiEntropy.PurgePace, c.Clock.MaxSkew
 	s.MutationBytes = max(c.cqlBytes(), defaultCQLRowBytes+bulk.Overhead)
 	const budgetOfSessions = 128 << 20 // Config.Sessions of them hold about a tenth of that

@@ -112,7 +112,7 @@ plant 'marks: a leaf of a window stays clean after a write' \
 
 plant 'head start: a deleted row travels' \
   --test ./antientropy TestHeadStartLeavesOutWhatTombstonesShadow \
-  --edit antientropy/packs_serve.go 's/return !a.env.Marks.MayHaveGarbage(l, expired)/return expired > 0/'
+  --edit antientropy/packs_serve.go 's/return !a.env.Leaves.MayHaveGarbage(l, expired)/return expired > 0/'
 
 plant 'copies: two are accepted at once' \
   --test ./internal/test/sim TestEqualCopiesStartTogether \

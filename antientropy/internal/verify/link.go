@@ -61,8 +61,8 @@ type Outcome struct {
 	BySums time.Time
 	// Baseline, unless zero, is the peer's arrival mark to which this replica's baseline advances.
 	Baseline uint64
-	// EndRests asks that the range's leaves be hashed without waiting for their rests to end.
-	EndRests bool
+	// EndCooldowns asks that the range's leaves be hashed without waiting for their cooldowns to end.
+	EndCooldowns bool
 	// SumsApply says that the sums will verify the range, once both replicas have received the same writes.
 	SumsApply bool
 	// Drift says that a replica is behind, and that the difference of the sums is still changing. A changing
@@ -119,12 +119,12 @@ func (l *Link) compareSums(s *tally.Sample, settled bool) Outcome {
 		outcome.Likeness = message.Different
 	default:
 		// A session would read the whole range, and the roots may yet settle. They cannot settle while
-		// a leaf rests, and tombstone GC on all nodes would wait as long. So the rests end, in rounds
-		// 1, 2, 4, 8 and so on: a leaf that is written again and again is read only a few times.
+		// a leaf has a cooldown, and tombstone GC on all nodes would wait as long. So the cooldowns end, in
+		// rounds 1, 2, 4, 8 and so on: a leaf that is written often is read only a few times.
 		l.state = waiting
 		l.waited++
-		outcome.EndRests = bits.OnesCount(l.waited) == 1
-		if settled && outcome.EndRests && l.waited >= waitMax {
+		outcome.EndCooldowns = bits.OnesCount(l.waited) == 1
+		if settled && outcome.EndCooldowns && l.waited >= waitMax {
 			outcome.Likeness = message.Different
 		}
 	}

@@ -103,8 +103,8 @@ func (s *script) round(t *testing.T, d *datadriven.TestData) string {
 	if o.Drift {
 		lines = append(lines, "the difference drifts")
 	}
-	if o.EndRests {
-		lines = append(lines, "end the rests")
+	if o.EndCooldowns {
+		lines = append(lines, "end the cooldowns")
 	}
 	return strings.Join(lines, "\n")
 }

@@ -69,22 +69,22 @@ func rowOfOneDay(t *testing.T, number int) []byte {
 	return record.AppendEntry(nil, key, kit.Fragment(1, "text"))
 }
 
-// TestSavedRests: they do not outlast damage or a larger budget, and never begin in the future.
-func TestSavedRests(t *testing.T) {
+// TestSavedCooldowns: they do not outlast damage or a larger budget, and never begin in the future.
+func TestSavedCooldowns(t *testing.T) {
 	now, leaf := time.Unix(1e9, 0), record.Leaf{Range: 3, Table: 4, Space: record.SpaceWindows, Window: 5}
-	want := rest{began: now, rows: 1000, dropped: 2}
-	b := rests{leaf: want}.encode(now, 100)
-	if got := decodeRests(b, now, 100)[leaf]; got != want {
+	want := cooldown{began: now, rows: 1000, dropped: 2}
+	b := cooldowns{leaf: want}.encode(now, 100)
+	if got := decodeCooldowns(b, now, 100)[leaf]; got != want {
 		t.Errorf("%+v", got)
 	}
-	if got := decodeRests(b, now.Add(-time.Hour), 50)[leaf]; !got.began.Equal(now.Add(-time.Hour)) {
+	if got := decodeCooldowns(b, now.Add(-time.Hour), 50)[leaf]; !got.began.Equal(now.Add(-time.Hour)) {
 		t.Errorf("after the clock went back: %+v", got)
 	}
-	if len(decodeRests(b, now, 101)) > 0 {
+	if len(decodeCooldowns(b, now, 101)) > 0 {
 		t.Error("they outlast a larger budget")
 	}
 	for n := range b {
-		if got := decodeRests(b[:n], now, 100); len(got) > 0 {
+		if got := decodeCooldowns(b[:n], now, 100); len(got) > 0 {
 			t.Errorf("%d of %d bytes are read as %v", n, len(b), got)
 		}
 	}
@@ -115,7 +115,7 @@ func TestDeletedPartitionDoesNotWaitForHashing(t *testing.T) {
 	long(t)
 	slow := func(cfg *Config) {
 		cfg.Purge.Lag, cfg.Purge.Every, cfg.Purge.Pace = 30*time.Second, 20*time.Second, 30*time.Second
-		cfg.CalmBytes = 100
+		cfg.BackgroundBytes = 100
 	}
 	bubble(t, slow, func(t *testing.T, c *cluster, a, b *node) {
 		defer c.start(t)()
@@ -146,7 +146,7 @@ func TestDeletedPartitionDoesNotWaitForHashing(t *testing.T) {
 	})
 }
 
-// TestFullDiskFreesDeletedPartition: the leaf has just been hashed, so it would rest for five minutes.
+// TestFullDiskFreesDeletedPartition: the leaf has just been hashed, so it would have a cooldown of five minutes.
 // With a backlog, its range is also the last of a pass that takes longer than that.
 func TestFullDiskFreesDeletedPartition(t *testing.T) {
 	for _, backlog := range []int{0, 100} {
@@ -167,7 +167,7 @@ func TestFullDiskFreesDeletedPartition(t *testing.T) {
 				t.Fatal("the leaf was not hashed")
 			}
 
-			n.ae.throttle.calm = 40 << 10
+			n.ae.throttle.background = 40 << 10
 			n.ae.hasher.id = id + 1
 			for p := range backlog {
 				rows = rows[:0]
@@ -190,9 +190,9 @@ func TestFullDiskFreesDeletedPartition(t *testing.T) {
 	}
 }
 
-// TestRoundDoesNotWaitForARest: a range has neither a baseline nor a root, since its leaf was written
+// TestRoundDoesNotWaitForACooldown: a range has neither a baseline nor a root, since its leaf was written
 // after it was hashed. Tombstone GC must not wait until the range has been deferred for five minutes.
-func TestRoundDoesNotWaitForARest(t *testing.T) {
+func TestRoundDoesNotWaitForACooldown(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, c *cluster, a, b *node) {
 		s := &steady{cluster: c, t: t, stop: c.start(t)}
 		defer func() { s.stop() }()

@@ -11,8 +11,8 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
-// Past is up to when appends come too late here: *replica.Watermark.
-type Past interface {
+// Watermark is up to when appends come too late here: *replica.Watermark.
+type Watermark interface {
 	Closed() hlc.Timestamp
 	Inherit(ctx context.Context, closed hlc.Timestamp) error
 }
@@ -31,5 +31,5 @@ func (a *AntiEntropy) inherit(ctx context.Context, v *schema.View, peer ring.Nod
 	if len(body) != 8 {
 		return fmt.Errorf("%w: a time of %d bytes", message.ErrMessage, len(body))
 	}
-	return a.env.Past.Inherit(ctx, hlc.Timestamp(binary.BigEndian.Uint64(body)))
+	return a.env.Watermark.Inherit(ctx, hlc.Timestamp(binary.BigEndian.Uint64(body)))
 }

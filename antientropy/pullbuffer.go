@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
-// Intakes share sharedParts times Config.WholeBytes. When that is used up each may still keep smallBytes,
+// Pull buffers share sharedParts times Config.WholeBytes. When that is used up each may still keep smallBytes,
 // and largeMax of them go on to their partition's end, so that they do not all wait for each other.
 // parkedMax bounds those that wait for peers.
 const (
@@ -20,14 +20,14 @@ const (
 	parkedMax   = 64
 )
 
-// intake keeps rows that were pulled until all has come of their partition: readers must not see
+// pullBuffer keeps rows that were pulled until all has come of their partition: readers must not see
 // a part of a mutation. What it has when it is closed is pulled again by a later session.
-type intake struct {
+type pullBuffer struct {
 	a     *AntiEntropy
 	rows  order.Buffer
 	large bool // it has one of the slots to go on
 	// bulk says that it has the node's one permit for bulk data: to fetch a bulk row, or to keep
-	// more than Config.WholeBytes. Who has it waits for no other intake.
+	// more than Config.WholeBytes. Who has it waits for no other pullBuffer.
 	bulk bool
 
 	ticket uint64    // while it is parked between two pulls of a peer
@@ -35,7 +35,7 @@ type intake struct {
 }
 
 // add takes a page's groups, and returns those to be stored now.
-func (in *intake) add(groups []wire.Group, front order.Position) []wire.Group {
+func (in *pullBuffer) add(groups []wire.Group, front order.Position) []wire.Group {
 	before, most := in.rows.Bytes(), in.a.cfg.WholeBytes
 	incoming := 0
 	for i := range groups {
@@ -57,8 +57,8 @@ func (in *intake) add(groups []wire.Group, front order.Position) []wire.Group {
 
 // fail returns the error of a page. If the rest cannot be read, what has come is stored all the same:
 // this may be its last copy.
-func (in *intake) fail(ctx context.Context, from ring.NodeID, cause error) error {
-	if !came(cause) || in.rows.Bytes() == 0 {
+func (in *pullBuffer) fail(ctx context.Context, from ring.NodeID, cause error) error {
+	if !pulledAll(cause) || in.rows.Bytes() == 0 {
 		return cause
 	}
 	in.a.metrics.divided.Inc()
@@ -66,7 +66,7 @@ func (in *intake) fail(ctx context.Context, from ring.NodeID, cause error) error
 }
 
 // room returns when another page may be fetched.
-func (in *intake) room(ctx context.Context) error {
+func (in *pullBuffer) room(ctx context.Context) error {
 	if in.rows.Bytes() <= smallBytes {
 		in.yield()
 	} else if !in.large && !in.bulk && in.a.kept.Load() > sharedParts*int64(in.a.cfg.WholeBytes) {
@@ -80,20 +80,20 @@ func (in *intake) room(ctx context.Context) error {
 	return nil
 }
 
-func (in *intake) close() {
+func (in *pullBuffer) close() {
 	in.a.kept.Add(-int64(in.rows.Bytes()))
 	in.yield()
 	in.releaseBulk()
 }
 
 // tryBulk takes the permit for bulk data if it is free.
-func (in *intake) tryBulk() bool {
+func (in *pullBuffer) tryBulk() bool {
 	in.bulk = in.bulk || in.a.bulk.TryAcquire(1)
 	return in.bulk
 }
 
 // awaitBulk waits for the permit for bulk data. Under a peer's deadline it leaves time to use it.
-func (in *intake) awaitBulk(ctx context.Context) error {
+func (in *pullBuffer) awaitBulk(ctx context.Context) error {
 	if in.tryBulk() {
 		return nil
 	}
@@ -110,13 +110,13 @@ func (in *intake) awaitBulk(ctx context.Context) error {
 }
 
 // stored says that all that add has returned is on disk.
-func (in *intake) stored() {
+func (in *pullBuffer) stored() {
 	if in.rows.Bytes() <= smallBytes {
 		in.releaseBulk()
 	}
 }
 
-func (in *intake) releaseBulk() {
+func (in *pullBuffer) releaseBulk() {
 	if in.bulk {
 		in.bulk = false
 		in.a.bulk.Release(1)
@@ -124,15 +124,15 @@ func (in *intake) releaseBulk() {
 }
 
 // yield gives the slot back.
-func (in *intake) yield() {
+func (in *pullBuffer) yield() {
 	if in.large {
 		in.large = false
 		<-in.a.large
 	}
 }
 
-// park keeps an intake for the peer's next pull, which has to name the ticket; 0: it has nothing.
-func (a *AntiEntropy) park(p pair, in *intake) (ticket uint64) {
+// park keeps a pullBuffer for the peer's next pull, which has to name the ticket; 0: it has nothing.
+func (a *AntiEntropy) park(p pair, in *pullBuffer) (ticket uint64) {
 	if in.rows.Bytes() == 0 {
 		in.close()
 		return 0
@@ -144,9 +144,9 @@ func (a *AntiEntropy) park(p pair, in *intake) (ticket uint64) {
 	return in.ticket
 }
 
-// resume returns the intake of a ticket, or for 0 a new one. If it is gone, the peer must not
+// resume returns the pullBuffer of a ticket, or for 0 a new one. If it is gone, the peer must not
 // believe that its rows were stored.
-func (a *AntiEntropy) resume(p pair, ticket uint64) (*intake, error) {
+func (a *AntiEntropy) resume(p pair, ticket uint64) (*pullBuffer, error) {
 	a.mu.Lock()
 	in := a.parked[p]
 	delete(a.parked, p)
@@ -164,12 +164,12 @@ func (a *AntiEntropy) resume(p pair, ticket uint64) (*intake, error) {
 	case others >= parkedMax:
 		return nil, refusal(reasonBusy, "%d ranges are being pulled for peers", others)
 	}
-	return &intake{a: a}, nil
+	return &pullBuffer{a: a}, nil
 }
 
-// abandon drops the intakes whose peers have not gone on.
-func (a *AntiEntropy) abandon(context.Context) (idle time.Duration, err error) {
-	var gone []*intake
+// discardAbandoned drops the pull buffers whose peers have not gone on.
+func (a *AntiEntropy) discardAbandoned(context.Context) (idle time.Duration, err error) {
+	var gone []*pullBuffer
 	a.mu.Lock()
 	for p, in := range a.parked {
 		if time.Since(in.parked) >= a.cfg.CallTimeout {
