@@ -1028,7 +1028,6 @@ paths:
       summary: Change a consumer group's users, lease or dead-letter streams.
       description: |
         Only the creator and administrators may. Each worker keeps its lease until its next sync.
-        A new lease needs feature level 7, and gets 501 below it.
       parameters: [{$ref: "#/components/parameters/timeout"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/GroupChange"}}}}
       responses:
@@ -1084,7 +1083,6 @@ paths:
       summary: Stop a consumer group's deliveries.
       description: |
         At their next sync, the workers are asked to give up their parts, and then stand by. A pause replaces an earlier one.
-        It needs feature level 9, and gets 501 below it.
       parameters: [{$ref: "#/components/parameters/timeout"}]
       requestBody:
         required: true
@@ -1763,7 +1761,7 @@ components:
         so it never expires. Do not use a value twice: if two such requests begin with the same line, their equal lines are stored once.
         Requests whose events have the same time have no defined order. Records that `/v1/ingest` refuses are kept in `dunlin/refused` once for each try.
         With `If-Match: *`, the times must be after that of the stream's last event, or a retry may be stored again. Where the header has no effect, the response has `warnings`:
-        for an event without a time, beside the `key` parameter, and for CloudEvents. Release 0.4 ignores the header.
+        for an event without a time, beside the `key` parameter, and for CloudEvents.
       schema: {type: string}
     time_format:
       name: time_format
@@ -1801,13 +1799,13 @@ components:
     conditional:
       name: conditional
       in: query
-      description: with 1, the request is refused if no condition arrives, or the node would ignore it. A proxy may remove the header, and release 0.2 ignores it on appends
+      description: with 1, the request is refused if no condition arrives, or the node would ignore it. A proxy may remove the header
       schema: {enum: [1]}
     encodingFlags:
       name: X-Loki-Response-Encoding-Flags
       in: header
       description: |
-        Gives each entry a third element, with the event's id and the parsed labels. From feature level 7, that element also has `type` and
+        Gives each entry a third element, with the event's id and the parsed labels. That element also has `type` and
         `detected_level`, which `labels` and `series` then leave out, and a metric's `start` and `end` move outward to multiples of `step`.
       schema: {enum: [categorize-labels]}
     pushTenant:
@@ -1829,7 +1827,7 @@ components:
       in: query
       description: |
         the most events between two watermarks, also in a backlog or within one large append. Watermarks may come sooner: at least one for each
-        256 KiB of events or so. With `wait`, the response has at most so many events. Nodes of release 0.4 refuse this parameter.
+        256 KiB of events or so. With `wait`, the response has at most so many events.
       schema: {type: integer, minimum: 1}
     tailWait:
       name: wait
@@ -1881,7 +1879,7 @@ components:
       properties:
         users: {type: array, maxItems: 32, items: {type: string}, description: replaces all of the group's users}
         lease_seconds: {type: integer, minimum: 15, maximum: 600}
-        dead_letter_streams: {type: array, maxItems: 8, items: {type: string}, description: "replaces the streams in which dead letters are counted; needs feature level 9"}
+        dead_letter_streams: {type: array, maxItems: 8, items: {type: string}, description: "replaces the streams in which dead letters are counted"}
     GroupProgress:
       type: object
       description: Of a part, or the worst values of a group's parts.
@@ -2072,9 +2070,9 @@ components:
         of: {type: integer, description: "the number of parts, for `part=PART/OF`"}
         valid_seconds: {type: number}
         sync_seconds: {type: number, description: when the next request is due}
-        protocol: {type: integer, description: "2 from feature level 7. Without it, the request's `stall` and `dead_letters` were not stored, and a node of release 0.4 refuses them"}
-        tracks_failures: {type: boolean, description: "true from feature level 8. A node of release 0.5 refuses `budget`, `recovered` and `trial`"}
-        counts_dead_letters: {type: boolean, description: "true from feature level 9. A node of release 0.6 refuses `dead_letter`"}
+        protocol: {type: integer, description: "always 2: the request's `stall` and `dead_letters` were stored"}
+        tracks_failures: {type: boolean, description: "always true: the node takes `budget`, `recovered` and `trial`"}
+        counts_dead_letters: {type: boolean, description: "always true: the node takes `dead_letter`"}
         warnings: {type: array, items: {type: string}, description: "for the worker's log; a warning keeps its text while it holds"}
         parts:
           type: array

@@ -18,15 +18,14 @@ func TestRollbackToRelease(t *testing.T) {
 		t.Skip("make compat runs it")
 	}
 	r := &releaseCluster{t: t, release: filepath.Join(*releaseDir, "bin", "dunlin")}
-	r.nodes = newNodes(t, *releaseAddress, 4, "--antientropy-purge-lag", "10s")
-	founder := r.nodes[0]
-	founder.program = r.release
-	founder.start()
-	founder.awaitReady()
+	alone := newNodes(t, *releaseAddress, 1)[0]
+	alone.program = r.release
+	alone.start()
 	await(t, upgradePatience, "the release's feature level", func() bool {
-		r.format = awaitMetric(founder, "dunlin_catalog_format")
+		r.format = awaitMetric(alone, "dunlin_catalog_format")
 		return r.level() > 0
 	})
+	alone.kill()
 	if r.level() < schema.OldestFeatureLevel {
 		r.waitBesideOlderRelease()
 	} else {
@@ -37,6 +36,7 @@ func TestRollbackToRelease(t *testing.T) {
 // waitBesideOlderRelease wants a node of this tree to serve nothing and change nothing, whether it is a
 // member or wants to join. At the end all nodes stop during a join, which this tree must finish.
 func (r *releaseCluster) waitBesideOlderRelease() {
+	r.nodes = newNodes(r.t, *releaseAddress, 4)
 	t, members, joiner := r.t, r.nodes[:3], r.nodes[3]
 	old, n := members[0], members[2]
 	startWith := func(program string, nodes []*node) {
@@ -51,7 +51,7 @@ func (r *releaseCluster) waitBesideOlderRelease() {
 			m.awaitMembers(len(nodes))
 		}
 	}
-	startWith(r.release, members[1:])
+	startWith(r.release, members)
 	awaitMembers(members)
 	events, c := newJournal(), connect(t, 1, old)
 	write := func(level string) {
@@ -109,12 +109,10 @@ func (r *releaseCluster) waitBesideOlderRelease() {
 // on the release, so that the feature level permits the rollback, and the node joins it with this tree.
 // This tree runs at its largest default budget, and the release at its own default.
 func (r *releaseCluster) alternate() {
-	t, release, nodes := r.t, r.release, r.nodes[:2]
-	nodes[1].start()
-	for _, n := range nodes {
-		n.awaitReady()
-		n.awaitMembers(len(nodes))
-	}
+	t, release := r.t, r.release
+	nodes := newNodes(t, *releaseAddress, 2, "--antientropy-purge-lag", "10s")
+	nodes[0].program = release
+	startAll(nodes)
 	n, events := nodes[1], newJournal()
 	n.kill()
 

@@ -68,7 +68,7 @@
       does: Cancels a query on any member. Its client gets 409. If no member has the query, the status is 404, or 503 if a member could not be asked.
       response: internal/query/running.Query
     - pattern: GET /v1/synopses
-      does: Reports the sealed events that lack synopses, on all members. The status is 409 below feature level 7.
+      does: Reports the sealed events that lack synopses, on all members.
       response: internal/format/backfill.Report
     - pattern: POST /v1/synopses
       does: Has all members rewrite those events for the next minute, and does not wait. Repeat it until no member has `runs` or an `error`.
