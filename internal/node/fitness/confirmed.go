@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/process/hlc"
@@ -71,7 +70,7 @@ func (m *Monitor) raiseLimit(to hlc.Timestamp) {
 // takePeersLimit lets the uptime of peers count for this node. m.mu is held.
 //
 // A node's own clock is its limit only if no peer has one: a member that joins during a leap would
-// otherwise end the lag of all. Members of release 0.6 have none, but they have kept running.
+// otherwise end the lag of all.
 func (m *Monitor) takePeersLimit(p *poll, now, floor hlc.Timestamp) {
 	if len(p.peers) == 0 {
 		return
@@ -80,8 +79,7 @@ func (m *Monitor) takePeersLimit(p *poll, now, floor hlc.Timestamp) {
 	for _, r := range p.peers {
 		best, machine = max(best, r.Limit), max(machine, r.Machine)
 	}
-	besideOld := !m.metPeers && slices.ContainsFunc(p.peers, func(r reading) bool { return r.old })
-	if best == 0 && (p.own.Limit == 0 || besideOld) {
+	if best == 0 && p.own.Limit == 0 {
 		best = min(machine, p.own.Machine)
 	}
 	vouched := max(now, p.vouchedLimit())
@@ -91,7 +89,6 @@ func (m *Monitor) takePeersLimit(p *poll, now, floor hlc.Timestamp) {
 	if best != 0 {
 		m.raiseLimit(min(best, vouched, max(now, floor)))
 	}
-	m.metPeers = true
 }
 
 // Confirm advances the confirmed time, and stores the record; it is a job.

@@ -31,10 +31,7 @@ func (p *poll) judgeLead(now hlc.Timestamp) (v leadVerdict) {
 				reached = max(reached, ts)
 			}
 		}
-		// A member of release 0.6 merges no timestamp beyond its skew, so all its writes would lose.
-		if p.own.Floor != 0 || !slices.ContainsFunc(p.peers, func(r reading) bool { return r.old }) {
-			v.floor = reached
-		}
+		v.floor = reached
 	}
 
 	isBeyond := func(r reading) bool { return between(r.Stamps, reached) > p.skew }
@@ -61,11 +58,7 @@ func (p *poll) sharedStamps(now hlc.Timestamp) (shared hlc.Timestamp, stamps []h
 		if known := max(r.Shared, r.Floor); counts(known) {
 			shared = max(shared, known)
 		}
-		switch {
-		case !counts(r.Stamps):
-		case r.old: // its frames carry its machine's time before it has stamped anything
-			stamps = append(stamps, min(r.Stamps, p.own.Stamps))
-		default:
+		if counts(r.Stamps) {
 			stamps = append(stamps, r.Stamps)
 		}
 	}

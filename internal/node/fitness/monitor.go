@@ -65,7 +65,6 @@ type Monitor struct {
 	fence    hlc.Timestamp // at that time
 	serving  bool
 	held     bool
-	metPeers bool
 
 	storing  chan struct{} // one slot: its holder stores the record, and owns the two fields below
 	stored   record

@@ -3,7 +3,6 @@ package fitness
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"slices"
 	"time"
 
@@ -32,8 +31,6 @@ type reading struct {
 	Witnessed bool `json:"witnessed"` // most machines have had its time, and it has reached half of the members since
 	Held      bool `json:"held"`      // it has no time of its own
 	Behind    bool `json:"behind"`    // its time is behind its own timestamps, and no floor explains that
-
-	old bool // it runs release 0.6 or earlier, and is read from its frames
 }
 
 // request is the body of a CallClock.
@@ -121,9 +118,6 @@ func (m *Monitor) readPeers(ctx context.Context, ids []ring.NodeID) (peers []rea
 func (m *Monitor) measure(ctx context.Context, id ring.NodeID) (measurement, error) {
 	began := time.Now()
 	r, err := members.Decode[reading](m.env.Call(ctx, id, CallClock, []byte("{}")))
-	if errors.Is(err, members.ErrTooOld) {
-		r, err = m.readFrame(id) // the refusal has just renewed it
-	}
 	half := time.Since(began) / 2
 	middle := hlc.FromTime(m.env.Wall.Now().Add(-half))
 	return measurement{reading: r, machine: leastOffset(between(r.Machine, middle), half), time: leastOffset(between(r.Time, middle), half)}, err
@@ -132,20 +126,4 @@ func (m *Monitor) measure(ctx context.Context, id ring.NodeID) (measurement, err
 // leastOffset gives a peer the benefit of a measurement's error, so that delay is never taken for skew.
 func leastOffset(offset, doubt time.Duration) time.Duration {
 	return offset - min(max(offset, -doubt), doubt)
-}
-
-// readFrame reads a peer of release 0.6 or earlier. Its frames do not say whether it uses its machine's time.
-func (m *Monitor) readFrame(id ring.NodeID) (reading, error) {
-	peers := m.timedPeers()
-	i := slices.IndexFunc(peers, func(p transport.PeerStatus) bool { return p.ID == id })
-	if i < 0 {
-		return reading{}, errors.New("the peer is not connected")
-	}
-	p, now := peers[i], hlc.FromTime(m.env.Wall.Now())
-	r := reading{Machine: now + micros(p.Offset), Stamps: now + micros(p.Offset+p.Ahead), Serving: true, old: true}
-	r.Time = r.Machine
-	if (p.Offset + p.Ahead).Abs() < p.Offset.Abs() {
-		r.Time = r.Stamps
-	}
-	return r, nil
 }

@@ -93,9 +93,8 @@ func (p *poll) isPlausible(at hlc.Timestamp) bool {
 		isNear := between(at, r.Stamps) < leapMax && between(r.Limit, at) < leapMax
 		return isNear || p.agree(r.Time, at)
 	}
-	// A member of release 0.6 takes any step of most machines, and its writes would hide this node's.
 	using := where(all, func(r reading) bool { return r.Serving && !r.Held && p.agree(r.Time, at) })
-	isTaken := p.isMajority(len(using)) || slices.ContainsFunc(using, func(r reading) bool { return r.old })
+	isTaken := p.isMajority(len(using))
 	return p.trusted || p.members == 1 || len(witnessed) == 0 || slices.ContainsFunc(witnessed, admits) || isTaken
 }
 

@@ -51,7 +51,7 @@ func parseReading(t *testing.T, line string) reading {
 		return otherwise
 	}
 	has := func(word string) bool { return slices.Contains(words, word) }
-	r := reading{Serving: !has("starting"), Witnessed: has("witnessed"), Held: has("held"), Behind: has("behind"), old: has("old")}
+	r := reading{Serving: !has("starting"), Witnessed: has("witnessed"), Held: has("held"), Behind: has("behind")}
 	r.Machine = value("machine", truth)
 	r.Time = value("time", r.Machine)
 	r.Stamps = value("stamps", r.Time)
@@ -91,10 +91,8 @@ func TestVote(t *testing.T) {
 		members := len(all)
 		d.MaybeScanArgs(t, "members", &members)
 		for i, own := range all {
-			if !own.old {
-				p := poll{own: own, peers: slices.Delete(slices.Clone(all), i, i+1), members: members, skew: skew, trusted: d.HasArg("trusted")}
-				output += fmt.Sprintln(describeVote(&p))
-			}
+			p := poll{own: own, peers: slices.Delete(slices.Clone(all), i, i+1), members: members, skew: skew, trusted: d.HasArg("trusted")}
+			output += fmt.Sprintln(describeVote(&p))
 		}
 		return output
 	})

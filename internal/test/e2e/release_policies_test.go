@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // This file has what TestUpgradeFromRelease adds for releases from 0.4 on: a consumer group with
@@ -87,19 +88,8 @@ func (r *releaseCluster) checkCursors(where string, n *node) {
 func (r *releaseCluster) consumeBacklog(where string, n *node) {
 	c := connect(r.t, 13, n)
 	got := map[string]bool{}
-	ctx, stop := context.WithTimeout(r.t.Context(), upgradePatience)
-	defer stop()
-	r.must(c.Consume(ctx, "g", client.ConsumeOptions{Serial: true, BatchSize: 2}, func(_ context.Context, b client.Batch) error {
-		for _, ev := range b.Events {
-			got[ev.ID] = true
-		}
-		if len(got) >= 6 {
-			stop()
-		}
-		return nil
-	}))
-	if len(got) < 6 || len(got) == len(r.policies.backlog) {
-		r.t.Errorf("%s: this tree's worker has handled %d events, want a part of the backlog", where, len(got))
+	if n.program == binary || r.level() >= schema.OldestFeatureLevel { // it refuses older nodes
+		r.consumePart(where, c, got)
 	}
 
 	old := &node{t: r.t, host: "the release's worker", program: r.release, args: []string{"group", "consume", "g", "--http", n.url()}}
@@ -121,6 +111,24 @@ func (r *releaseCluster) consumeBacklog(where string, n *node) {
 	r.must(err)
 	r.policies.positions = g.Positions
 	r.appendBacklog(c)
+}
+
+// consumePart runs this tree's worker for a few small batches, and adds their events to got.
+func (r *releaseCluster) consumePart(where string, c *client.Client, got map[string]bool) {
+	ctx, stop := context.WithTimeout(r.t.Context(), upgradePatience)
+	defer stop()
+	r.must(c.Consume(ctx, "g", client.ConsumeOptions{Serial: true, BatchSize: 2}, func(_ context.Context, b client.Batch) error {
+		for _, ev := range b.Events {
+			got[ev.ID] = true
+		}
+		if len(got) >= 6 {
+			stop()
+		}
+		return nil
+	}))
+	if len(got) < 6 || len(got) == len(r.policies.backlog) {
+		r.t.Errorf("%s: this tree's worker has handled %d events, want a part of the backlog", where, len(got))
+	}
 }
 
 // setRules sets a rule with an exception.
