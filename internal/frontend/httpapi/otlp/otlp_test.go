@@ -164,8 +164,15 @@ func TestLongRecords(t *testing.T) {
 	r := request()
 	r.ResourceLogs[0].ScopeLogs[0].LogRecords[0].Body = str(strings.Repeat("ü", 1<<20))
 	lines := strings.Split(read(t, marshal(t, r), false), "\n")
-	if len(lines) != 4 || len(lines[0]) <= 1<<20 || !strings.HasPrefix(lines[0], `{"stream":"shop","time":"2026`) || !strings.Contains(wanted, lines[1]) {
+	if len(lines) != 4 || !strings.HasPrefix(lines[0], `{"stream":"shop","time":"2026`) || !strings.Contains(wanted, lines[1]) {
 		t.Errorf("%d lines, the first of %d bytes: %.200s", len(lines), len(lines[0]), lines[0])
+	}
+	decoded, err := Decode(marshal(t, r), Options{EventBytes: 1 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if size := slices.Collect(decoded.Records())[0].Size; size <= 1<<20 {
+		t.Errorf("the record has the size %d, and would not be refused", size)
 	}
 }
 
