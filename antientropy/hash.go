@@ -188,7 +188,7 @@ func (h *hasher) urgentLeaves(ctx context.Context, v *schema.View) (due []record
 		for i := range leaves {
 			l := &leaves[i]
 			isHeads := l.Space == record.SpaceHeads
-			urgent := isHeads || h.full && slices.ContainsFunc(heads, l.HasRowsOf)
+			urgent := isHeads || (h.full && slices.ContainsFunc(heads, l.HasRowsOf))
 			if !urgent || !h.due(v, l, false) {
 				continue
 			}

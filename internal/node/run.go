@@ -103,6 +103,22 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	}
 	n.startFitness(g)
 	n.startRetention(g)
+	n.startHealing(g)
+	n.startUpkeep(g)
+	g.start("history", n.job(job{name: "history", every: report.HistoryEvery, step: n.Reporter.SampleHistory}))
+	n.startCoordinator(g)
+	g.start("consumer groups", n.job(job{name: "consumer groups", every: groupstore.MonitorEvery, step: n.consumers.Step}))
+	g.start("http", n.doors.runHTTP)
+	g.start("console", n.doors.console.Open())
+	n.cql.start(g)
+	n.Readiness.serving.Store(true)
+	v := n.View()
+	n.metrics.info.WithLabelValues(n.Self().String(), v.Cluster.String(), n.cfg.Version).Set(1)
+	return nil
+}
+
+// startHealing starts the jobs that make replicas equal, and those that move ranges.
+func (n *Node) startHealing(g *group) {
 	if n.Healing.hints != nil {
 		g.start("hints", n.Healing.hints.Run)
 	}
@@ -119,17 +135,6 @@ func (n *Node) start(ctx context.Context, g *group) error {
 		g.start("pace", n.job(job{name: "pace", every: n.cfg.coordinator().Pace.Window, step: n.keepPace}))
 		g.start("rebalance", n.job(job{name: "rebalance", every: rebalanceEvery, wake: n.adopted, throttle: n.rebalance.Pause, step: n.rebalance.Step}))
 	}
-	n.startUpkeep(g)
-	g.start("history", n.job(job{name: "history", every: report.HistoryEvery, step: n.Reporter.SampleHistory}))
-	n.startCoordinator(g)
-	g.start("consumer groups", n.job(job{name: "consumer groups", every: groupstore.MonitorEvery, step: n.consumers.Step}))
-	g.start("http", n.doors.runHTTP)
-	g.start("console", n.doors.console.Open())
-	n.cql.start(g)
-	n.Readiness.serving.Store(true)
-	v := n.View()
-	n.metrics.info.WithLabelValues(n.Self().String(), v.Cluster.String(), n.cfg.Version).Set(1)
-	return nil
 }
 
 // startUpkeep starts the jobs that check and tidy this node's own files.

@@ -54,16 +54,18 @@ type Healing interface {
 
 // Env is what the admin port uses of the node around it.
 type Env struct {
-	Node      Node
+	Node Node
+	// These parts of the node serve their own routes, and must be set if those are called.
 	Readiness Readiness
 	Healing   Healing
 	Topology  Topology
 	Joining   Joining
-	Access    Protecting
-	Logins    *login.Logins
-	Key       string // of those who can read the data directory
-	Gatherer  prometheus.Gatherer
-	Guard     Guard // nil lets all pass
+
+	Access   Protecting
+	Logins   *login.Logins
+	Key      string // of those who can read the data directory
+	Gatherer prometheus.Gatherer
+	Guard    Guard // nil lets all pass
 	// PublicMetrics serves /metrics without a login, also in a protected cluster.
 	PublicMetrics bool
 	// Connections bounds how many may be open at once; nil: nothing does.

@@ -15,7 +15,8 @@ var centralTypes = []struct {
 	{"storage/internal/runs", "Store", 70, 18},
 	{"internal/replica", "Replica", 64, 45},
 	{"internal/cluster/catalog", "Catalog", 69, 30},
-	{"internal/node", "Node", 150, 103},
+	{"internal/node", "Node", 89, 78},
+	{"antientropy", "AntiEntropy", 82, 70},
 }
 
 func TestCentralTypesDoNotGrow(t *testing.T) {
