@@ -22,7 +22,8 @@
 //   - Sealed gives out the sums and packs of sealed runs, and takes in packs.
 //   - Format raises the directory's version.
 //
-// None of these parts holds the Engine. They share its gate: a call that may touch a store enters the
+// None of these parts holds the Engine, but Repairer is given three of its methods, which change the store in
+// step with the committers. The parts share the Engine's gate: a call that may touch a store enters the
 // gate first, and Close waits until all such calls have left.
 //
 // Package pebblefs has the file systems below Pebble, and all that Dunlin assumes about Pebble.

@@ -11,7 +11,7 @@ func TestPartsRefuseCallsAfterClose(t *testing.T) {
 	e := openTest(t)
 	succeed(t, e.Format.KeepSynopses(nil))
 	succeed(t, e.Close())
-	for _, part := range []any{e.Disk, e.Allowance, e.Estimator, e.Repairer, e.Sealed} {
+	for _, part := range []any{e.Disk, e.Allowance, e.Estimator, e.Repairer, e.Sealed, e.Format} {
 		value := reflect.ValueOf(part)
 		for i := range value.NumMethod() {
 			method := value.Method(i)
