@@ -277,11 +277,18 @@ func mediaType(h http.Header) (media, charset string) {
 func accepts(h http.Header, media string) bool {
 	for _, value := range h.Values("Accept") {
 		for part := range strings.SplitSeq(value, ",") {
-			name, parameters, _ := strings.Cut(part, ";")
-			if strings.EqualFold(strings.TrimSpace(name), media) && strings.ReplaceAll(parameters, " ", "") != "q=0" {
+			name, _, hasParameters := strings.Cut(part, ";")
+			if strings.EqualFold(strings.TrimSpace(name), media) && (!hasParameters || !isDeclined(part)) {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// isDeclined reports whether a part of an Accept header has the weight 0.
+func isDeclined(part string) bool {
+	_, parameters, _ := mime.ParseMediaType(part) // nothing, if they are not well-formed
+	weight, err := strconv.ParseFloat(parameters["q"], 64)
+	return err == nil && weight == 0
 }

@@ -3,6 +3,7 @@ package survey
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/dunlindb/dunlin/internal/peer/wire"
@@ -32,10 +33,7 @@ func (k *Surveyor) Heaviest(ctx context.Context, q Heavy) ([]wire.Weight, error)
 			}
 		}
 	}
-	all := make([]wire.Weight, 0, len(found))
-	for _, w := range found {
-		all = append(all, w)
-	}
+	all := slices.AppendSeq(make([]wire.Weight, 0, len(found)), maps.Values(found))
 	slices.SortFunc(all, func(a, b wire.Weight) int {
 		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), slices.Compare(a.Partition, b.Partition))
 	})

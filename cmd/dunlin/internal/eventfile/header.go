@@ -2,6 +2,7 @@ package eventfile
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/dunlindb/dunlin/event"
@@ -100,12 +101,7 @@ func positionOf(before, shape string) position {
 const keyBytesMax = 80
 
 func isTimeKey(key string) bool {
-	for _, known := range timeKeys {
-		if strings.EqualFold(key, known) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(timeKeys, func(known string) bool { return strings.EqualFold(key, known) })
 }
 
 // describe takes the tokens before a time.
