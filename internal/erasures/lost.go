@@ -1,6 +1,7 @@
 package erasures
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -11,6 +12,24 @@ import (
 // Without its query, an erasure cannot notice that its tombstones were lost: the matches are then events like
 // any others. So an erasure by a query ends as Incomplete if acknowledged deletes may have been lost since it
 // began. The erasure of a stream needs no such rule, because its proof finds the rows and deletes them again.
+
+// NoteCrash marks the stored erasures whose deletes a crash of this node may have lost. It must precede New, and
+// every step at which a start can fail or be stopped: that stop is clean, so the next start knows of no crash.
+func NoteCrash(meta Meta, v *schema.View) error {
+	if v == nil || !isSoleReplica(v) {
+		return nil
+	}
+	j, err := openJournal(meta)
+	if err != nil {
+		return err
+	}
+	running, _ := j.list(func(r *Record) bool { return r.ByQuery() && isRunning(r) })
+	for _, r := range running {
+		r.Unsearched = true
+		j.merge(r)
+	}
+	return j.sync(context.Background())
+}
 
 // mergeDoubting is journal.merge for the exchange that precedes each proof, in which every member takes part.
 func (f *Finisher) mergeDoubting(records []Record) []Record {

@@ -157,6 +157,7 @@ func (n *Node) build() error {
 	if err := n.openCatalog(caller, found); err != nil {
 		return err
 	}
+	noteCrashInErasures(n.engine, n.catalog.View(), n.log)
 	n.upgrade = upgradeWait{catalog: n.catalog, listen: n.listen}
 	server := &server{}
 	if err := n.openTransport(server); err != nil {

@@ -28,12 +28,19 @@ func TestErasureByAQueryDoubtsItsDeletes(t *testing.T) {
 		s.c.Kill(0, true, 0)
 		s.c.Start(0)
 	}
+	// The second stop is clean, and comes before the first step of any job.
+	crashAndStop := func(s leakStory) {
+		crash(s)
+		s.c.Stop(0)
+		s.c.Start(0)
+	}
 	for name, test := range map[string]struct {
 		happen func(leakStory)
 		want   string
 	}{
 		"a clean restart": {leakStory.restartAll, api.ErasureErased},
 		"a crash":         {crash, api.ErasureIncomplete},
+		"a short start":   {crashAndStop, api.ErasureIncomplete},
 		"another table":   {func(s leakStory) { s.ask(0, wire.One, "TRUNCATE dunlin.events") }, api.ErasureIncomplete},
 	} {
 		t.Run(name, func(t *testing.T) {
