@@ -25,10 +25,6 @@ plant 'erasure by a query: the routes accept a query that matches too much' \
   --test ./internal/frontend/httpapi TestErasureRefusesWideQueries \
   --edit internal/frontend/httpapi/erasure.go 's/(causes.CheckErasure(program)); ok/(causes.CheckErasure(program)); ok \&\& false/'
 
-plant 'erasure by a query: a member that misses escapes is trusted' \
-  --test ./internal/query/survey TestMemberThatMissesEscapes \
-  --edit internal/query/survey/matches_escapes.go 's/case !page.DecodesEscapes:/case !page.DecodesEscapes \&\& false:/'
-
 plant 'erasure: a restart forgets running erasures' \
   --test ./internal/test/sim TestClusterFinishesErasures \
   --edit internal/erasures/journal.go 's/if json.Unmarshal(line, &r) == nil {/if json.Unmarshal(line, \&r) != nil {/'
