@@ -37,7 +37,7 @@ func TestListSurface(t *testing.T) {
 	defer stop()
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()
-	for poll := time.Tick(10 * time.Millisecond); len(n.Readiness.Unready()) > 0; {
+	for poll := time.Tick(10 * time.Millisecond); !isReady(env.Registry); {
 		select {
 		case err := <-ended:
 			t.Fatalf("the node ended before it was ready: %v", err)
@@ -49,6 +49,17 @@ func TestListSurface(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Error(err)
 	}
+}
+
+// isReady reads a metric, because this file must also compile in the releases that borrow it.
+func isReady(registry *prometheus.Registry) bool {
+	families, _ := registry.Gather() // an error leaves out only the families that have failed
+	for _, family := range families {
+		if family.GetName() == "dunlin_node_ready" {
+			return family.GetMetric()[0].GetGauge().GetValue() == 1
+		}
+	}
+	return false
 }
 
 // listSeries prints the types and label values of the series that exist.
