@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -73,8 +72,8 @@ func loadConfig(p profile) (aws.Config, error) {
 // credentialSource names the setting by which the profile gives the credentials; empty: it does not.
 // It refuses settings after which the SDK would go on to the machine's role, which is another identity.
 func (p profile) credentialSource() (string, error) {
-	id := cmp.Or(os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_ACCESS_KEY"))
-	secret := cmp.Or(os.Getenv("AWS_SECRET_ACCESS_KEY"), os.Getenv("AWS_SECRET_KEY"))
+	id := firstVariable("AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY")
+	secret := firstVariable("AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY")
 	sources := []string{"role_arn", "aws_access_key_id", "sso_role_name", "sso_account_id", "login_session", "credential_process"}
 	found := slices.IndexFunc(sources, func(name string) bool { return p.settings[name] != "" })
 	switch {
@@ -127,7 +126,8 @@ func (p profile) loadOptions() []func(*config.LoadOptions) error {
 // chooseSTS applies the endpoint for all services. The SDK makes its client for STS before it has
 // read that setting, and would send a private server's token to Amazon.
 func (p profile) chooseSTS(o *sts.Options) {
-	configured := cmp.Or(aws.ToString(o.BaseEndpoint), p.setting("endpoint_url"))
+	forAll := p.setting("endpoint_url")
+	configured := cmp.Or(aws.ToString(o.BaseEndpoint), forAll)
 	if configured == "" || strings.EqualFold(p.setting("ignore_configured_endpoint_urls"), "true") {
 		return
 	}
@@ -153,10 +153,12 @@ func (e *renewalError) Error() string {
 	return "cannot renew the S3 credentials: " + withoutSecrets(e.cause)
 }
 
-// withoutSecrets cuts off the output of a credential_process, which the SDK quotes if it is malformed.
+// withoutSecrets leaves out the output of a credential_process, which the SDK quotes if it is malformed.
 func withoutSecrets(err error) string {
-	text, _, _ := strings.Cut(err.Error(), " of process output:")
-	return text
+	if failed, ok := errors.AsType[*processcreds.ProviderError](err); ok && errors.Unwrap(failed.Err) != nil {
+		return "the process or its JSON is faulty: " + errors.Unwrap(failed.Err).Error()
+	}
+	return err.Error()
 }
 
 // retrieveCredentials is the client's aws.CredentialsProvider.

@@ -34,7 +34,8 @@ func chooseEndpoint(o *s3.Options, given string, p profile) (endpoint, error) {
 		o.Region = "us-east-1" // a server that wants another one names it
 	}
 	style := p.settings["s3.addressing_style"]
-	configured := cmp.Or(strings.TrimSpace(given), aws.ToString(o.BaseEndpoint))
+	resolved := aws.ToString(o.BaseEndpoint)
+	configured := cmp.Or(strings.TrimSpace(given), resolved)
 	if configured == "" || strings.TrimSuffix(withScheme(configured), "/") == "https://s3.amazonaws.com" {
 		o.BaseEndpoint, o.UsePathStyle = nil, style == "path"
 		if strings.EqualFold(p.settings["s3.use_dualstack_endpoint"], "true") {

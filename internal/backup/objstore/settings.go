@@ -37,6 +37,14 @@ func cleanVariables() error {
 	return nil
 }
 
+// firstVariable returns the value of a variable, or else of another name for it.
+func firstVariable(name, other string) string {
+	if value := os.Getenv(name); value != "" {
+		return value
+	}
+	return os.Getenv(other)
+}
+
 // profile is a look into the AWS files for what the SDK passes over: the settings under "s3", and
 // mistakes after which it would use another server or identity than the files name.
 type profile struct {
@@ -51,11 +59,12 @@ type profile struct {
 // returns the part that it could read.
 func readProfile() (profile, error) {
 	home, _ := os.UserHomeDir() // without one there is no file
-	name := cmp.Or(os.Getenv("AWS_PROFILE"), os.Getenv("AWS_DEFAULT_PROFILE"))
+	usualConfig, usualSecrets := filepath.Join(home, ".aws", "config"), filepath.Join(home, ".aws", "credentials")
+	name := firstVariable("AWS_PROFILE", "AWS_DEFAULT_PROFILE")
 	p := profile{
 		name: cmp.Or(name, "default"), named: name != "", settings: map[string]string{},
-		configFile:  cmp.Or(os.Getenv("AWS_CONFIG_FILE"), filepath.Join(home, ".aws", "config")),
-		secretsFile: cmp.Or(os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(home, ".aws", "credentials")),
+		configFile:  cmp.Or(os.Getenv("AWS_CONFIG_FILE"), usualConfig),
+		secretsFile: cmp.Or(os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), usualSecrets),
 	}
 	config, configErr := readSections(p.configFile)
 	secrets, secretsErr := readSections(p.secretsFile)
@@ -112,8 +121,8 @@ var (
 
 // needsProfile reports whether the server or the keys are left to the AWS files.
 func needsProfile(o S3Options) bool {
-	endpoint := cmp.Or(o.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"))
-	return endpoint == "" || os.Getenv("AWS_ACCESS_KEY_ID") == ""
+	hasEndpoint := o.Endpoint != "" || firstVariable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL") != ""
+	return !hasEndpoint || os.Getenv("AWS_ACCESS_KEY_ID") == ""
 }
 
 // setting returns a setting such as ca_bundle from its variable, AWS_CA_BUNDLE, or else from the profile.

@@ -134,7 +134,8 @@ func (t *checkedTransport) noteRegion(response *http.Response) {
 		return
 	}
 	start, _ := peekBody(response) // the request has failed in any case
-	if region := cmp.Or(response.Header.Get("X-Amz-Bucket-Region"), errorDocument(start).Region); region != "" {
+	named := errorDocument(start).Region
+	if region := cmp.Or(response.Header.Get("X-Amz-Bucket-Region"), named); region != "" {
 		t.region.Store(&region)
 	}
 }
