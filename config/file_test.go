@@ -87,7 +87,12 @@ func TestExamplesOfReleasesLoad(t *testing.T) {
 		t.Fatalf("no examples: %v", err)
 	}
 	for _, path := range paths {
-		if _, err := load(t, "", nil, "--config", path); err != nil {
+		_, err := load(t, "", nil, "--config", path)
+		if path == "testdata/example-0.1.yaml" { // the upgrade from 0.1 has a step for this one key
+			if err == nil || !strings.Contains(err.Error(), "unknown http.origins;") {
+				t.Errorf("%s: %v", path, err)
+			}
+		} else if err != nil {
 			t.Error(err)
 		}
 	}

@@ -103,26 +103,25 @@ func TestReadsEndAtTheirLimitOfBytes(t *testing.T) {
 	}
 }
 
-// countedReads counts shared reads, and can turn the node into one that lacks their route.
+// countedReads counts shared reads, and can refuse them as a proxy that lets only GET pass.
 type countedReads struct {
 	http.RoundTripper
-	shared atomic.Int64
-	older  bool
+	shared  atomic.Int64
+	proxied bool
 }
 
 func (c *countedReads) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Path == "/v1/read" {
 		c.shared.Add(1)
-		if c.older {
-			r = r.Clone(r.Context())
-			r.URL.Path = "/v1/unknown"
+		if c.proxied {
+			return &http.Response{StatusCode: http.StatusMethodNotAllowed, Header: http.Header{}, Body: http.NoBody}, nil
 		}
 	}
 	return c.RoundTripper.RoundTrip(r)
 }
 
 func TestMergedReadsEqualSingleOnes(t *testing.T) {
-	for _, older := range []bool{false, true} {
+	for _, proxied := range []bool{false, true} {
 		f := start(t, newFakeStore(t), nil)
 		const calls = 120
 		streamOf := func(i int) string { return []string{"own/a", "own/ü\"", "own/b", "forbidden", "own/\xff"}[i%5] }
@@ -134,7 +133,7 @@ func TestMergedReadsEqualSingleOnes(t *testing.T) {
 			f.want(f.do(fmt.Sprint("PUT /v1/kv/b/", i), strings.Repeat("\x00\xff", i), "Content-Type: a/b"), 200)
 		}
 		login := f.users.Add("u", "read own/*", "read table:dunlin.kv")
-		counted := &countedReads{RoundTripper: f.client.Transport, older: older}
+		counted := &countedReads{RoundTripper: f.client.Transport, proxied: proxied}
 		merging := f.goClient(login, func(c *client.Config) { c.HTTP = &http.Client{Transport: counted} })
 		single := f.goClient(login, func(c *client.Config) { c.Batching = client.BatchingOff })
 		read := func(c *client.Client, i int) string {
@@ -152,7 +151,7 @@ func TestMergedReadsEqualSingleOnes(t *testing.T) {
 		callers.Wait()
 		for i := range calls {
 			if want := read(single, i); results[i] != want {
-				t.Errorf("read %d, older %t:\n%s\nwant\n%s", i, older, results[i], want)
+				t.Errorf("read %d, proxied %t:\n%s\nwant\n%s", i, proxied, results[i], want)
 			}
 		}
 		if shared := counted.shared.Load(); shared == 0 || shared > calls {
@@ -162,8 +161,8 @@ func TestMergedReadsEqualSingleOnes(t *testing.T) {
 		before := counted.shared.Load()
 		events, err := merging.ReadEvents(t.Context(), []client.EventRef{{Stream: streamOf(0), ID: ids[0]}, {Stream: streamOf(1), ID: ids[1]}}, "")
 		first, _ := single.Event(t.Context(), streamOf(0), ids[0], "")
-		if err != nil || !reflect.DeepEqual(events, []*client.Event{&first, nil}) || (counted.shared.Load() == before) != older {
-			t.Errorf("older %t: %v, %v, after %d shared requests", older, events, err, counted.shared.Load()-before)
+		if err != nil || !reflect.DeepEqual(events, []*client.Event{&first, nil}) || (counted.shared.Load() == before) != proxied {
+			t.Errorf("proxied %t: %v, %v, after %d shared requests", proxied, events, err, counted.shared.Load()-before)
 		}
 		if _, err := merging.ReadEvents(t.Context(), []client.EventRef{{Stream: "forbidden", ID: absentID}}, ""); err == nil {
 			t.Error("a forbidden event counts as missing")
