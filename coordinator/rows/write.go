@@ -11,7 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 )
 
-// Coordinator carries out what clients ask of any front door: *coordinator.Coordinator.
+// Coordinator carries out what clients ask of any frontend: *coordinator.Coordinator.
 type Coordinator interface {
 	NewWrite(ctx context.Context, opts coordinator.WriteOptions) (*coordinator.Write, error)
 	Commit(ctx context.Context, w *coordinator.Write) (*coordinator.Result, error)

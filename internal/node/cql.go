@@ -20,8 +20,8 @@ import (
 	"github.com/dunlindb/dunlin/internal/node/cqlports"
 )
 
-// cqlDoor is the port for Cassandra's drivers, and what tells them of the cluster.
-type cqlDoor struct {
+// cqlFrontend is the port for Cassandra's drivers, and what tells them of the cluster.
+type cqlFrontend struct {
 	n        *Node
 	server   *cql.Server
 	executor *exec.Executor
@@ -41,12 +41,12 @@ const (
 	downAhead = 100 * time.Millisecond
 )
 
-func (n *Node) openCQL(keeper *certs.Keeper) (*cqlDoor, error) {
+func (n *Node) openCQL(keeper *certs.Keeper) (*cqlFrontend, error) {
 	listener, err := n.upgrade.listenForClients(n.cfg.Listen.CQLPort, "listen.cql_port")
 	if err != nil {
 		return nil, err
 	}
-	d := &cqlDoor{n: n, listener: keeper.Listen(listener), ports: cqlports.New(n.transport)}
+	d := &cqlFrontend{n: n, listener: keeper.Listen(listener), ports: cqlports.New(n.transport)}
 	d.tables = n.systemTables(func() []system.Client { return d.server.Clients() })
 	d.executor, err = n.openExecutor(d.tables)
 	if err != nil {
@@ -74,7 +74,7 @@ func (n *Node) openExecutor(tables *system.Tables) (*exec.Executor, error) {
 }
 
 // start serves the port, and only then says that it accepts. The parts stop in reverse order.
-func (d *cqlDoor) start(g *group) {
+func (d *cqlFrontend) start(g *group) {
 	n, view := d.n, d.n.View()
 	g.start("cql", func(ctx context.Context) error { return d.server.Run(ctx, d.listener) })
 	g.stopBeside("http")
@@ -85,7 +85,7 @@ func (d *cqlDoor) start(g *group) {
 }
 
 // tellSchema tells drivers of each version of the catalog once the node serves by it: they ask at once.
-func (d *cqlDoor) tellSchema(ctx context.Context, told *schema.View) error {
+func (d *cqlFrontend) tellSchema(ctx context.Context, told *schema.View) error {
 	for d.n.catalog.AwaitOther(ctx, told) {
 		v := d.n.View()
 		d.server.CatalogChanged(told, v)
@@ -96,7 +96,7 @@ func (d *cqlDoor) tellSchema(ctx context.Context, told *schema.View) error {
 }
 
 // tellNodes is a job that tells drivers which nodes have come, gone, died and returned.
-func (d *cqlDoor) tellNodes(ctx context.Context) (idle bool, err error) {
+func (d *cqlFrontend) tellNodes(ctx context.Context) (idle bool, err error) {
 	n, first := d.n, d.view == nil
 	if v := n.View(); v != d.view {
 		d.view, d.peers = v, system.Peers(v)
@@ -122,7 +122,7 @@ func (d *cqlDoor) tellNodes(ctx context.Context) (idle bool, err error) {
 }
 
 // farewell waits until the node stops, and has all drivers told that it is down while it still serves.
-func (d *cqlDoor) farewell(ctx context.Context) error {
+func (d *cqlFrontend) farewell(ctx context.Context) error {
 	<-ctx.Done()
 	nodes := slices.Clone(d.told) // tellNodes has stopped
 	for i := range nodes {

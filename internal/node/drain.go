@@ -9,7 +9,7 @@ func (n *Node) drain(g *group) {
 		return
 	}
 	n.log.Info("draining: not ready, but serving until shutdown.delay is over; a second signal skips it", "delay", n.cfg.ShutdownDelay)
-	n.doors.api.Drain()
+	n.frontends.api.Drain()
 	over := time.NewTimer(n.cfg.ShutdownDelay)
 	defer over.Stop()
 	select {

@@ -95,9 +95,9 @@ type Node struct {
 	backupSource *backupSource
 	rebalance    *rebalance.Driver // nil: anti-entropy is switched off
 	logins       *login.Logins
-	ids          *event.IDs // of all doors
-	doors        *frontDoors
-	cql          *cqlDoor
+	ids          *event.IDs // of all frontends
+	frontends    *frontends
+	cql          *cqlFrontend
 	upgrade      upgradeWait
 	listeners    []net.Listener
 
@@ -204,10 +204,10 @@ func (n *Node) build() error {
 	n.expirer = n.newExpirer()
 	n.Undo = n.newUndo()
 	n.watch()
-	if n.doors, err = n.openFrontDoors(); err != nil {
+	if n.frontends, err = n.openFrontends(); err != nil {
 		return err
 	}
-	if n.cql, err = n.openCQL(n.doors.keeper); err != nil {
+	if n.cql, err = n.openCQL(n.frontends.keeper); err != nil {
 		return err
 	}
 	*server = *n.newServer()

@@ -41,7 +41,7 @@ func (n *Node) certificateReport() *doctor.Certificate {
 	}
 	c, _, err := n.figures.certificate.Get(func() (*tls.Certificate, error) {
 		defer n.diskWatch.Begin(&diskwatch.Operation{Kind: "read", Path: n.cfg.TLS.CertFile}).End()
-		return n.doors.keeper.Certificate()
+		return n.frontends.keeper.Certificate()
 	})
 	if err != nil || c == nil {
 		return nil // the node would not have started, and keeps the last good files

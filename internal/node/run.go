@@ -60,11 +60,11 @@ func (n *Node) Run(ctx context.Context) error {
 // start brings the parts up; ctx bounds it.
 func (n *Node) start(ctx context.Context, g *group) error {
 	n.log.Info("starting", "node", n.Self(), "version", n.cfg.Version, "data", n.cfg.DataDir, "boot", n.engine.Identity().Boot)
-	err := n.Credentials.PublishKey(n.cfg.Listen.Host, n.cfg.Listen.AdminPort, n.doors.key)
+	err := n.Credentials.PublishKey(n.cfg.Listen.Host, n.cfg.Listen.AdminPort, n.frontends.key)
 	if err != nil { // a full disk must not keep the node from serving
 		n.log.Error("could not write the admin key file: commands on this machine will need credentials", "error", err)
 	}
-	g.start("admin", n.doors.runAdmin)
+	g.start("admin", n.frontends.runAdmin)
 	g.start("space", n.job(job{name: "space", every: nospace.Every, step: n.space.Step}))
 	g.start("ca", n.job(job{name: "ca", every: time.Minute, wake: n.republish, step: n.Credentials.PublishCA}))
 	n.fitness.AwaitReserve(ctx)
@@ -108,8 +108,8 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	g.start("history", n.job(job{name: "history", every: report.HistoryEvery, step: n.Reporter.SampleHistory}))
 	n.startCoordinator(g)
 	g.start("consumer groups", n.job(job{name: "consumer groups", every: groupstore.MonitorEvery, step: n.consumers.Step}))
-	g.start("http", n.doors.runHTTP)
-	g.start("console", n.doors.console.Open())
+	g.start("http", n.frontends.runHTTP)
+	g.start("console", n.frontends.console.Open())
 	n.cql.start(g)
 	n.Readiness.serving.Store(true)
 	v := n.View()

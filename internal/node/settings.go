@@ -28,7 +28,7 @@ const (
 	budgetParts   = 16
 	storageParts  = 8 // memtables and block cache
 	inFlightParts = 1 // writes admitted and not answered; as much again for stragglers
-	bodiesParts   = 2 // bodies on their way in, and answers until clients have read them: for each door
+	bodiesParts   = 2 // bodies on their way in, and answers until clients have read them: for each frontend
 	otherParts    = 1 // what neither knows of: stacks, the C heap's own
 )
 
@@ -160,7 +160,7 @@ func scaleTransport(s transport.Config, cores int, budget int64) transport.Confi
 }
 
 // places divides the files that the process may open beside those of the stores: so
-// many sixteenths are for the connections of a door. Half as many again may wait for
+// many sixteenths are for the connections of a frontend. Half as many again may wait for
 // a place, and one or two sixteenths stay for gossip and all else.
 func places(sixteenths int) int { return max(8, storage.OpenFiles()/16*sixteenths) }
 

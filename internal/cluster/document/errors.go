@@ -29,7 +29,7 @@ type ConflictError struct{ Reason string }
 // Error says why.
 func (e *ConflictError) Error() string { return "catalog: " + e.Reason }
 
-// Conflict marks the error for front doors.
+// Conflict marks the error for frontends.
 func (e *ConflictError) Conflict() bool { return true }
 
 // conflict makes a ConflictError of what refuses a change, unless its kind says so.

@@ -16,7 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/process/panics"
 )
 
-// Config holds the front door's bounds.
+// Config holds the frontend's bounds.
 type Config struct {
 	Connections int // open at once
 	Statements  int // that run at once; writes that run together are one, a large page is several
@@ -56,7 +56,7 @@ type Executor interface {
 	DoAll(context.Context, *exec.Session, []*wire.Request, []exec.Answer)
 }
 
-// Env is what the front door uses of the node around it. Every field but Clock and Panics is needed.
+// Env is what the frontend uses of the node around it. Every field but Clock and Panics is needed.
 type Env struct {
 	Executor Executor
 	Logins   *login.Logins

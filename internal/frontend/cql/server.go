@@ -18,7 +18,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/process/workers"
 )
 
-// Server is the front door. Run serves it.
+// Server is the frontend. Run serves it.
 type Server struct {
 	cfg     Config
 	env     Env

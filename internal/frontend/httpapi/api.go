@@ -30,7 +30,7 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
-// Env is what the front door uses of the node around it. Every field but Prefixes, Matches, Finisher, Queries, Running, Groups, Rejects,
+// Env is what the frontend uses of the node around it. Every field but Prefixes, Matches, Finisher, Queries, Running, Groups, Rejects,
 // Rejections, Unready and Panics is needed.
 type Env struct {
 	Coordinator rows.Coordinator
@@ -95,7 +95,7 @@ func (e *Env) validate() error {
 	return nil
 }
 
-// API is the front door as an http.Handler. Run serves it.
+// API is the frontend as an http.Handler. Run serves it.
 type API struct {
 	cfg     Config
 	env     Env

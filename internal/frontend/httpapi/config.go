@@ -9,7 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/tail"
 )
 
-// Config holds the front door's bounds.
+// Config holds the frontend's bounds.
 type Config struct {
 	// Version is the binary's, for GET /.
 	Version string

@@ -20,7 +20,7 @@ var classes = [...]string{"none", "1xx", "2xx", "3xx", "4xx", "5xx"}
 // countedAs has the routes that share the label of a similar route, since each label adds two dozen series.
 var countedAs = map[string]string{"POST " + pushPath: "POST /v1/ingest", "POST " + lokiLogsPath: "POST " + logsPath}
 
-// metrics are the front door's counters. What requests count is looked up once.
+// metrics are the frontend's counters. What requests count is looked up once.
 type metrics struct {
 	routes map[string]*routeMetrics
 	behind prometheus.Counter

@@ -13,7 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/process/bounds"
 )
 
-// Server returns an http.Server for the front door: HTTP/1.1, and HTTP/2 without
+// Server returns an http.Server for the frontend: HTTP/1.1, and HTTP/2 without
 // TLS for clients that know that it is spoken (prior knowledge).
 func (a *API) Server() *http.Server {
 	protocols := new(http.Protocols)

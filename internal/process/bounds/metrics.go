@@ -2,7 +2,7 @@ package bounds
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// Collector shows how bounds fare; prefix names their front door.
+// Collector shows how bounds fare; prefix names their frontend.
 func Collector(prefix string, all ...*Bound) prometheus.Collector {
 	labels := []string{"bound"}
 	return &collector{

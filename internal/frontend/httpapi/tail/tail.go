@@ -149,7 +149,7 @@ func (t *Tailer) keptBytes() int64 {
 	return t.cfg.KeptBytes / int64(max(1, len(t.followers)))
 }
 
-// Answer is what the front door gives a reader. Its writes end when the client does not read.
+// Answer is what the frontend gives a reader. Its writes end when the client does not read.
 type Answer interface {
 	http.ResponseWriter
 	// Push sends on what was written.

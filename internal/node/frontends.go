@@ -22,9 +22,9 @@ import (
 	"github.com/dunlindb/dunlin/internal/query"
 )
 
-// frontDoors are the ports for clients and operators: taken by Open, served by
+// frontends are the ports for clients and operators: taken by Open, served by
 // Run.
-type frontDoors struct {
+type frontends struct {
 	api           *httpapi.API
 	admin         *admin.Server
 	console       *console.Console
@@ -34,7 +34,7 @@ type frontDoors struct {
 	key           string // of the admin port, for this start
 }
 
-func (n *Node) openFrontDoors() (*frontDoors, error) {
+func (n *Node) openFrontends() (*frontends, error) {
 	adminListener, err := n.listen(n.cfg.Listen.AdminPort, "listen.admin_port")
 	if err != nil {
 		return nil, err
@@ -75,10 +75,10 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &frontDoors{api: api, admin: ops, console: web, httpListener: keeper.Listen(httpListener, "http/1.1", "h2"), adminListener: keeper.Listen(adminListener), keeper: keeper, key: key}, nil
+	return &frontends{api: api, admin: ops, console: web, httpListener: keeper.Listen(httpListener, "http/1.1", "h2"), adminListener: keeper.Listen(adminListener), keeper: keeper, key: key}, nil
 }
 
-// openProtection builds what all front doors share: logins, and a certificate for some names.
+// openProtection builds what all frontends share: logins, and a certificate for some names.
 func (n *Node) openProtection(hosts []string) (_ *certs.Keeper, err error) {
 	n.logins, err = login.New(login.Env{
 		Policy: n.catalog.Policy, Joined: func() bool { return n.View() != nil }, Plain: n.cfg.Insecure,
@@ -120,10 +120,10 @@ func (n *Node) openHTTP(cfg httpapi.Config) (*httpapi.API, error) {
 	})
 }
 
-func (d *frontDoors) runAdmin(ctx context.Context) error {
+func (d *frontends) runAdmin(ctx context.Context) error {
 	return d.admin.Run(ctx, d.adminListener)
 }
 
-func (d *frontDoors) runHTTP(ctx context.Context) error {
+func (d *frontends) runHTTP(ctx context.Context) error {
 	return d.api.Run(ctx, d.httpListener)
 }
