@@ -393,6 +393,7 @@ func (s *schedule) ended(now time.Time, t task, err error) {
 	}
 	if err == nil {
 		t.peer.failures = 0
+		delete(t.peer.lastError, t.of)
 	} else {
 		t.peer.lastError[t.of] = err
 	}

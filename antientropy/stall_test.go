@@ -169,3 +169,24 @@ func TestOverdueRangeIsLogged(t *testing.T) {
 		}
 	})
 }
+
+// TestOnlyTheLastSessionExplainsAStall: the range becomes urgent during its second session, which
+// therefore succeeds without ending the work on it.
+func TestOnlyTheLastSessionExplainsAStall(t *testing.T) {
+	cfg, now := DefaultConfig(), time.Now()
+	r := shared{id: 7}
+	p := newPeer(kit.Node(2))
+	s := schedule{cfg: &cfg, open: map[token.RangeID]struct{}{}}
+	open := func() task {
+		p.enqueue(r)
+		session, _ := s.session(p, false, now)
+		return session
+	}
+	s.ended(now, open(), refusal(reasonBusy, "there is no room"))
+	second := open()
+	p.urgent[r] = struct{}{}
+	s.ended(now, second, nil)
+	if reason := s.obstacle(now, p, r); strings.Contains(reason, "there is no room") {
+		t.Errorf("after a session has succeeded, the reason is %q", reason)
+	}
+}
