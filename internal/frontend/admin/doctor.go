@@ -12,7 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
-// Examiner collects the reports of all members: *node.Node.
+// Examiner collects the reports of all members: *report.Reporter.
 type Examiner interface {
 	// Examine fails only on a node that is not a member.
 	Examine(ctx context.Context) (*doctor.Snapshot, error)

@@ -12,7 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 )
 
-// Undoer lists, brings back, merges and forgets offline tables: *node.Node. A name is "keyspace.table", or
+// Undoer lists, brings back, merges and forgets offline tables: *undo.Policy. A name is "keyspace.table", or
 // "keyspace" for all of its tables.
 type Undoer interface {
 	OfflineTables(ctx context.Context) (client.OfflineTables, error)

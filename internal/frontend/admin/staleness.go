@@ -15,7 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
-// StalenessSource collects what all members have measured of a table: *node.Node.
+// StalenessSource collects what all members have measured of a table: *report.Reporter.
 type StalenessSource interface {
 	// Staleness may fail with a *schema.NotFoundError.
 	Staleness(ctx context.Context, table string, window time.Duration) (*staleness.Cluster, error)
