@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/bulk"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/conc"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // admissionLimits limit the work in flight.

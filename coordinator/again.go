@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/conc"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // AppendAgain writes hinted or late appends once more, with a new ingest time: tails have passed

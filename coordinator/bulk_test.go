@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/bulk"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"

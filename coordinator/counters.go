@@ -11,9 +11,9 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/internal/replica"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring/token"

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // delivery is a write batch: the rows of one or more writes, cut into groups by table and replica

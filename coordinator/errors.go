@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // ErrNoCatalog means that this node does not belong to a cluster yet.

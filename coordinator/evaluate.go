@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/internal/peer/cas"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // evaluated is an update with its effect in an attempt.

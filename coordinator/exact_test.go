@@ -14,8 +14,8 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 

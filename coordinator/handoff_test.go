@@ -9,8 +9,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"

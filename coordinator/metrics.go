@@ -9,10 +9,10 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/pace"
 	"github.com/dunlindb/dunlin/coordinator/tablemetrics"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/metric"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // op is an operation in metrics.

@@ -9,9 +9,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/coordinator/tablemetrics"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/conc"
 	"github.com/dunlindb/dunlin/internal/process/metric"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // outcomeCounters count each request once, by how it ended. request_errors_total cannot give a rate of

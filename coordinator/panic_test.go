@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/conc"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // updatesMax is how many updates share one attempt.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/internal/fanout"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/round"
 	"github.com/dunlindb/dunlin/internal/process/conc"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 )

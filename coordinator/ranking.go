@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/internal/fanout"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 )

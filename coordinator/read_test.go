@@ -15,8 +15,8 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
 )

@@ -8,8 +8,8 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // staleGroups are groups of a write that another try may store: a newer catalog may decide

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/sampling"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // samplers pick the requests that Env.Samples is told about.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/sampling"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 

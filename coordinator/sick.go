@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring"
 )
 

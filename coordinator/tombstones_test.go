@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/internal/replica"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 )

@@ -13,9 +13,9 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/cas"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // UpdateRequest is a conditional write: it reads a slice of one partition, and writes to that

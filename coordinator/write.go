@@ -11,9 +11,9 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/bulk"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/conc"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 )

@@ -12,9 +12,9 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/query/survey"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 const whyCopies = "is searching for dead letters and refused records"

@@ -9,8 +9,8 @@ import (
 
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/logql"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/round"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // The ids are those of a file's lines, and those of keys, which are spread over all ranks.

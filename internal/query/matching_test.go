@@ -7,7 +7,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 func (c *cluster) find(text string) *LogsRequest { return c.logs(text, MaxPageEvents) }

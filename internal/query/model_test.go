@@ -17,7 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/internal/replica"
 	"github.com/dunlindb/dunlin/ring/token"
 )

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/round"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 func TestSlicesCoverTheirSpanOnce(t *testing.T) {

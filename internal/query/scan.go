@@ -13,10 +13,10 @@ import (
 	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/namefilter"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/round"
 	"github.com/dunlindb/dunlin/internal/process/conc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 

@@ -16,9 +16,9 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/format/backfill"
 	"github.com/dunlindb/dunlin/internal/logql"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/round"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/internal/replica"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 )

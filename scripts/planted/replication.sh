@@ -18,15 +18,15 @@ plant 'equal timestamps: the first to arrive wins' \
 
 plant 'a local majority is one replica' \
   --test ./internal/test/sim TestTwoDatacenters \
-  --edit internal/peer/quorum/level.go 's/l.Need(replicas)/l.Need(1)/'
+  --edit internal/quorum/level.go 's/l.Need(replicas)/l.Need(1)/'
 
 plant 'hints that count are not synced' \
   --test ./internal/test/sim TestCountedHintsSurviveACrash \
   --edit storage/hints.go 's/WriteOptions{Sync: sync}/WriteOptions{Sync: false}/'
 
 plant 'the acknowledgements of the next replicas are not required' \
-  --test ./internal/peer/quorum TestEverySetCounts \
-  --edit internal/peer/quorum/sets.go 's/^\tfor i := range s {/\tfor i := range s[:1] {/'
+  --test ./internal/quorum TestEverySetCounts \
+  --edit internal/quorum/sets.go 's/^\tfor i := range s {/\tfor i := range s[:1] {/'
 
 plant 'reads ask new replicas before these are complete' \
   --sim-layout 'no acknowledged write is lost|nothing deleted or expired comes back' \

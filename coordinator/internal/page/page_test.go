@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 func valueRow(timestamp int64, value string) *record.Row {

@@ -9,8 +9,8 @@ import (
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/hinted/batchlog"
 	"github.com/dunlindb/dunlin/internal/model/record"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/storage"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/input/cqlname"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/storage"
 )

@@ -14,11 +14,11 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/segment"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/bounds"
 	"github.com/dunlindb/dunlin/internal/process/conc"
 	"github.com/dunlindb/dunlin/internal/process/elastic"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // Env is what a Reader uses of its node.

@@ -14,7 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/segment"
 	"github.com/dunlindb/dunlin/internal/model/record"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/segment"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // compareSums asks the replicas about the windows that a request allows to skip. In the unchanged

@@ -12,7 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/bench/headroom"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // Config is one start of the command.

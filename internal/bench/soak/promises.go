@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // groupLevel covers the writes of every kind of quorum.

@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // MonitorEvery is how often a node reads all groups.

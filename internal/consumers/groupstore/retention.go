@@ -15,7 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore/backlog"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // Retention does not wait for groups, and afterwards nothing shows which events it has deleted. So a

@@ -15,7 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore/deadletters"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 )

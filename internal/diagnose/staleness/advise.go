@@ -10,7 +10,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // The defaults of a Goal, and the highest percentile that a cluster has the samples for.

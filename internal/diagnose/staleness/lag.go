@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/sampling"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // confirmation says when a replica had a write.

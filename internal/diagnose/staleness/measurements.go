@@ -1,6 +1,6 @@
 package staleness
 
-import "github.com/dunlindb/dunlin/internal/peer/quorum"
+import "github.com/dunlindb/dunlin/internal/quorum"
 
 // Measurements sum up the samples of one placement. They add up over time and over nodes.
 type Measurements struct {

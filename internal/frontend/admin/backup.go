@@ -10,7 +10,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/source"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // BackupSource is the part of a node that "dunlin backup create" reads.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/target"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/bounds"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // restoreTimeout limits a step of a restore. Looking for a row among tombstones can take long.

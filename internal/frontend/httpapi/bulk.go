@@ -12,7 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/input/textfile"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // postEvents takes NDJSON whose lines name their streams, and CloudEvents.

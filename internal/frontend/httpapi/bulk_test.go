@@ -20,7 +20,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 const (

@@ -18,10 +18,10 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/peer/round"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/query/tenancy"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // erasureDeletesMax limits the matches of one request.

@@ -12,8 +12,8 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/query/survey"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // versionReadsAtOnce limits the reads of a versionCheck.

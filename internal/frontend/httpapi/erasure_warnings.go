@@ -8,10 +8,10 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/describe"
 	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/logql/causes"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/query/loki"
 	"github.com/dunlindb/dunlin/internal/query/survey"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // erasureSampleTime limits all reads that explain the result of one erasure's search.

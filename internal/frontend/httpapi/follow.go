@@ -14,7 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/tail"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // followStream follows the events of one stream.

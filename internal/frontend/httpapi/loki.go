@@ -14,9 +14,9 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/logql"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/query/loki"
 	"github.com/dunlindb/dunlin/internal/query/running"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // This file has the routes of Loki's query API, their forms and their errors. search.go runs a request.

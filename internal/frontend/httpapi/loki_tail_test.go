@@ -21,9 +21,9 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/tail"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/query/loki"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 

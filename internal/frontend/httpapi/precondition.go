@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // conditionHeader names a header that makes a write conditional; it is empty if there is none.

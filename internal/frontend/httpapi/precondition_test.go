@@ -12,7 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // Update decides twice, as after a lost round of Paxos, and commits the first run. It is for one

@@ -8,7 +8,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // starWarning explains a prefix that has selected nothing, if it is written as commands take it.

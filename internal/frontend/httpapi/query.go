@@ -18,8 +18,8 @@ import (
 	"github.com/dunlindb/dunlin/internal/input/textfile"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // The headers that carry clock values, in microseconds.

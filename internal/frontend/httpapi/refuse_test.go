@@ -17,8 +17,8 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 const jsonType = "Content-Type: application/json"

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/scrape"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	engine "github.com/dunlindb/dunlin/internal/query"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 func scrapeOf(query string) string {

@@ -20,8 +20,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/bounds"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 const refusedQuery = "stream/events?stream=" + ingest.RefusedStream

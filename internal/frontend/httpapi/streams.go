@@ -15,7 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // streamsPage is a page of streams: names, or with details.

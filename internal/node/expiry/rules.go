@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 const (

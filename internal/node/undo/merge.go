@@ -14,8 +14,8 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/conc"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 const (

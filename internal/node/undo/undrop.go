@@ -15,7 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 

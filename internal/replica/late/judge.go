@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 const (

@@ -35,21 +35,22 @@ var aboveFoundation = []subject{
 	{"client", "the Go client, and the JSON types of the APIs", ""},
 	{"internal/logql", "the query language", ""},
 	{"storage", "the storage engine: Pebble, logs, sealed runs", ""},
-	{"internal/peer", "between nodes: messages, connections, consistency levels", "logql"},
-	{"internal/replica", "one node's copy of its ranges", "storage peer"},
-	{"coordinator", "reads and writes at a consistency level", "peer"},
+	{"internal/peer", "connections between nodes, their messages, and one step of a search", "logql"},
+	{"internal/quorum", "consistency levels, and which replicas satisfy them", "peer"},
+	{"internal/replica", "one node's copy of its ranges", "storage peer quorum"},
+	{"coordinator", "sends reads and writes to replicas, and merges their responses", "peer quorum"},
 	{"hinted", "hints and the batch log", "storage peer"},
 	{"antientropy", "repair and tombstone GC", "storage peer"},
 	{"internal/cluster", "the catalog, gossip, topology changes", "client storage peer"},
-	{"internal/query", "searches, and surveys of all nodes", "client logql storage peer coordinator"},
-	{"internal/consumers", "consumer groups, and the cursors of tails", "client peer coordinator"},
-	{"internal/erasures", "finishes erasures", "peer coordinator query consumers"},
-	{"internal/diagnose", "the doctor's checks, sick disks, staleness", "client storage peer coordinator cluster consumers"},
-	{"internal/backup", "backup, restore, the archive", "client logql storage peer replica coordinator hinted antientropy cluster query diagnose"},
-	{"internal/frontend", "HTTP, CQL, the admin API, the console, logins", "client logql peer coordinator cluster query consumers erasures diagnose backup"},
+	{"internal/query", "searches, and questions to all nodes about their data", "client logql storage peer quorum coordinator"},
+	{"internal/consumers", "consumer groups, and the cursors of tails", "client peer quorum coordinator"},
+	{"internal/erasures", "removes erased events and their copies from all files", "peer quorum coordinator query consumers"},
+	{"internal/diagnose", "the doctor's checks, sick disks, staleness", "client storage peer quorum coordinator cluster consumers"},
+	{"internal/backup", "backup, restore, the archive", "client logql storage peer quorum replica coordinator hinted antientropy cluster query diagnose"},
+	{"internal/frontend", "HTTP, CQL, the admin API, the console, logins", "client logql peer quorum coordinator cluster query consumers erasures diagnose backup"},
 	{"internal/node", "wiring, start and stop, background jobs", everythingBelow},
 	{"config", "settings", "client node"},
-	{"internal/bench", "load generators", "client peer coordinator diagnose frontend"},
+	{"internal/bench", "load generators", "client peer quorum coordinator diagnose frontend"},
 	{"cmd", "the commands", everythingBelow},
 	{testFolder, "the simulator, end-to-end tests, house rules", everythingBelow},
 }
@@ -109,7 +110,7 @@ func TestThePictureShowsTheLayers(t *testing.T) {
 	for _, s := range subjects {
 		name, isInternal := strings.CutPrefix(s.folder, "internal/")
 		if !isInternal {
-			name += "*"
+			name = "/" + name
 		}
 		want = append(want, name)
 	}

@@ -119,8 +119,7 @@ func TestTheGuideToTheCodeNamesWhatExists(t *testing.T) {
 		t.Fatalf("the guide has only %d paths", len(paths))
 	}
 	for _, path := range paths {
-		_, atRoot := os.Stat("../../../" + path[1])
-		if _, inInternal := os.Stat("../../" + path[1]); atRoot != nil && inInternal != nil {
+		if _, err := os.Stat("../../../" + path[1]); err != nil {
 			t.Errorf("CONTRIBUTING.md names %s, which does not exist", path[1])
 		}
 	}

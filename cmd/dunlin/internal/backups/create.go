@@ -20,8 +20,8 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/create"
 	"github.com/dunlindb/dunlin/internal/backup/remote"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/conc"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/datadir"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // dataDirsFlag is --from-data-dir. It may be repeated, and the arguments after it are directories

@@ -16,7 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/bench"
 	"github.com/dunlindb/dunlin/internal/bench/headroom"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 const benchHelp = `Generate load and measure what clients see. "write" appends events, "read" reads the

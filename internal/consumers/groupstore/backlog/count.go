@@ -7,7 +7,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 

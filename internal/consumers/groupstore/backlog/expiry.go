@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // Expiry is a deletion by retention: of the events before a time, in the streams with a prefix.

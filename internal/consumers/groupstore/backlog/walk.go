@@ -11,9 +11,9 @@ import (
 	"github.com/dunlindb/dunlin/internal/consumers/cursor"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/conc"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // readTimeout keeps replicas that hang from holding up a request that shows a group.

@@ -9,7 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/cql/plan"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 

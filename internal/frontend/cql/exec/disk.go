@@ -5,7 +5,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // tellOfFullDisk fills in an error if it is that a full disk has refused a write.

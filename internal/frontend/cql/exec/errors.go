@@ -13,10 +13,10 @@ import (
 	"github.com/dunlindb/dunlin/internal/diagnose/nospace"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 	"github.com/dunlindb/dunlin/internal/frontend/usage"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/bounds"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring"
 )
 

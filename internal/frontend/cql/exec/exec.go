@@ -28,12 +28,12 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/usage"
 	"github.com/dunlindb/dunlin/internal/model/bulk"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/bounds"
 	"github.com/dunlindb/dunlin/internal/process/conc"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/internal/process/watchdog"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring"
 )
 

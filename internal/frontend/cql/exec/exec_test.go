@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/plan"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 func TestStatementsThatAreUsedOutliveAFlood(t *testing.T) {

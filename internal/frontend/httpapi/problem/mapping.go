@@ -16,11 +16,11 @@ import (
 	"github.com/dunlindb/dunlin/internal/diagnose/nospace"
 	"github.com/dunlindb/dunlin/internal/frontend/login"
 	"github.com/dunlindb/dunlin/internal/frontend/usage"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/bounds"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/query/survey"
 	"github.com/dunlindb/dunlin/internal/query/tenancy"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // Of maps every error to what the client is told.

@@ -13,9 +13,9 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/diagnose/nospace"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 

@@ -12,9 +12,9 @@ import (
 	"github.com/dunlindb/dunlin/internal/consumers/cursor"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
-	"github.com/dunlindb/dunlin/internal/peer/quorum"
 	"github.com/dunlindb/dunlin/internal/process/bounds"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 
