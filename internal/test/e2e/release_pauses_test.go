@@ -75,10 +75,12 @@ func (r *releaseCluster) checkPause(where string, n *node) {
 	}
 	c := connect(r.t, 25, n)
 	var g client.Group
-	await(r.t, upgradePatience, where+": a count of the dead letters", func() bool {
+	// A node keeps a count for a while, which may be from before the dismissal.
+	await(r.t, upgradePatience, where+": a count with the dismissed letter", func() bool {
 		var err error
 		g, err = c.Group(r.t.Context(), pausedGroup)
-		return err == nil && g.DeadLetters.Count != nil && g.DeadLetters.Count.Accuracy == client.WaitingCounted
+		count := g.DeadLetters.Count
+		return err == nil && count != nil && count.Accuracy == client.WaitingCounted && count.Dismissed > 0
 	})
 	if g.Pause == nil || !g.Pause.Since.Equal(r.pause.Since) || !g.Pause.Until.Equal(r.pause.Until) {
 		r.t.Errorf("%s: the pause is %+v, want %+v", where, g.Pause, r.pause)
