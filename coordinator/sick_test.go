@@ -26,7 +26,7 @@ import (
 
 // sicknesses are the responses of a sick replica to writes. A timeout comes only at the deadline.
 var sicknesses = map[string]wire.Verdict{
-	"full disk":    {Code: wire.Failed, Detail: (&storage.DiskFullError{Dir: "/data"}).Error()},
+	"full disk":    wire.VerdictFor(wire.Failed, &storage.DiskFullError{Dir: "/data"}),
 	"shed writes":  {Code: wire.Overloaded, Detail: storage.ErrOverloaded.Error()},
 	"hanging disk": {Code: wire.Timeout},
 	"stalled node": {Code: wire.Overloaded, Reason: wire.ReasonDiskHangs, Detail: "the disk hangs: a sync has taken over 2s"},
