@@ -70,7 +70,11 @@ func (a *API) unfold(w *answer, r *http.Request, from io.ReadCloser, coding stri
 		body = lazily(body, func(body io.Reader) (io.Reader, error) { return sniffed(body, unpack) })
 	}
 	if u.text {
-		text := textfile.NewBodyReader(body, declaredCharset(r.Header))
+		enc, err := declaredCharset(r.Header)
+		if err != nil {
+			return nil, err
+		}
+		text := textfile.NewBodyReader(body, enc)
 		if u.decoder != nil {
 			*u.decoder = text
 		}
@@ -82,11 +86,20 @@ func (a *API) unfold(w *answer, r *http.Request, from io.ReadCloser, coding stri
 	}{body, closer}}, nil
 }
 
-// declaredCharset is the encoding that Content-Type names; nil if that is UTF-8, or none that is known.
-func declaredCharset(h http.Header) encoding.Encoding {
+// declaredCharset is the encoding that Content-Type names; nil if that is UTF-8, or none.
+func declaredCharset(h http.Header) (encoding.Encoding, error) {
 	_, name := mediaType(h)
-	enc, _ := textfile.Declared(name) // routes that refuse an unknown one have done so
-	return enc
+	enc, err := textfile.Declared(name)
+	if err != nil {
+		return nil, &problem.MediaTypeError{Header: "Content-Type", Value: h.Get("Content-Type"), Want: "a known charset, such as utf-8, windows-1252 or utf-16le"}
+	}
+	return enc, nil
+}
+
+// needsDecoding is also true of an unknown charset, which the reader of the text then refuses.
+func needsDecoding(h http.Header) bool {
+	enc, err := declaredCharset(h)
+	return enc != nil || err != nil
 }
 
 // countedBody counts what is read, and keeps why it ended. It repeats that error, which a
@@ -204,7 +217,7 @@ func (a *API) readBody(w *answer, r *http.Request, what string, limit int) ([]by
 // readText is readBody for a JSON object, which may come as a file that was saved in any way.
 func (a *API) readText(w *answer, r *http.Request, what string, limit int) ([]byte, error) {
 	body, err := a.readBody(w, r, what, limit)
-	if err != nil || bytes.HasPrefix(body, []byte(`{"`)) && declaredCharset(r.Header) == nil {
+	if err != nil || bytes.HasPrefix(body, []byte(`{"`)) && !needsDecoding(r.Header) {
 		return body, err
 	}
 	text, err := a.unfold(w, r, io.NopCloser(bytes.NewReader(body)), "", unfolding{free: unfoldFree, sniff: true, text: true})

@@ -180,7 +180,7 @@ func isUTF8(h http.Header, body []byte) bool {
 	if !utf8.Valid(body) || strings.HasPrefix(charset, "utf-16") || strings.HasPrefix(charset, "utf-32") {
 		return false
 	}
-	enc := declaredCharset(h)
+	enc, _ := declaredCharset(h) // with an unknown one, the text keeps its bytes too
 	if enc == nil {
 		return true
 	}

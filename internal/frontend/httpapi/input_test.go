@@ -114,6 +114,15 @@ func TestBodiesAsFilesAreSaved(t *testing.T) {
 		f.wantData(stream+"-logs", `{"body":"Grüße","resource":{"service.name":"`+stream+`-logs"}}`)
 	}
 	f.want(f.do("POST /v1/streams/s/events", line, jsonType+"; charset=klingon"), 415)
+	for route, body := range map[string]string{ // a shipper is told to keep its data
+		"POST /v1/ingest?stream=unknown": line,
+		"POST /v1/logs":                  logsJSON("unknown", `{"body":{"stringValue":"a"}}`),
+		"POST /loki/api/v1/push":         `{"streams":[{"stream":{"app":"a"},"values":[["1","a"]]}]}`,
+	} {
+		if got := f.do(route, body, jsonType+"; charset=utf-7"); got.StatusCode != 503 || !strings.Contains(got.body, "a known charset") {
+			t.Errorf("%s, an unknown charset: %d %s", route, got.StatusCode, got.body)
+		}
+	}
 	for _, route := range []string{"POST /v1/streams/s/events", "POST /v1/ingest?stream=s"} {
 		if got := f.do(route, utf16LE(line), jsonType); got.StatusCode != 400 || !strings.Contains(got.body, "charset=utf-16le") {
 			t.Errorf("%s, UTF-16 without a mark: %d %s", route, got.StatusCode, got.body)

@@ -47,7 +47,7 @@ func (a *API) postLogs(w *answer, r *http.Request) error {
 		blameMissingTenant(&bulk, options)
 	}
 	isJSON := media == typeJSON
-	transcode := isJSON && declaredCharset(r.Header) != nil
+	transcode := isJSON && needsDecoding(r.Header)
 	want := whole{what: "request", limit: otlpMax, huge: true, likely: a.likelySize(r)}
 	if asLoki {
 		q.times.Exact = true

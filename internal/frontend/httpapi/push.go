@@ -44,7 +44,7 @@ func (a *API) postPush(w *answer, r *http.Request) error {
 	media, _ := mediaType(r.Header)
 	want := whole{what: "request", limit: push.MaxBytes, huge: true, likely: a.likelySize(r), unpacked: push.UnpackedSize}
 	body := push.Body{JSON: media == typeJSON, Hold: func(bytes int) error { return w.holdWhole(r.Context(), want, bytes) }}
-	options.Transcoded = body.JSON && declaredCharset(r.Header) != nil
+	options.Transcoded = body.JSON && needsDecoding(r.Header)
 	body.Bytes, err = a.readWhole(w, r, want, unfolding{free: push.MaxBytes, text: options.Transcoded})
 	if errors.As(err, new(*rows.TooLargeError)) {
 		return otlp.TooLarge(push.MaxBytes)

@@ -15,7 +15,6 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
-	"github.com/dunlindb/dunlin/internal/input/textfile"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
@@ -253,8 +252,8 @@ func contentType(h http.Header) (string, error) {
 	if !onlyCharset || media != typeJSON && media != ingest.MediaType {
 		return "", &problem.MediaTypeError{Header: "Content-Type", Value: value, Want: typeJSON + " or " + ingest.MediaType}
 	}
-	if _, err := textfile.Declared(charset); err != nil {
-		return "", &problem.MediaTypeError{Header: "Content-Type", Value: value, Want: "a known charset, such as utf-8, windows-1252 or utf-16le"}
+	if _, err := declaredCharset(h); err != nil {
+		return "", err
 	}
 	return media, nil
 }
