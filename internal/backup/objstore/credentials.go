@@ -30,8 +30,9 @@ const howToGiveCredentials = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, o
 const (
 	// credentialsTimeout limits one request for credentials. The SDK hides the caller's deadline from it.
 	credentialsTimeout = 10 * time.Second
-	// renewalMargin is how long before their end credentials are renewed.
-	renewalMargin = 5 * time.Minute
+	// renewalMargin is how long before their end credentials are renewed. It is short, because within
+	// it the SDK asks the source for every request, and fails the request if the source does.
+	renewalMargin = 10 * time.Second
 )
 
 // loadConfig has the SDK read the variables and the profile. It also fetches the credentials once,

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -89,5 +90,18 @@ func TestCredentialsAreRenewedBeforeTheyEnd(t *testing.T) {
 	succeed(t, store.Put(t.Context(), "a", nil), store.Put(t.Context(), "b", nil))
 	if issued := cap(lives) - len(lives); issued != 2 {
 		t.Errorf("%d credentials were issued", issued)
+	}
+}
+
+func TestCredentialsServeUntilShortlyBeforeTheyEnd(t *testing.T) {
+	var issued atomic.Int64
+	configure(t, "AWS_CONTAINER_CREDENTIALS_FULL_URI="+issuer(t, func() time.Duration {
+		issued.Add(1)
+		return 4 * time.Minute
+	}), "")
+	store := mustOpen(t, "s3://backups", fakeS3(t, nil))
+	succeed(t, store.Put(t.Context(), "a", nil), store.Put(t.Context(), "b", nil))
+	if issued.Load() != 1 {
+		t.Errorf("the requests have depended on the source, which was asked %d times", issued.Load())
 	}
 }
