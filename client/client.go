@@ -135,7 +135,7 @@ type Client struct {
 
 	batcher       batcher
 	readBatcher   batcher
-	unmergedUntil atomic.Int64 // the same for reads
+	unmergedUntil atomic.Int64 // Unix nanoseconds until which reads are sent alone
 
 	mu     sync.Mutex // guards spread
 	spread *rand.Rand

@@ -351,7 +351,7 @@ NODE      VERSION  UP  READY  DATA  DISK FREE  HINTS PENDING  HINTS HELD
 0f12ffff  ?        ?   ?      ?     ?          ?              ?
 461eee54  ?        ?   ?      ?     ?          ?              ?
 
-TABLE  ON THIS DISK  WINDOWS  RETENTION
+TABLE  ON THIS DISK  WINDOWS  RETENTION  ROWS WRITTEN  ROWS READ
 `},
 	} {
 		f := newFakeCluster()

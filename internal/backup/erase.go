@@ -55,8 +55,6 @@ type Erased struct {
 	Versions int `json:"old_versions,omitempty"`
 	// KeptVersions are the old versions that Unreached sums up.
 	KeptVersions []KeptVersion `json:"kept_versions,omitempty"`
-	// Borrowing says that a replacement is an extract which release 0.6 refuses.
-	Borrowing bool `json:"needs_format_3,omitempty"`
 	// Cluster is that of the newest backup that names one.
 	Cluster uuid.UUID `json:"-"`
 }
@@ -142,7 +140,6 @@ func (e *Erasure) Search(ctx context.Context) (Erased, error) {
 	planned.Versions = len(e.versions.doomed)
 	planned.Packs, planned.Backups = len(e.state.doomed), len(e.state.named)
 	planned.Losing = e.state.losing
-	planned.Borrowing = len(e.state.borrowing) > 0
 	return planned, nil
 }
 

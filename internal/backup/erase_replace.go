@@ -100,7 +100,6 @@ func (e *Erasure) replace(ctx context.Context, id string, shared map[Chunk]Chunk
 	if err != nil {
 		return "", err
 	}
-	e.result.Borrowing = e.result.Borrowing || made.Format == borrowingFormat
 	return made.ID, nil
 }
 

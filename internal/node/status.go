@@ -137,7 +137,7 @@ func (n *Node) tableStatus(v *schema.View, stats storage.Stats) []admin.Table {
 		row.RetentionSuspended = t.RetentionSuspended()
 		row.SizeLimit = n.sizeLimiter.Status(t.Table)
 		written, read := n.metrics.tables.Table(t.ID).Rows()
-		row.Coordinated = &admin.RowCounts{Written: written, Read: read}
+		row.Coordinated = admin.RowCounts{Written: written, Read: read}
 		if t.Cutoff() > 0 {
 			floor := t.Shape.WindowStart(t.Cutoff())
 			row.Floor = &floor

@@ -282,7 +282,10 @@ func TestExtractBorrowsThePacksOfItsOriginal(t *testing.T) {
 	c.truncate()
 	c.live(1)
 	c.prune(new(year))
-	if done := c.eraseEverywhere("needle"); !done.Borrowing {
+	done := c.eraseEverywhere("needle")
+	all, err := c.repo().List(t.Context())
+	must(t, err)
+	if !slices.ContainsFunc(all, func(b backup.Summary) bool { return b.Format == 3 }) {
 		t.Fatalf("no pack was borrowed: %+v", done)
 	}
 	c.live(2)
@@ -291,7 +294,7 @@ func TestExtractBorrowsThePacksOfItsOriginal(t *testing.T) {
 
 	c.now = c.now.Add(20 * day)
 	c.live(20)
-	_, err := c.repo().Prune(t.Context(), backup.PruneOptions{KeepEvents: new(day), Shorten: true, Now: c.now})
+	_, err = c.repo().Prune(t.Context(), backup.PruneOptions{KeepEvents: new(day), Shorten: true, Now: c.now})
 	must(t, err)
 	if first := c.store.packs()[0]; first < "20260110" {
 		t.Errorf("%s has outlived its extract", first)

@@ -180,7 +180,7 @@ func (e *joinError) Unwrap() error { return e.error }
 // refusalText is what another node has answered, for people.
 func refusalText(err error) string {
 	if typed := (*wire.ControlError)(nil); errors.As(err, &typed) {
-		return strings.TrimPrefix(strings.TrimPrefix(typed.Detail(), "catalog: "), "join: ")
+		return strings.TrimPrefix(strings.TrimPrefix(typed.Text, "catalog: "), "join: ")
 	}
 	return err.Error()
 }

@@ -31,9 +31,8 @@ type Status struct {
 	RangesWithoutQuorum int `json:"ranges_without_quorum,omitempty"`
 	// Warnings are what an operator should do something about, such as keyspaces that want
 	// more replicas than there are nodes, each with what can be done.
-	Warnings []string `json:"warnings,omitempty"`
-	Members  []Member `json:"members"`
-	// Keyspaces is missing from the response of release 0.3.
+	Warnings  []string   `json:"warnings,omitempty"`
+	Members   []Member   `json:"members"`
 	Keyspaces []Keyspace `json:"keyspaces,omitempty"`
 	// Availability is set only with members=all, and only while a member is down, or refuses reads or writes.
 	Availability *doctor.Availability `json:"availability,omitempty"`
@@ -149,8 +148,8 @@ type Table struct {
 	Floor            *time.Time `json:"floor,omitempty"`             // nothing from before is kept
 	Sloppy           bool       `json:"sloppy"`                      // other nodes may stand in for replicas that are not alive
 	ReadRepair       string     `json:"read_repair"`                 // blocking, async or off
-	// Coordinated is nil in the status of release 0.2.
-	Coordinated *RowCounts `json:"coordinated_rows,omitempty"`
+	// Coordinated counts the rows of the requests that this node has coordinated.
+	Coordinated RowCounts `json:"coordinated_rows"`
 	// Reopening says that the retention period was lengthened or lifted, and Floor has yet to move back.
 	Reopening bool `json:"reopening,omitempty"`
 	// ReopeningWaitsFor names what holds that up; it is empty if the node knows of nothing.

@@ -19,7 +19,7 @@ type disk struct {
 	// Windows has the tables with limits, and the size of each of their windows.
 	Windows map[uint32]map[uint32]uint64 `json:"windows,omitempty"`
 
-	// Checks says that the member checks the effect of drops. Release 0.6 sends none of the fields from here on.
+	// Checks is always true. Release 0.7 makes no room for a member that omits it.
 	Checks bool `json:"checks,omitempty"`
 	// Working is the space that the member needs beyond Used and its reserve, such as for its logs.
 	Working uint64 `json:"working,omitempty"`
@@ -247,11 +247,10 @@ func (l *load) needsDrop(percent int, tables []uint32) bool {
 }
 
 // needsRoom reports whether the disk is in or near its reserve, and some bytes would keep it out. The
-// margin is left for the writes until the next step. A member that does not check the effect of
-// drops never needs room, because nothing would stop those drops if snapshots kept their space.
+// margin is left for the writes until the next step.
 func (l *load) needsRoom(droppable, margin uint64) bool {
 	needed := l.Used + l.Working + l.Reserve
-	return l.Checks && needed+margin > l.Total && needed < l.Total+droppable
+	return needed+margin > l.Total && needed < l.Total+droppable
 }
 
 func (p *plan) drop(w window) {

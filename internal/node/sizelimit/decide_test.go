@@ -63,7 +63,7 @@ func (l line) table(id uint32) *schema.Table {
 func (l line) disk(tables []*schema.Table) disk {
 	d := disk{Total: uint64(l.number(l.value("total", "100"))), Used: uint64(l.number(l.value("other", "0"))), Windows: map[uint32]map[uint32]uint64{}}
 	d.Reserve, d.Working = uint64(l.number(l.value("reserve", "0"))), uint64(l.number(l.value("working", "0")))
-	d.Checks, d.Proven = l.value("release", "") != "0.6", l.value("proven", "") != ""
+	d.Proven = l.value("proven", "") != ""
 	d.Growth = uint64(l.number(l.value("growth", "0")))
 	d.Step = uint64(l.number(l.value("step", "0")))
 	for _, t := range tables {

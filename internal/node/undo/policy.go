@@ -92,8 +92,7 @@ func (p *Policy) undoFor(window time.Duration) schema.Undo {
 	return schema.Undo{Now: p.env.Median(), Window: window, Mergeable: true}
 }
 
-// endsUndo is true if a member would give up the tables at once: see WouldGiveWay. A member of release 0.6
-// or earlier does that whenever its disk is full.
+// endsUndo is true if a member would give up the tables at once: see WouldGiveWay.
 func endsUndo(d *survey.Disk) bool { return d.Full }
 
 // mayEndUndo is also true of a shortage that is not known to last.

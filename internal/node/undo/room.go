@@ -11,8 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
-// checkRoom refuses a merge that would fill a member's disk. The free space comes from the
-// doctor's reports, because members of release 0.4 send those too.
+// checkRoom refuses a merge that would fill a member's disk.
 func (p *Policy) checkRoom(ctx context.Context, l schema.Lineage) error {
 	source := l.Source()
 	snapshot, err := p.env.Examine(ctx)

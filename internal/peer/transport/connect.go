@@ -341,7 +341,7 @@ func (t *Transport) seen(from ring.NodeID, version uint64) {
 // RefusedError is why a peer did not admit this node's hello.
 type RefusedError struct{ Reason *wire.ControlError }
 
-func (e *RefusedError) Error() string { return "refused by the peer: " + e.Reason.Detail() }
+func (e *RefusedError) Error() string { return "refused by the peer: " + e.Reason.Text }
 
 // Unwrap returns the reason.
 func (e *RefusedError) Unwrap() error { return e.Reason }

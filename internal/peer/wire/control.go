@@ -3,7 +3,6 @@ package wire
 import (
 	"errors"
 	"fmt"
-	"strings"
 )
 
 // ControlKindMax bounds the kind of a control call and of its error.
@@ -22,13 +21,7 @@ type ControlError struct {
 }
 
 // Error returns the kind and the text.
-func (e *ControlError) Error() string { return e.Kind + ": " + e.Detail() }
-
-// Detail is Text as it is shown to people. Release 0.2 ends its refusal of an older directory with
-// advice that would destroy a backup, which is left out.
-func (e *ControlError) Detail() string {
-	return strings.Replace(e.Text, ": wipe the directory and replace the node", "", 1)
-}
+func (e *ControlError) Error() string { return e.Kind + ": " + e.Text }
 
 // Refuse is the ControlError of a handler that refuses a call.
 func Refuse(kind, format string, args ...any) error {

@@ -114,8 +114,7 @@ func DecodeGroup(b []byte) (Group, error) {
 	return g, nil
 }
 
-// A verdict's reason is the first byte of its version. Releases up to 0.5 accept any version, and use
-// it only with StaleCatalog, so they ignore the reason. They send zero in its place.
+// A verdict's reason is the first byte of its version.
 const (
 	reasonShift = 56
 	versionMask = 1<<reasonShift - 1

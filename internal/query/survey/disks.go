@@ -16,9 +16,9 @@ type diskRequest struct {
 type Disk struct {
 	Bytes map[uint32]uint64 `json:"bytes"` // by table
 	// Full says that the member's disk has a lasting shortage, for which it would give up the undo of
-	// these tables. Up to release 0.6 it says only that the disk is full at the moment.
+	// these tables.
 	Full bool `json:"full,omitempty"`
-	// Short says that the disk is full at the moment. Releases up to 0.6 do not send it.
+	// Short says that the disk is full at the moment.
 	Short bool `json:"short,omitempty"`
 	// Undelivered is a time before which no hint or pending proposal that the member holds was
 	// accepted, for any table. 0: it holds none.

@@ -91,7 +91,7 @@ func TestArchiveLifeCycle(t *testing.T) {
 		u.expect(code, text, append([]string{"backup", "prune", dir, "--keep", "0"}, args...)...)
 	}
 	t.Setenv("BACKUP_KEEP_EVENTS", "365d")
-	prune(0, "Releases up to 0.5 refuse")
+	prune(0, "keeps events for 365d")
 	t.Setenv("BACKUP_KEEP_EVENTS", "")
 	prune(0, "keeps events for 365d")
 	prune(2, "Would delete the events", "--keep-events", "10d")

@@ -147,9 +147,6 @@ func PrintPruned(out io.Writer, e *backup.PrunedEvents, dryRun bool) {
 	for _, damage := range e.Damage {
 		fmt.Fprintf(out, "Warning: %s. The archive has all other events, and keeps that file: an intact copy in its place heals the damage.\n", text.Plain(damage))
 	}
-	if len(e.Damage) > 0 {
-		fmt.Fprintln(out, "Release 0.6 refuses this location from now on, because its prune would delete that file.")
-	}
 	if len(e.Expired) > 0 {
 		fmt.Fprintf(out, "%s the events %s.\n", deleted, e.Expired)
 	}
@@ -159,7 +156,4 @@ func PrintPruned(out io.Writer, e *backup.PrunedEvents, dryRun bool) {
 	}
 	fmt.Fprintf(out, "The archive %s events for %s, also in a prune without --keep-events.\n", keeps, units.FormatDuration(e.Period.Duration()))
 	printExpiries(out, "But it may lack", e.Expiries)
-	if e.Began {
-		fmt.Fprintln(out, "Releases up to 0.5 refuse a location with an archive, because their prune would delete it.")
-	}
 }

@@ -112,17 +112,11 @@ func printStatus(out io.Writer, s admin.Status) error {
 }
 
 func printTables(out io.Writer, tables []admin.Table) error {
-	header := []string{"TABLE", "ON THIS DISK", "WINDOWS", "RETENTION"}
-	if len(tables) > 0 && tables[0].Coordinated != nil {
-		header = append(header, "ROWS WRITTEN", "ROWS READ")
-	}
+	header := []string{"TABLE", "ON THIS DISK", "WINDOWS", "RETENTION", "ROWS WRITTEN", "ROWS READ"}
 	var rows [][]string
 	for _, t := range tables {
 		row := []string{t.Name, text.Bytes(t.Bytes), windowsText(t), retentionText(t) + cutoffText(t)}
-		if c := t.Coordinated; c != nil {
-			row = append(row, strconv.FormatUint(c.Written, 10), strconv.FormatUint(c.Read, 10))
-		}
-		rows = append(rows, row)
+		rows = append(rows, append(row, strconv.FormatUint(t.Coordinated.Written, 10), strconv.FormatUint(t.Coordinated.Read, 10)))
 	}
 	if err := text.Table(out, header, rows); err != nil {
 		return err

@@ -131,9 +131,6 @@ func (e *ArchiveErasure) remarksOn(planned *backup.Erased) []string {
 	default:
 		remarks = append(remarks, "The erasure would refuse to start: "+(&backup.UnfinishedError{IDs: planned.Unfinished}).Error()+".")
 	}
-	if planned.Borrowing {
-		remarks = append(remarks, "Release 0.6 will refuse the location afterwards, also for backups: upgrade every machine that uses it first.")
-	}
 	if len(planned.Losing) > 0 {
 		remarks = append(remarks, "It gives up the damaged chunks of "+strings.Join(planned.Losing, ", ")+
 			`, whatever events they had. These then no longer restore. "dunlin backup verify --read" names the files, and the times in extracts.`)
@@ -215,9 +212,6 @@ func (r *Result) archiveOutcome() string {
 	}
 	if done.Packs > 0 {
 		fmt.Fprintf(&b, "\nDeleted %s. %s a new id, with the same date.", text.Count(done.Packs, "file", "files"), text.Count(done.Backups, "backup has", "backups have"))
-	}
-	if done.Borrowing {
-		b.WriteString("\nRelease 0.6 refuses this location from now on, because its prune would delete files that an extract needs.")
 	}
 	if done.Versions > 0 {
 		fmt.Fprintf(&b, "\nRemoved %s from the bucket.", oldVersions(done.Versions))
