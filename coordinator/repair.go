@@ -107,7 +107,7 @@ func (p *repair) groupFor(to repairTarget, tok token.Token, size int) *repairGro
 			continue
 		}
 		size += g.bytes
-		if size <= p.c.cfg.GroupBytes || tok == g.last && size <= bulk.MutationMax {
+		if size <= p.c.cfg.GroupBytes || (tok == g.last && size <= bulk.MutationMax) {
 			return g
 		}
 		break

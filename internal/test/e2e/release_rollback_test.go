@@ -37,7 +37,8 @@ func TestRollbackToRelease(t *testing.T) {
 // member or wants to join. At the end all nodes stop during a join, which this tree must finish.
 func (r *releaseCluster) waitBesideOlderRelease() {
 	r.nodes = newNodes(r.t, *releaseAddress, 4)
-	t, members, joiner := r.t, r.nodes[:3], r.nodes[3]
+	t := r.t
+	members, joiner := r.nodes[:3], r.nodes[3]
 	old, n := members[0], members[2]
 	startWith := func(program string, nodes []*node) {
 		for _, m := range nodes {

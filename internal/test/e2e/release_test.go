@@ -140,7 +140,8 @@ func (r *releaseCluster) upgradeAfterFullStop() {
 // upgradeNodeByNode runs while clients write over HTTP and CQL, and programs in Python, Node and Go use
 // the cluster. No write fails, and the feature level waits for the last node.
 func (r *releaseCluster) upgradeNodeByNode() {
-	t, first, last := r.t, r.nodes[0], r.nodes[4]
+	t := r.t
+	first, last := r.nodes[0], r.nodes[4]
 	stopWriters := r.startWriters()
 	defer stopWriters()
 	programs := r.startPrograms()

@@ -14,7 +14,7 @@ var centralTypes = []struct {
 	{"storage", "Engine", 78, 42},
 	{"storage/internal/runs", "Store", 70, 18},
 	{"internal/replica", "Replica", 64, 45},
-	{"internal/cluster/catalog", "Catalog", 69, 30},
+	{"internal/cluster/catalog", "Catalog", 68, 30},
 	{"internal/node", "Node", 89, 78},
 	{"antientropy", "AntiEntropy", 82, 70},
 }
