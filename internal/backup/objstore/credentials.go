@@ -20,6 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials/endpointcreds"
 	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
+	"github.com/aws/aws-sdk-go-v2/credentials/ssocreds"
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go/logging"
@@ -58,6 +59,14 @@ func loadConfig(p profile) (aws.Config, error) {
 	cfg, err := config.LoadDefaultConfig(ctx, options...)
 	if err != nil {
 		return cfg, fmt.Errorf("correct the AWS variables or the profile %q: %v", p.name, err)
+	}
+	// The SDK takes an sso_session without an account for a source of credentials. It serves only for tokens.
+	if source == "" && aws.IsCredentialsProvider(cfg.Credentials, (*ssocreds.Provider)(nil)) {
+		withoutProfile, err := config.LoadDefaultConfig(ctx, append(options, config.WithSharedConfigFiles([]string{}))...)
+		if err != nil {
+			return cfg, fmt.Errorf("correct the AWS variables: %v", err)
+		}
+		cfg.Credentials = withoutProfile.Credentials
 	}
 	_, err = cfg.Credentials.Retrieve(ctx)
 	response, responded := responseOf(err)

@@ -60,8 +60,9 @@ func TestOnlyAProfileWithoutCredentialsUsesTheRole(t *testing.T) {
 			"aws_access_key_id = KEY":        "set both aws_access_key_id and",
 			"credential_process = false":     `from credential_process in the AWS profile "default"`,
 			"credential_process = echo hush": "invalid character",
-			"role_arn = arn:role\nsource_profile = base\n[profile base]\n" + keys:                             "key AssumeRole.",
-			"sso_role_name = r\nsso_account_id = 1\nsso_start_url = https://sso.test\nsso_region = eu-west-1": "SSO session has expired",
+			"sso_session = tokens\n[sso-session tokens]\nsso_start_url = https://sso.test\nsso_region = eu-west-1": role,
+			"role_arn = arn:role\nsource_profile = base\n[profile base]\n" + keys:                                  "key AssumeRole.",
+			"sso_role_name = r\nsso_account_id = 1\nsso_start_url = https://sso.test\nsso_region = eu-west-1":      "SSO session has expired",
 		} {
 			configure(t, variables+" AWS_ENDPOINT_URL_STS="+url, "[default]\n"+settings)
 			if got := identity(t); !strings.Contains(got, want) || strings.Contains(got, "hush") {
