@@ -217,7 +217,7 @@ func (a *API) readBody(w *answer, r *http.Request, what string, limit int) ([]by
 // readText is readBody for a JSON object, which may come as a file that was saved in any way.
 func (a *API) readText(w *answer, r *http.Request, what string, limit int) ([]byte, error) {
 	body, err := a.readBody(w, r, what, limit)
-	if err != nil || bytes.HasPrefix(body, []byte(`{"`)) && !needsDecoding(r.Header) {
+	if err != nil || (bytes.HasPrefix(body, []byte(`{"`)) && !needsDecoding(r.Header)) {
 		return body, err
 	}
 	text, err := a.unfold(w, r, io.NopCloser(bytes.NewReader(body)), "", unfolding{free: unfoldFree, sniff: true, text: true})
