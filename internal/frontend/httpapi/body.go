@@ -182,7 +182,7 @@ func bodyError(err error) error {
 	case errors.As(err, &bad), errors.As(err, &full), errors.As(err, new(*problem.MediaTypeError)):
 		return err
 	case errors.As(err, &notText) && notText.Kind == textfile.KindBinary:
-		return &problem.DamagedError{Err: problem.BadInput("body", "cannot be read: "+err.Error()+": name its encoding in Content-Type, such as charset=utf-16le")}
+		return &problem.DamagedError{Err: problem.BadInput("body", "cannot be read: "+err.Error()+": name its encoding in Content-Type, such as charset="+notText.LikelyEncoding())}
 	case errors.As(err, &notText):
 		advice := strings.Join(strings.Fields(strings.ReplaceAll(err.Error(), "FILE\n", "FILE;")), " ")
 		return &problem.DamagedError{Err: problem.BadInput("body", "cannot be read: "+advice)}

@@ -19,6 +19,21 @@ const (
 // NotTextError is input that holds no text.
 type NotTextError struct {
 	Kind string // such as "a zip archive"
+
+	bigEndian bool
+}
+
+func binaryError(head []byte) *NotTextError {
+	return &NotTextError{Kind: KindBinary, bigEndian: zerosAlternate(head) && head[0] == 0}
+}
+
+// LikelyEncoding is the name to suggest for KindBinary. Text in the wrong byte order decodes without an
+// error, so a fixed suggestion would have its user store garbage.
+func (e *NotTextError) LikelyEncoding() string {
+	if e.bigEndian {
+		return "utf-16be"
+	}
+	return "utf-16le"
 }
 
 func (e *NotTextError) Error() string {

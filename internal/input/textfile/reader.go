@@ -104,7 +104,7 @@ func (r *Reader) open() (io.Reader, error) {
 		in := r.decode(buffered(r.source, bodyBufferBytes))
 		first := head(in)
 		if r.needsEncoding(first) {
-			return nil, &NotTextError{Kind: KindBinary}
+			return nil, binaryError(first)
 		}
 		if bytes.HasPrefix(first, []byte("__")) && kindByMagic(first) == kindJournalExport {
 			return nil, &NotTextError{Kind: kindJournalExport}
@@ -128,7 +128,7 @@ func (r *Reader) open() (io.Reader, error) {
 	}
 	isAllZeros := r.Zeros() > 0 && len(head(in)) == 0
 	if r.needsEncoding(head(in)) || (r.named == nil && (isAllZeros || looksBinary(head(in)))) {
-		return nil, &NotTextError{Kind: KindBinary}
+		return nil, binaryError(head(in))
 	}
 	return &holes{in: &lineEnds{in: in}, skipped: &r.zeros, endLines: r.HolesEndLines}, nil
 }

@@ -72,9 +72,9 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 	says(1, "nothing was stored: this is CSV", "event", "load", "-f", windowsFile(t, "stream,ship\nquay,Alpina\n", false))
 	says(0, "1 line had invalid bytes", "event", "append", "log", writeFile(t, "Gr\xfc\xdfe"), "--format", "lines")
 	unmarked := writeFile(t, "\x00o\x00k\x00") // and a line feed
-	says(1, "--encoding utf-16le", "event", "append", "log", unmarked, "--format", "lines")
+	says(1, "--encoding utf-16be", "event", "append", "log", unmarked, "--format", "lines")
 	says(0, "1 stored", "event", "append", "log", unmarked, "--format", "lines", "--encoding", "utf-16be", "--final")
-	says(1, "--encoding utf-16le", "cql", "-f", unmarked)
+	says(1, "--encoding utf-16be", "cql", "-f", unmarked)
 	says(1, "invalid in its encoding", "event", "append", "log", writeFile(t, "Gr\xfc\xdfe\n"), "--format", "lines", "--encoding", "ascii")
 	says(1, "statement 3 of 3: line 4:0", "cql", "-f", windowsFile(t, "CONSISTENCY ONE\nSELECT rack FROM system.local;\n\nSELEKT 1;\n", true))
 

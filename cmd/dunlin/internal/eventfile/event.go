@@ -37,7 +37,7 @@ func (s *Source) plainText(record loosejson.Record) (text, stored []byte, err er
 	text = bytes.TrimSuffix(text, []byte("\r"))
 	// PowerShell's >> appends UTF-16 to a file in any encoding.
 	if zeros := bytes.Count(text, []byte{0}); s.o.Encoding == nil && 3*zeros > len(text) {
-		return nil, nil, errors.New("is UTF-16 or binary data, unlike the beginning of the input: load such lines apart, with --encoding utf-16le. --encoding utf-8 stores them as they are")
+		return nil, nil, errors.New("is UTF-16 or binary data, unlike the beginning of the input: load such lines apart, with --encoding utf-16le or utf-16be. --encoding utf-8 stores them as they are")
 	}
 	if valid, changed := loosejson.ReplaceInvalid(text); changed {
 		s.countRepair()

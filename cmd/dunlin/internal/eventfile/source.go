@@ -229,7 +229,8 @@ func (s *Source) end(err error) error {
 	}
 	if binary, ok := errors.AsType[*textfile.NotTextError](err); ok {
 		if binary.Kind == textfile.KindBinary {
-			return &UnreadableError{Reason: binary.Error() + `: name its encoding, such as --encoding utf-16le, or store it as a value with "dunlin kv put"`}
+			return &UnreadableError{Reason: fmt.Sprintf(`%v: name its encoding, such as --encoding %s, or store it as a value with "dunlin kv put"`,
+				binary, binary.LikelyEncoding())}
 		}
 		return &UnreadableError{Reason: binary.Error()}
 	}

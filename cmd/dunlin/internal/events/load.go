@@ -335,6 +335,7 @@ func printLoaded(cmd *cobra.Command, result client.LoadResult, counts eventfile.
 func warnOfRepairs(loud io.Writer, counts eventfile.Counts) {
 	if counts.Repaired > 0 {
 		fmt.Fprintf(loud, "warning: %s invalid bytes or values, first line %d. They are stored as text, such as \\xFC or \"NaN\". If the input is not UTF-8, "+
-			"name its encoding, such as --encoding windows-1252\n", text.Count(counts.Repaired, "line had", "lines had"), counts.FirstRepaired)
+			"name its encoding, such as --encoding windows-1252. Delete the stored events first, or such lines may be stored twice\n",
+			text.Count(counts.Repaired, "line had", "lines had"), counts.FirstRepaired)
 	}
 }

@@ -103,7 +103,7 @@ func readScript(cmd *cobra.Command, file string, encoding cli.EncodingFlag) ([]b
 	defer closeInput()
 	script, err := textfile.NewReader(in, encoding.Value).All()
 	if binary, ok := errors.AsType[*textfile.NotTextError](err); ok && binary.Kind == textfile.KindBinary {
-		err = fmt.Errorf("%w: name its encoding, such as --encoding utf-16le", err)
+		err = fmt.Errorf("%w: name its encoding, such as --encoding %s", err, binary.LikelyEncoding())
 	}
 	return script, cli.Wrap("nothing was run", err)
 }
