@@ -96,7 +96,7 @@ func (p profile) credentialSource() (string, error) {
 	case found >= 0:
 		return sources[found], nil
 	case p.named:
-		return "", fmt.Errorf("no S3 credentials in the profile %q that AWS_PROFILE names", p.name)
+		return "", fmt.Errorf("no S3 credentials in the profile %q that AWS_PROFILE names: check that the AWS files have that profile", p.name)
 	}
 	return "", nil
 }
