@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/internal/process/bounds"
+	"github.com/dunlindb/dunlin/internal/process/metric"
 )
 
 // classes are the status classes that requests are counted by; none means that
@@ -72,40 +73,23 @@ func (a *API) intendedPattern(r *http.Request) string {
 }
 
 func newMetrics(r prometheus.Registerer, a *API, routes []route) (*metrics, error) {
-	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "dunlin_httpapi_requests_total",
-		Help: "HTTP requests, by route and status class. The class none means that the client disconnected before the response.",
-	}, []string{"route", "class"})
-	duration := prometheus.NewHistogramVec(prometheus.HistogramOpts{
+	set := metric.NewSet(r, "dunlin_httpapi_")
+	requests := set.Counters("requests_total", "HTTP requests, by route and status class. The class none means that the client disconnected before the response.", "route", "class")
+	duration := metric.Add(set, prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:                            "dunlin_httpapi_request_duration_seconds",
 		Help:                            "Time from receiving an HTTP request's header to the end of its response, by route.",
 		Buckets:                         []float64{.0002, .0005, .001, .002, .005, .01, .02, .05, .1, .2, .5, 1, 2, 5, 10},
 		NativeHistogramBucketFactor:     1.1,
 		NativeHistogramMaxBucketNumber:  100,
 		NativeHistogramMinResetDuration: time.Hour,
-	}, []string{"route"})
+	}, []string{"route"}))
 	m := &metrics{
 		routes: map[string]*routeMetrics{},
-		behind: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "dunlin_httpapi_timestamps_behind_total",
-			Help: "HTTP writes whose client timestamp was far behind this node's clock. Existing data with a later timestamp shadows them.",
-		}),
-		pauses: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "dunlin_httpapi_pauses_total",
-			Help: "HTTP writes, other than bulk requests, that had to wait because too many bytes were in flight.",
-		}),
+		behind: set.Counter("timestamps_behind_total", "HTTP writes whose client timestamp was far behind this node's clock. Existing data with a later timestamp shadows them."),
+		pauses: set.Counter("pauses_total", "HTTP writes, other than bulk requests, that had to wait because too many bytes were in flight."),
 	}
-	for _, c := range []prometheus.Collector{
-		requests, duration, m.behind, m.pauses,
-		bounds.Collector("dunlin_httpapi", a.connections, a.requests, a.zstd, a.memory, a.pages, a.searches.admitted, a.searches.running, a.searches.results),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "dunlin_httpapi_requests_in_flight", Help: "HTTP requests in progress.",
-		}, func() float64 { return float64(a.requests.Load().Used) }),
-	} {
-		if err := r.Register(c); err != nil {
-			return nil, err
-		}
-	}
+	metric.Add(set, bounds.Collector("dunlin_httpapi", a.connections, a.requests, a.zstd, a.memory, a.pages, a.searches.admitted, a.searches.running, a.searches.results))
+	set.GaugeFunc("requests_in_flight", "HTTP requests in progress.", func() float64 { return float64(a.requests.Load().Used) })
 	for _, rt := range append(routes, route{}) {
 		name := cmp.Or(countedAs[rt.pattern], rt.pattern)
 		if name == "" {
@@ -124,5 +108,5 @@ func newMetrics(r prometheus.Registerer, a *API, routes []route) (*metrics, erro
 		}
 		m.routes[rt.pattern] = rm
 	}
-	return m, nil
+	return m, set.Err()
 }

@@ -1,14 +1,13 @@
 package exec
 
 import (
-	"errors"
-
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/internal/frontend/cql/parse"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/roles"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/process/metric"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 
@@ -57,32 +56,26 @@ type metrics struct {
 	toReplica, toOther prometheus.Counter
 }
 
-func newMetrics(r prometheus.Registerer, prepared *cache) (m *metrics, err error) {
-	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
-		c := prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
-		err = errors.Join(err, r.Register(c))
-		return c
-	}
-	skewed := counter("dunlin_cql_skewed_timestamps_total", "CQL writes whose client timestamp was off by more than clock.max_skew, by direction: ahead (capped) or behind (kept).", "direction")
-	routed := counter("dunlin_cql_routed_total", "Prepared single-partition statements, by whether this node is a replica of the partition. It shows whether drivers are token-aware.", "to")
-	m = &metrics{
-		errors: counter("dunlin_cql_statement_errors_total", "CQL statements that failed, by kind of statement and error code.", "kind", "code"),
+func newMetrics(r prometheus.Registerer, prepared *cache) (*metrics, error) {
+	set := metric.NewSet(r, "dunlin_cql_")
+	skewed := set.Counters("skewed_timestamps_total", "CQL writes whose client timestamp was off by more than clock.max_skew, by direction: ahead (capped) or behind (kept).", "direction")
+	routed := set.Counters("routed_total", "Prepared single-partition statements, by whether this node is a replica of the partition. It shows whether drivers are token-aware.", "to")
+	m := &metrics{
+		errors: set.Counters("statement_errors_total", "CQL statements that failed, by kind of statement and error code.", "kind", "code"),
 		ahead:  skewed.WithLabelValues("ahead"), behind: skewed.WithLabelValues("behind"),
 		toReplica: routed.WithLabelValues("replica"), toOther: routed.WithLabelValues("other"),
 	}
-	seconds := prometheus.NewHistogramVec(prometheus.HistogramOpts{
+	seconds := metric.Add(set, prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: "dunlin_cql_statement_seconds", Help: "Latency of CQL statements, by kind.", Buckets: prometheus.ExponentialBuckets(250e-6, 2, 16),
-	}, []string{"kind"})
+	}, []string{"kind"}))
 	for k, name := range kindNames {
 		m.seconds[k] = seconds.WithLabelValues(name)
 	}
-	return m, errors.Join(err, r.Register(seconds),
-		r.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "dunlin_cql_prepared_bytes", Help: "Memory used by the cache of prepared statements.",
-		}, prepared.gauge(&prepared.bytes))),
-		r.Register(prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "dunlin_cql_prepared_evictions_total", Help: "Prepared statements evicted from the full cache.",
-		}, prepared.gauge(&prepared.evicted))))
+	set.GaugeFunc("prepared_bytes", "Memory used by the cache of prepared statements.", prepared.gauge(&prepared.bytes))
+	metric.Add(set, prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "dunlin_cql_prepared_evictions_total", Help: "Prepared statements evicted from the full cache.",
+	}, prepared.gauge(&prepared.evicted)))
+	return m, set.Err()
 }
 
 // routed counts whether a driver that can know the replicas has come to one.

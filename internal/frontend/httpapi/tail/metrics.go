@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/internal/process/bounds"
+	"github.com/dunlindb/dunlin/internal/process/metric"
 )
 
 // metrics are tail's counters.
@@ -14,31 +15,18 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer, t *Tailer) (*metrics, error) {
+	set := metric.NewSet(r, "dunlin_tail_")
 	m := &metrics{
-		events:   counter("events_total", "Events delivered to tailing consumers."),
-		pages:    counter("pages_total", "Pages of new events read for tailing consumers, shared or not."),
-		alone:    counter("alone_total", "Pages of new events read for a single consumer that lagged behind the others."),
-		failures: counter("failures_total", "Reads of new events for tailing consumers that failed. They are retried."),
+		events:   set.Counter("events_total", "Events delivered to tailing consumers."),
+		pages:    set.Counter("pages_total", "Pages of new events read for tailing consumers, shared or not."),
+		alone:    set.Counter("alone_total", "Pages of new events read for a single consumer that lagged behind the others."),
+		failures: set.Counter("failures_total", "Reads of new events for tailing consumers that failed. They are retried."),
 	}
-	for _, c := range []prometheus.Collector{
-		m.events, m.pages, m.alone, m.failures, bounds.Collector("dunlin_tail", t.readers),
-		gauge("readers", "Consumers that are tailing events through this node.", func() float64 { return float64(t.readers.Load().Used) }),
-		gauge("lag_seconds", "Largest lag of a tail watermark behind the clock; 0 if no consumer is tailing.", func() float64 { return t.behind().Seconds() }),
-		gauge("kept_bytes", "Bytes of recent events buffered for tailing consumers.", func() float64 { return float64(t.kept()) }),
-	} {
-		if err := r.Register(c); err != nil {
-			return nil, err
-		}
-	}
-	return m, nil
-}
-
-func counter(name, help string) prometheus.Counter {
-	return prometheus.NewCounter(prometheus.CounterOpts{Name: "dunlin_tail_" + name, Help: help})
-}
-
-func gauge(name, help string, value func() float64) prometheus.Collector {
-	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "dunlin_tail_" + name, Help: help}, value)
+	metric.Add(set, bounds.Collector("dunlin_tail", t.readers))
+	set.GaugeFunc("readers", "Consumers that are tailing events through this node.", func() float64 { return float64(t.readers.Load().Used) })
+	set.GaugeFunc("lag_seconds", "Largest lag of a tail watermark behind the clock; 0 if no consumer is tailing.", func() float64 { return t.behind().Seconds() })
+	set.GaugeFunc("kept_bytes", "Bytes of recent events buffered for tailing consumers.", func() float64 { return float64(t.kept()) })
+	return m, set.Err()
 }
 
 // behind is how far the last follower is behind.
