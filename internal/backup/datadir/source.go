@@ -322,10 +322,4 @@ func describe(m *ring.Member) string {
 }
 
 // listSome joins the first few of some names.
-func listSome(names []string) string {
-	const most = 8
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
-}
+func listSome(names []string) string { return units.List(names, 8) }

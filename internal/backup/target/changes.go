@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/model/types"
 )
@@ -233,10 +233,4 @@ func discard(s schema.Schema, req *protocol.AbortRequest) (_ schema.Schema, err 
 }
 
 // someOf lists the first few of many names.
-func someOf(names []string) string {
-	const most = 10
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
-}
+func someOf(names []string) string { return units.List(names, 10) }

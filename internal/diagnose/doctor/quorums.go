@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring/token"
@@ -33,10 +33,7 @@ func (l *lostQuorum) String() string {
 	if len(l.keyspaces) > 1 {
 		subject = "keyspaces "
 	}
-	subject += strings.Join(l.keyspaces[:min(len(l.keyspaces), namesMax)], ", ")
-	if more := len(l.keyspaces) - namesMax; more > 0 {
-		subject += fmt.Sprintf(" and %d more", more)
-	}
+	subject += units.List(l.keyspaces, namesMax)
 	where := ""
 	if l.datacenter != "" {
 		where = " in datacenter " + l.datacenter

@@ -22,14 +22,10 @@ func names(members []*Member) string {
 		return "node " + members[0].name()
 	}
 	var all []string
-	for _, m := range members[:min(len(members), namesMax)] {
+	for _, m := range members {
 		all = append(all, m.name())
 	}
-	text := "nodes " + strings.Join(all, ", ")
-	if more := len(members) - len(all); more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return text
+	return "nodes " + units.List(all, namesMax)
 }
 
 func ids(members []*Member) []string {

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
@@ -91,14 +90,10 @@ func describeErasure(matches []client.StoredMatch, tenant string) string {
 	first, last := slices.MinFunc(times, time.Time.Compare), slices.MaxFunc(times, time.Time.Compare)
 	what := fmt.Sprintf("%s in %s, from %s to %s", units.Count(len(events), "event", "events"), units.Count(len(streams), "stream", "streams"),
 		client.FormatTime(first), client.FormatTime(last))
-	switch names := slices.Sorted(maps.Keys(tenants)); {
-	case len(names) == 0:
+	if len(tenants) == 0 {
 		return what + ", no tenant"
-	case len(names) > auditedTenantsMax:
-		return fmt.Sprintf("%s, tenant %s and %d more", what, strings.Join(names[:auditedTenantsMax], ", "), len(names)-auditedTenantsMax)
-	default:
-		return what + ", tenant " + strings.Join(names, ", ")
 	}
+	return what + ", tenant " + units.List(slices.Sorted(maps.Keys(tenants)), auditedTenantsMax)
 }
 
 func (a *API) scopesOfMatches(matches []client.StoredMatch, tenant tenancy.Scope) (scopes []access.Scope, err error) {

@@ -1,6 +1,9 @@
 package units
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // Bytes writes a size for people, rounded to a tenth of a binary unit. FormatSize is exact.
 func Bytes(n uint64) string {
@@ -21,6 +24,14 @@ func Count[N int | int64](n N, one, many string) string {
 		return "1 " + one
 	}
 	return fmt.Sprintf("%d %s", n, many)
+}
+
+// List joins names with commas. It only counts those after the first most.
+func List(names []string, most int) string {
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
 }
 
 // ShortID is the start of a node's id, as "dunlin status" shows it and commands accept it.

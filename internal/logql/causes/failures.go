@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 // Failures counts the events of a log query's result by their label __error__.
@@ -38,9 +40,4 @@ func TextLines(n int64) string {
 	return fmt.Sprintf(`The json stage has met %s whose line is not a JSON object. Counts include such events, and unwrap skips them. To leave them out, add | __error__="" after json.`, countEvents(n))
 }
 
-func countEvents(n int64) string {
-	if n == 1 {
-		return "1 event"
-	}
-	return fmt.Sprint(n, " events")
-}
+func countEvents(n int64) string { return units.Count(n, "event", "events") }
