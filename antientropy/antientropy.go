@@ -89,10 +89,10 @@ type Env struct {
 	Gaps      Gaps
 	Watermark Watermark
 	Hints     Hints // nil: none are kept
-	Sums      Sums  // nil: ranges are compared only by reading them
-	// WantedBaselines returns the ranges of a placement for which queries want a newer baseline of a peer; nil: none.
+	Sums      Sums
+	// WantedBaselines returns the ranges of a placement for which queries want a newer baseline of a peer.
 	WantedBaselines func(peer ring.NodeID, placement string) token.Set
-	// ReceivePacks begins a run for the topology change of a view; nil: new ranges come as rows alone.
+	// ReceivePacks begins a run for the topology change of a view.
 	ReceivePacks func(v *schema.View) (Reception, error)
 	Engine       *storage.Engine
 	Clock        Clock
@@ -122,6 +122,8 @@ func (e *Env) validate() error {
 		return errors.New("antientropy: Env.Self is not set")
 	case e.Replica == nil || e.Leaves == nil || e.Fence == nil || e.Purger == nil || e.Gaps == nil || e.Watermark == nil || e.Engine == nil:
 		return errors.New("antientropy: Env.Replica, Env.Leaves, Env.Fence, Env.Purger, Env.Gaps, Env.Watermark and Env.Engine are needed")
+	case e.Sums == nil || e.WantedBaselines == nil || e.ReceivePacks == nil:
+		return errors.New("antientropy: Env.Sums, Env.WantedBaselines and Env.ReceivePacks are needed")
 	case e.Clock == nil || e.Call == nil:
 		return errors.New("antientropy: Env.Clock and Env.Call are needed")
 	case e.Logger == nil || e.Registerer == nil:

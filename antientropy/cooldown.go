@@ -100,8 +100,8 @@ func (h *hasher) loadCooldowns() cooldowns {
 }
 
 // saveCooldowns stores them if enough rows were read since the last time.
-func (h *hasher) saveCooldowns(v *schema.View) error {
-	if h.env.Sums == nil || len(h.cooldowns) == 0 || h.unsaved < rowsPerSavedCooldown*uint64(len(h.cooldowns)) {
+func (h *hasher) saveCooldowns() error {
+	if len(h.cooldowns) == 0 || h.unsaved < rowsPerSavedCooldown*uint64(len(h.cooldowns)) {
 		return nil
 	}
 	h.unsaved = 0 // also after a failure, which must not hold up hashing
@@ -113,9 +113,6 @@ func (h *hasher) saveCooldowns(v *schema.View) error {
 
 // worthReading reports whether a leaf that is dirty, or has something to purge, is to be read now.
 func (h *hasher) worthReading(v *schema.View, l *record.LeafState) bool {
-	if h.env.Sums == nil {
-		return true
-	}
 	garbage := h.mayHaveGarbage(v, l)
 	if l.Recent && !garbage {
 		return false // its hash would not be kept
@@ -138,5 +135,5 @@ func (h *hasher) mayHaveGarbage(v *schema.View, l *record.LeafState) bool {
 // leftToSeal reports whether a leaf waits for the seal of its rows. That seal stores their sum, so a
 // reading would hash them twice. Meanwhile the sums of writes verify the range.
 func (h *hasher) leftToSeal(v *schema.View, l *record.LeafState) bool {
-	return !l.Clean && h.env.Sums != nil && !h.mayHaveGarbage(v, l) && h.env.Engine.Sealed.AwaitsSeal(l.Leaf)
+	return !l.Clean && !h.mayHaveGarbage(v, l) && h.env.Engine.Sealed.AwaitsSeal(l.Leaf)
 }

@@ -90,7 +90,7 @@ func (h *hasher) step(ctx context.Context) (idle time.Duration, err error) {
 	case !now.Before(h.rotate):
 		h.rotate = now.Add(h.cfg.Settle)
 		h.setGauges(v)
-		return 0, errors.Join(h.env.Leaves.Rotate(ctx), h.saveCooldowns(v))
+		return 0, errors.Join(h.env.Leaves.Rotate(ctx), h.saveCooldowns())
 	}
 	h.full = h.env.Engine.Disk.Shortfall() > 0
 	worked, err := h.hash(ctx, v)

@@ -87,7 +87,7 @@ func (a *AntiEntropy) updateHeadStart(ctx context.Context, work *sync.WaitGroup,
 		h.cancel()
 		a.headStart.Store(nil)
 	}
-	if !streaming || a.env.ReceivePacks == nil {
+	if !streaming {
 		return nil
 	}
 	h := &headStart{a: a, view: v, change: change, saving: make(chan struct{}, 1)}

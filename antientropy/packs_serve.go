@@ -93,7 +93,7 @@ func (a *AntiEntropy) sendsPacks(v *schema.View, to ring.NodeID, l record.Leaf) 
 	table := v.Table(l.Table)
 	t := overlap.Range{Placement: table.Placement, ID: l.Range}
 	switch {
-	case a.env.Sums == nil || len(table.Indexes) > 0 || !overlap.Covers(v, t, l):
+	case len(table.Indexes) > 0 || !overlap.Covers(v, t, l):
 		return false
 	case !overlap.Gains(v, t, to) || !overlap.Holds(v, t, a.env.Self) || overlap.Gains(v, t, a.env.Self):
 		return false

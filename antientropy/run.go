@@ -23,9 +23,7 @@ func (a *AntiEntropy) Run(ctx context.Context) error {
 	work.Go(func() { a.repeat(ctx, "hash leaves", a.hasher.step) })
 	work.Go(func() { a.repeat(ctx, "restore damaged data", a.rebuild.step) })
 	work.Go(func() { a.repeat(ctx, "discard abandoned pulls", a.discardAbandoned) })
-	if a.env.Sums != nil {
-		work.Go(func() { a.repeat(ctx, "save baselines", a.saveBaselines) })
-	}
+	work.Go(func() { a.repeat(ctx, "save baselines", a.saveBaselines) })
 	defer a.headStart.Store(nil)
 	var view *schema.View
 	plan := schedule{cfg: &a.cfg, alive: a.env.Alive, abstains: a.env.Abstains, farness: a.farness, open: map[token.RangeID]struct{}{}}

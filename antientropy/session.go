@@ -42,7 +42,7 @@ func (a *AntiEntropy) converge(ctx context.Context, v *schema.View, t task) (err
 	s.full = t.full
 	s.whole = !a.Incoming.awaits(v, t.of)
 	compared := true
-	if a.env.Sums != nil && s.whole {
+	if s.whole {
 		compared, err = s.runWithSums(ctx, v, t)
 	} else {
 		err = s.run(ctx)

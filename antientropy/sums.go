@@ -107,9 +107,6 @@ func (a *AntiEntropy) sample(ctx context.Context, peer ring.NodeID, q *tally.Que
 
 // readings are this node's. Those of ranges that it cannot compare with the peer are not valid.
 func (a *AntiEntropy) readings(ctx context.Context, peer ring.NodeID, q *tally.Query) ([]tally.Reading, error) {
-	if a.env.Sums == nil {
-		return make([]tally.Reading, len(q.Ranges)), nil
-	}
 	readings, err := a.env.Sums.Read(ctx, peer, q)
 	if err != nil {
 		return nil, err
@@ -147,13 +144,6 @@ func (a *AntiEntropy) serveSums(ctx context.Context, from ring.NodeID, body []by
 // compareRanges compares ranges with a peer without reading a row: by their roots, and by their sums
 // where the roots have not settled. The ranges of a placement follow each other.
 func (a *AntiEntropy) compareRanges(ctx context.Context, v *schema.View, peer ring.NodeID, ranges []shared) (outcomes []verify.Outcome, err error) {
-	if a.env.Sums == nil {
-		alike, err := a.compareRoots(ctx, v, peer, ranges)
-		for _, likeness := range alike {
-			outcomes = append(outcomes, verify.Outcome{Likeness: likeness})
-		}
-		return outcomes, err
-	}
 	for len(ranges) > 0 {
 		end := slices.IndexFunc(ranges, func(r shared) bool { return r.placement != ranges[0].placement })
 		if end < 0 {
@@ -218,10 +208,7 @@ func (a *AntiEntropy) comparePlacement(ctx context.Context, v *schema.View, peer
 
 // active lists the ranges of one placement that need a sample.
 func (a *AntiEntropy) active(ctx context.Context, v *schema.View, peer ring.NodeID, ranges []shared) (active []shared, err error) {
-	var wanted token.Set
-	if a.env.WantedBaselines != nil {
-		wanted = a.env.WantedBaselines(peer, ranges[0].placement)
-	}
+	wanted := a.env.WantedBaselines(peer, ranges[0].placement)
 	for _, r := range ranges {
 		root, err := a.summaries.root(ctx, v, r)
 		if err != nil {

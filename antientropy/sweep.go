@@ -200,7 +200,7 @@ func (h *hasher) purgeHeads(ctx context.Context) error {
 func (h *hasher) notePurged(leaves []record.Leaf, first, last []byte) {
 	v := h.env.Replica.View()
 	table := v.Table(leaves[0].Table)
-	if table == nil || h.env.Sums == nil {
+	if table == nil {
 		return
 	}
 	from, _ := record.KeyToken(first)

@@ -25,7 +25,7 @@ const segmentWriteTimeout = time.Minute
 
 func (s *Server) backupCatalog(w http.ResponseWriter, r *http.Request) {
 	var q protocol.CatalogRequest
-	if !readBody(w, r, &q) || !s.hasBackupSource(w) {
+	if !readBody(w, r, &q) {
 		return
 	}
 	catalog, err := s.env.BackupSource.Catalog(r.Context(), q)
@@ -39,7 +39,7 @@ func (s *Server) backupCatalog(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) backupSegment(w http.ResponseWriter, r *http.Request) {
 	var q protocol.Request
-	if !readBody(w, r, &q) || !s.hasBackupSource(w) {
+	if !readBody(w, r, &q) {
 		return
 	}
 	q.CutLayers = r.URL.Query().Get(protocol.CutParameter) == "true"
@@ -55,13 +55,6 @@ func (s *Server) backupSegment(w http.ResponseWriter, r *http.Request) {
 	_ = audit(w, "backup read", table, nil) // it returns its argument
 	entry := w.(*audited)
 	entry.repeated = s.backupReads.repeats(entry.who+"\x00"+table, time.Now())
-}
-
-func (s *Server) hasBackupSource(w http.ResponseWriter) bool {
-	if s.env.BackupSource == nil {
-		fail(w, http.StatusNotImplemented, "this node does not support backups", "")
-	}
-	return s.env.BackupSource != nil
 }
 
 func writeSegment(w http.ResponseWriter, response *protocol.Response) {

@@ -26,9 +26,6 @@ func (s *Server) confirmClock(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !readBody(w, r, &q):
 		return
-	case s.env.Clocks == nil:
-		fail(w, http.StatusNotImplemented, "this node does not confirm its clock", "")
-		return
 	case !q.DryRun && q.Time.IsZero():
 		fail(w, http.StatusBadRequest, "nothing was changed: give the time that a dry run has returned", "time")
 		return

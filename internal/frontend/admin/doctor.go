@@ -20,10 +20,6 @@ type Examiner interface {
 
 // examine returns a snapshot of the cluster, or responds with why there is none.
 func (s *Server) examine(w http.ResponseWriter, r *http.Request) *doctor.Snapshot {
-	if s.env.Examiner == nil {
-		fail(w, http.StatusNotImplemented, "this node does not diagnose the cluster", "")
-		return nil
-	}
 	snapshot, err := s.env.Examiner.Examine(r.Context())
 	if err != nil {
 		unavailable(w, err)

@@ -33,10 +33,6 @@ func (s *Server) reportBackup(w http.ResponseWriter, r *http.Request) {
 		fail(w, http.StatusBadRequest, detail, field)
 		return
 	}
-	if s.env.Backups == nil {
-		fail(w, http.StatusNotImplemented, "this node does not record backups", "")
-		return
-	}
 	operate(w, r, "backup report", asJSON(report), func(ctx context.Context) (client.BackupRecorded, error) {
 		whole := len(report.Tables) == 0
 		if whole {

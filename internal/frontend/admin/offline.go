@@ -23,13 +23,9 @@ type Undoer interface {
 
 var tableOrKeyspace = regexp.MustCompile(`^\w+(\.\w+)?$`)
 
-// undoing wraps a handler that needs Env.Undo, and limits its time.
+// undoing checks the name in a route of offline tables, and limits the handler's time.
 func (s *Server) undoing(handle http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if s.env.Undo == nil {
-			fail(w, http.StatusNotImplemented, "this node does not support offline tables", "")
-			return
-		}
 		if name := r.PathValue("table"); name != "" && !tableOrKeyspace.MatchString(name) {
 			fail(w, http.StatusBadRequest, fmt.Sprintf("the name is %.300q: give keyspace.table, or a keyspace", name), "table")
 			return

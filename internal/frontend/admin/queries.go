@@ -18,10 +18,6 @@ type queryControl interface {
 
 func (s *Server) withQueries(handle http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if s.env.Queries == nil {
-			fail(w, http.StatusNotImplemented, "this node does not list queries", "")
-			return
-		}
 		w.Header().Set("Cache-Control", "no-store")
 		handle(w, r)
 	}

@@ -80,10 +80,6 @@ func (s *Server) receiveLarge(w http.ResponseWriter, r *http.Request, limit int6
 // another one, and a client that tries several nodes may reach such a node by mistake.
 func (s *Server) restoring(handle http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if s.env.Restores == nil {
-			fail(w, http.StatusNotImplemented, "this node does not support restores", "")
-			return
-		}
 		cluster, err := uuid.Parse(r.URL.Query().Get("cluster"))
 		if err != nil {
 			fail(w, http.StatusBadRequest, "cluster must be the id of the cluster", "cluster")

@@ -53,9 +53,9 @@ type Healing interface {
 }
 
 // Env is what the admin port uses of the node around it.
+// A part that serves routes must be set if those are called.
 type Env struct {
-	Node Node
-	// These parts of the node serve their own routes, and must be set if those are called.
+	Node      Node
 	Readiness Readiness
 	Healing   Healing
 	Topology  Topology
@@ -75,31 +75,31 @@ type Env struct {
 	// Catalog is confirmed for the routes that need it, and has the old values for the audit log.
 	// Nil: nothing is confirmed, and the log has only the new values.
 	Catalog catalogReader
-	// Tables plans changes of tables; nil: there are no dry runs of them.
+	// Tables plans changes of tables.
 	Tables TablePlanner
-	// Retention manages the retention rules of streams. If it is nil, their routes are refused.
+	// Retention manages the retention rules of streams.
 	Retention RetentionRules
-	// Undo manages offline tables. If it is nil, their routes are refused.
+	// Undo manages offline tables.
 	Undo Undoer
-	// Backups records finished backups. If it is nil, reports are refused.
+	// Backups records finished backups.
 	Backups BackupRecorder
-	// BackupSource serves the reads of backups. If it is nil, they are refused.
+	// BackupSource serves the reads of backups.
 	BackupSource BackupSource
-	// Restores takes the steps of restores. If it is nil, they are refused.
+	// Restores takes the steps of restores.
 	Restores *target.Service
 	// RestoreMemory limits the bytes that those requests hold; nil: nothing does.
 	RestoreMemory *bounds.Bound
-	// Examiner asks all members for their reports. If it is nil, there is no diagnosis.
+	// Examiner asks all members for their reports.
 	Examiner Examiner
-	// Staleness asks all members for their measurements. If it is nil, there is no advice on levels.
+	// Staleness asks all members for their measurements.
 	Staleness StalenessSource
-	// Traffic asks all members for their request counters. If it is nil, they are not served.
+	// Traffic asks all members for their request counters.
 	Traffic TrafficSource
-	// Queries lists and cancels the queries of all members. If it is nil, their routes are refused.
+	// Queries lists and cancels the queries of all members.
 	Queries queryControl
-	// Synopses reports and builds the synopses of all members. If it is nil, their routes are refused.
+	// Synopses reports and builds the synopses of all members.
 	Synopses synopsisSource
-	// Clocks confirms the machines' time. If it is nil, that is refused.
+	// Clocks confirms the machines' time.
 	Clocks clockConfirmer
 	// Console serves the web console, the data API and CQL. If it is nil, the port has none of them.
 	Console Console

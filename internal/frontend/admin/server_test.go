@@ -18,6 +18,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
+	"github.com/dunlindb/dunlin/internal/diagnose/traffic"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 )
@@ -71,13 +73,35 @@ func (n *fakeNode) RepairNow(table string) error {
 	return n.setErr
 }
 
+// idleParts are the parts of a node whose routes only tests of real nodes look at.
+type idleParts struct{}
+
+func (idleParts) PlanTable(context.Context, string, schema.Settings) (p client.TablePlan, _ error) {
+	return p, nil
+}
+
+func (idleParts) Catalog(context.Context, protocol.CatalogRequest) (*protocol.Catalog, error) {
+	return &protocol.Catalog{}, nil
+}
+
+func (idleParts) Read(context.Context, *protocol.Request, func(*protocol.Response)) error { return nil }
+func (idleParts) Traffic(context.Context) (*traffic.Cluster, error)                       { return &traffic.Cluster{}, nil }
+func (idleParts) TrafficHistory(context.Context) (*traffic.Cluster, error) {
+	return &traffic.Cluster{}, nil
+}
+
 func newServer(t *testing.T, n *fakeNode, guard Guard) *Server {
 	t.Helper()
 	n.set = map[string]schema.Settings{}
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(collectors.NewGoCollector())
 	n.users = kit.NewUsers(t)
-	s, err := New(Env{Node: n, Readiness: n, Healing: n, Topology: n, Joining: n, Access: fakeAccess{}, Logins: n.users.Logins, Key: "the-key", Gatherer: registry, Guard: guard})
+	s, err := New(Env{
+		Node: n, Readiness: n, Healing: n, Topology: n, Joining: n, Access: fakeAccess{}, Logins: n.users.Logins, Key: "the-key", Gatherer: registry, Guard: guard,
+		Tables: idleParts{}, BackupSource: idleParts{}, Traffic: idleParts{}, Examiner: &fakeExaminer{t: t},
+		Undo: fakeUndoer{}, Backups: &fakeBackups{}, Queries: &fakeQueries{}, Synopses: &fakeSynopses{}, Clocks: agreeingClocks{},
+		Staleness: idleCluster{kit.Cluster(t, kit.Members(3), 3).View()},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

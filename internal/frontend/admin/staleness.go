@@ -31,10 +31,6 @@ func (s *Server) staleness(w http.ResponseWriter, r *http.Request) {
 		fail(w, http.StatusBadRequest, field+": "+err.Error(), field)
 		return
 	}
-	if s.env.Staleness == nil {
-		fail(w, http.StatusNotImplemented, "this node does not measure staleness", "")
-		return
-	}
 	var cluster *staleness.Cluster
 	err = s.confirmRefusal(r.Context(), isNotFound, func() (err error) {
 		cluster, err = s.env.Staleness.Staleness(r.Context(), cmp.Or(query.Get("table"), schema.BuiltinKeyspace+".events"), window)

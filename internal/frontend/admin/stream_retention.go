@@ -26,14 +26,11 @@ type RetentionRules interface {
 // retaining guards the routes of retention rules.
 func (s *Server) retaining(handle http.HandlerFunc) http.HandlerFunc {
 	return timed(func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case s.env.Retention == nil:
-			fail(w, http.StatusNotImplemented, "this node does not support retention rules", "")
-		case r.URL.RawQuery != "": // an ignored ?dry_run would delete events
+		if r.URL.RawQuery != "" { // an ignored ?dry_run would delete events
 			fail(w, http.StatusBadRequest, `this route takes no parameters: for a dry run, add "dry_run": true to the body`, "")
-		default:
-			handle(w, r)
+			return
 		}
+		handle(w, r)
 	})
 }
 

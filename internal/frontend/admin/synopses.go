@@ -32,10 +32,6 @@ func (s *Server) buildSynopses(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) reportSynopses(w http.ResponseWriter, r *http.Request, rate int64) {
-	if s.env.Synopses == nil {
-		fail(w, http.StatusNotImplemented, "this node does not report synopses", "")
-		return
-	}
 	report, err := s.env.Synopses.Synopses(r.Context(), rate)
 	if err != nil {
 		fail(w, http.StatusConflict, err.Error(), "")

@@ -77,15 +77,11 @@ func (s *Server) checkMonths(table string, retention *string) error {
 	return nil
 }
 
-// planTable is a dry run of setTable. It has a path of its own, because a node of an older release
-// would ignore a parameter, and make the change.
+// planTable is a dry run of setTable. It has a path of its own, because a misspelled parameter
+// would be ignored, and the change made.
 func (s *Server) planTable(w http.ResponseWriter, r *http.Request) {
 	_, settings, ok := s.readTableChange(w, r)
 	if !ok {
-		return
-	}
-	if s.env.Tables == nil {
-		fail(w, http.StatusNotImplemented, "this node does not support dry runs of table changes", "")
 		return
 	}
 	plan, err := s.env.Tables.PlanTable(r.Context(), r.PathValue("table"), settings)

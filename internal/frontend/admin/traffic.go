@@ -16,10 +16,6 @@ type TrafficSource interface {
 }
 
 func (s *Server) traffic(w http.ResponseWriter, r *http.Request) {
-	if s.env.Traffic == nil {
-		fail(w, http.StatusNotImplemented, "this node does not report traffic", "")
-		return
-	}
 	collect := s.env.Traffic.Traffic
 	switch r.URL.Query().Get("history") {
 	case "", "false":

@@ -38,13 +38,13 @@ type Env struct {
 	Self        ring.NodeID // for what watermarks say of local levels
 	Erasure     Erasure
 	Logins      *login.Logins
-	// Prefixes serves /v1/prefix. Nil: those routes respond with 501.
+	// Prefixes serves /v1/prefix.
 	Prefixes PrefixErasure
-	// Matches serves /v1/erasure. Nil: those routes respond with 501.
+	// Matches serves /v1/erasure.
 	Matches QueryErasure
-	// Finisher finishes erasures. Nil: /v1/erasure/finish and /v1/erasures respond with 501, and no check covers copies.
+	// Finisher finishes erasures.
 	Finisher ErasureFinisher
-	// Queries serves /loki. Nil: those routes respond with 501.
+	// Queries serves /loki.
 	Queries queryEngine
 	// Running lists the queries in progress for administrators. Nil: nobody sees them.
 	Running *running.Registry

@@ -106,9 +106,6 @@ func (a *API) prefixToErase(w *answer, q query) (table uint32, prefix []byte, er
 	if err := w.allowedToCompare(); err != nil {
 		return 0, nil, err
 	}
-	if a.env.Prefixes == nil {
-		return 0, nil, &problem.NotImplementedError{Detail: "this node cannot erase by prefix"}
-	}
 	prefix = []byte(q["prefix"])
 	if err := a.limits.CheckName("prefix", prefix); err != nil {
 		return 0, nil, err

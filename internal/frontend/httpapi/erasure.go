@@ -156,9 +156,6 @@ func (a *API) checkErasure(w *answer, r *http.Request) error {
 // readErasure checks what all routes of /v1/erasure need, and decodes the body. It refuses unknown fields: a
 // misspelled "from" would widen the erasure to all times.
 func (a *API) readErasure(w *answer, r *http.Request, into any) error {
-	if a.env.Matches == nil {
-		return &problem.NotImplementedError{Detail: "this node cannot erase by a query"}
-	}
 	if r.URL.RawQuery != "" {
 		return problem.BadInput("URL", "has parameters, which proxies log: this route takes only a JSON body")
 	}

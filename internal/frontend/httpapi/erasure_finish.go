@@ -32,7 +32,7 @@ var errNoFinisher = &problem.NotImplementedError{Detail: "the cluster cannot fin
 
 func (a *API) finishesErasures() bool {
 	v := a.env.View()
-	return a.env.Finisher != nil && (v == nil || v.Features >= schema.FeatureErasureTimestamps)
+	return v == nil || v.Features >= schema.FeatureErasureTimestamps
 }
 
 // shownErasure is a record as users see it.

@@ -60,7 +60,7 @@ func (s erasureSampler) options(ctx context.Context) (o engine.Options, ok bool)
 	readable, err := s.w.readable(nil)
 	o = engine.Options{Table: s.api.env.View().Table(s.selection.Table), Level: quorum.Quorum, Readable: readable, Progress: new(engine.Progress)}
 	o.Hold = func(bytes int) error { return s.api.searches.results.Take(ctx, s.w.holder, int64(bytes)) }
-	return o, err == nil && o.Table != nil && s.api.env.Queries != nil
+	return o, err == nil && o.Table != nil
 }
 
 func (s erasureSampler) newest(ctx context.Context, o engine.Options, selector string, limit int) ([]engine.Event, error) {

@@ -150,9 +150,6 @@ func (s *search) prepare() error {
 // administrator cancels the query, or the node stops.
 func (s *search) run() (*searchResult, error) {
 	limiter := s.api.searches
-	if s.api.env.Queries == nil {
-		return nil, &problem.NotImplementedError{Detail: "this node runs no queries"}
-	}
 	ctx, cancel := context.WithCancelCause(s.r.Context())
 	defer cancel(nil)
 	defer context.AfterFunc(limiter.stopping, func() { cancel(coordinator.ErrStopping) })()

@@ -26,12 +26,7 @@ func (r *Reporter) Examine(ctx context.Context) (*doctor.Snapshot, error) {
 		View: v, Self: r.env.Self,
 		Cluster: doc.Name, Protected: doc.Protected(), Shortages: doc.Shortages(true), GCBlockers: r.gcBlockers(),
 		RecoveryLoss: doc.RecoveryLoss, Moved: r.env.Moved(),
-	}
-	if r.env.Cursor != nil {
-		s.CountLabels = r.labels
-	}
-	if r.env.Groups != nil {
-		s.Groups = r.env.Groups()
+		CountLabels: r.labels, Groups: r.env.Groups(),
 	}
 	if _, member := v.Ring.Index(s.Self); !member {
 		return nil, errors.New("this node is no longer a member of the cluster")

@@ -43,9 +43,7 @@ func (r *Reporter) Local() *doctor.Report {
 	out.DiskSpeed = r.env.DiskSpeed()
 	out.Unreachable = slices.DeleteFunc(members.Of(v.Ring), r.env.Alive)
 	out.Clock = r.env.Clock()
-	if r.env.Retention != nil {
-		out.Retention = r.env.Retention()
-	}
+	out.Retention = r.env.Retention()
 	if err := r.env.Stalled(); err != nil {
 		out.Stalled = err.Error()
 	}

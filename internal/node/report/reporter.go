@@ -83,6 +83,8 @@ type Env struct {
 	Stored      func() uint64
 	Quarantined func() []admin.Quarantined
 	Abstains    func(token.RangeID) (time.Time, bool)
+	Retention   func() doctor.Retention
+	Groups      func() []client.Group
 	Samples     *staleness.Recorder
 	Traffic     *traffic.Meter
 	Rejects     *rejects.Recorder
@@ -90,12 +92,10 @@ type Env struct {
 
 	// Labels keeps the count of labels, which reads the disk through Cursor.
 	Labels *diskwatch.Figure[doctor.Label]
+	Cursor func(lower, upper []byte) (*storage.Cursor, error)
 
 	// These are nil if the part is turned off.
-	Cursor      func(lower, upper []byte) (*storage.Cursor, error)
 	Hints       func() []hinted.TargetStatus
-	Retention   func() doctor.Retention
-	Groups      func() []client.Group
 	AntiEntropy func() antientropy.Status
 	Move        func() rebalance.State
 }

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/cluster/membership"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
@@ -31,6 +32,7 @@ func TestMembersWithoutAReport(t *testing.T) {
 		Self:  kit.Node(self), Physical: time.Now, Now: time.Now, Panics: kit.Guard(t, panics.Admin, 3),
 		View:      func() *schema.View { return v },
 		Document:  func() *document.Document { return &document.Document{} },
+		Groups:    func() []client.Group { return nil },
 		Peers:     func() []transport.PeerStatus { return nil },
 		Gossip:    func(ring.NodeID) membership.Status { return membership.Status{} },
 		Reachable: func(id ring.NodeID) bool { return id != kit.Node(down) },
