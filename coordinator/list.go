@@ -20,8 +20,6 @@ import (
 // table has windows: others are not listed.
 type ListRequest struct {
 	Table *schema.TableView
-	// Ranges are those whose partitions are wanted; empty: all.
-	Ranges token.Set
 	// Prefix begins all names that are wanted, and After is before all of them.
 	Prefix, After []byte
 	// Details asks for more than names.
@@ -62,10 +60,7 @@ func (c *Coordinator) List(ctx context.Context, req *ListRequest) (*ListResult, 
 	if req.Level != nil {
 		options.Level = *req.Level
 	}
-	t := target{level: options.Level, ranges: req.Ranges}
-	if t.ranges.Empty() {
-		t.ranges = token.AllRanges()
-	}
+	t := target{level: options.Level, ranges: token.AllRanges()}
 	var result *ListResult
 	err := c.serveRead(ctx, opList, req.Table, options, func(ctx context.Context, e execution) (int, error) {
 		l := lister{execution: e, request: wire.ListRequest{

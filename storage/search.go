@@ -24,25 +24,11 @@ type SearchRequest struct {
 	Backward   bool // the newest window comes first. Keys still ascend within a window
 	// From (inclusive) and Until (exclusive) are keys of rows, or the End of another search; nil is open.
 	From, Until []byte
-	// Words, if any, allow the search to leave out each row in whose JSON none of them occurs.
-	Words [][]byte
-	// WordSet, if not nil, replaces Words. It allows the search to leave out each row whose data does not satisfy it.
+	// WordSet, if not nil, allows the search to leave out each row whose data does not satisfy it.
 	WordSet *words.Set
 	// OnFragment, if set, sees the fragments that may have the words, of each row that is Cursor.Scattered.
 	// So it sees overwritten and deleted versions, even if the visitor does not get the merged row.
 	OnFragment func(key, fragment, merged []byte) error
-}
-
-// wordSet returns WordSet, or else Words as a set. It returns nil if the request has neither.
-func (q *SearchRequest) wordSet() *words.Set {
-	if q.WordSet != nil {
-		return q.WordSet
-	}
-	var group []words.Word
-	for _, text := range q.Words {
-		group = append(group, words.Word{Text: text})
-	}
-	return words.New([][]words.Word{group})
 }
 
 // RangesWithin is Ranges for the partition headers of a windowed table, and the windows of a span.
@@ -110,7 +96,7 @@ type search struct {
 // Search visits rows of one moment. If the visitor is a columns.Visitor too, it may get sealed events
 // in batches. The errors are those of Slice and of the visitor.
 func (e *Engine) Search(ctx context.Context, q *SearchRequest, visitor SearchVisitor) (result SearchResult, err error) {
-	s := &search{ctx: ctx, q: q, visitor: visitor, words: q.wordSet()}
+	s := &search{ctx: ctx, q: q, visitor: visitor, words: q.WordSet}
 	defer func() {
 		s.closeColumnScan(e.metrics)
 		result, err = s.SearchResult, failedSearch(cmp.Or(err, closeCursors(s.rows, s.shadows.heads)), s.rows)

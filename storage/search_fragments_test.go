@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/dunlindb/dunlin/internal/format/words"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
@@ -28,10 +29,10 @@ func TestSearchShowsOverwrittenFragments(t *testing.T) {
 			for _, visitor := range []SearchVisitor{&rows, &columnFinder{rowFinder: rows, onlyRows: true}} {
 				shown := 0
 				q := searchForAll()
-				q.Words = [][]byte{[]byte(word)}
+				q.WordSet = words.New([][]words.Word{{{Text: []byte(word)}}})
 				q.OnFragment = func(key, fragment, merged []byte) error {
 					shown++
-					if !bytes.Equal(key, searchedKey(n)) || !bytes.Contains(fragment, q.Words[0]) || bytes.Contains(merged, q.Words[0]) {
+					if !bytes.Equal(key, searchedKey(n)) || !bytes.Contains(fragment, []byte(word)) || bytes.Contains(merged, []byte(word)) {
 						t.Errorf("%T, %s: got %q of %q", visitor, word, fragment, merged)
 					}
 					return nil

@@ -11,13 +11,12 @@ import (
 )
 
 // Span is part of a leaf: the keys after one (nil: from the first) up to and with
-// another (nil: to the last), or only those of a partition (nil: of all), as
-// record.PartitionOf returns it.
+// another (nil: to the last), or only those of some partitions (nil: of all), as
+// record.PartitionOf returns them.
 type Span struct {
 	Leaf           record.Leaf
 	After, Through []byte
-	Partition      []byte
-	// Partitions are several of them in place of Partition, in key order.
+	// Partitions are in key order.
 	Partitions [][]byte
 	// End is the suffix before which each of Partitions ends; nil: they are whole.
 	End []byte
@@ -48,9 +47,6 @@ type Form struct {
 // Bounds returns the span's keys: from lower (inclusive) to upper (exclusive).
 func (s *Span) Bounds() (lower, upper []byte) {
 	lower, upper = s.Leaf.Bounds()
-	if s.Partition != nil {
-		lower, upper = s.Leaf.PartitionBounds(s.Partition)
-	}
 	if n := len(s.Partitions); n > 0 {
 		lower, _ = s.Leaf.PartitionBounds(s.Partitions[0])
 		upper = s.keysOf(s.Partitions[n-1]).Upper

@@ -140,7 +140,6 @@ type Limits struct {
 	KeyBytes        int
 	CQLRowBytes     int           // a row, statement or batch over CQL; 0: the default
 	EventsMaxFuture time.Duration // how far ahead an event's time may lie
-	InFlightBytes   int64         // writes admitted but not answered; 0: from the memory budget
 }
 
 // Timeouts are the deadlines of requests that name none.

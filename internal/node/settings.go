@@ -91,9 +91,6 @@ func (n *Node) outgrown(files, stores int64) {
 const inFlightMax = 320 << 20
 
 func (c Config) inFlightBytes() int64 {
-	if c.Limits.InFlightBytes > 0 {
-		return min(c.Limits.InFlightBytes, inFlightMax)
-	}
 	return min(c.Storage.MemoryBudget/budgetParts*inFlightParts, inFlightMax)
 }
 

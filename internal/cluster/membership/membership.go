@@ -56,9 +56,6 @@ type Env struct {
 	Network Network
 	// Lookup finds the addresses of a host name. If it is nil, the system's resolver does.
 	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
-	// OnChange is called after nodes became alive or dead; several changes may
-	// share one call. It may be nil.
-	OnChange func()
 	// OnNotice is called when a node tells a notice other than its last one. It may
 	// be nil.
 	OnNotice   func(uuid.UUID, Notice)
@@ -260,9 +257,6 @@ func (m *Membership) notify(ctx context.Context) {
 		liveness, notices := m.table.take()
 		if liveness {
 			conc.Signal(m.peersSet) // memberlist takes a new address only of a dead node: try it at once
-		}
-		if liveness && m.env.OnChange != nil {
-			m.env.OnChange()
 		}
 		for _, f := range notices {
 			if m.env.OnNotice != nil {

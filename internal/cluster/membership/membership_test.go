@@ -45,7 +45,6 @@ type node struct {
 
 	mu      sync.Mutex
 	notices map[uuid.UUID]membership.Notice
-	changes int
 }
 
 type lockedBuffer struct {
@@ -98,11 +97,6 @@ func start(t *testing.T, n *network.Network, i int, o options) *node {
 	}
 	m, err := membership.New(cfg, membership.Env{
 		Self: x.id, Cluster: o.cluster, Key: o.key, Network: x.host, Lookup: o.lookup,
-		OnChange: func() {
-			x.mu.Lock()
-			defer x.mu.Unlock()
-			x.changes++
-		},
 		OnNotice: func(id uuid.UUID, f membership.Notice) {
 			x.mu.Lock()
 			defer x.mu.Unlock()
@@ -332,9 +326,6 @@ func TestNoticesSpread(t *testing.T) {
 		nodes[1].mu.Lock()
 		if _, own := nodes[1].notices[nodes[1].id]; own {
 			t.Error("a node was told its own notice")
-		}
-		if nodes[1].changes == 0 {
-			t.Error("OnChange was never called")
 		}
 		nodes[1].mu.Unlock()
 		stopAll(t, nodes)

@@ -132,9 +132,8 @@ type PeerState struct {
 	// OwesWrites is how long the peer has owed answers to groups, timed out or not, and
 	// taken none; 0 if it owes none. Reads do not count: one may take long where all is well.
 	OwesWrites time.Duration
-	// Latency is a moving average over all answers, 0 before the first;
-	// ReadLatency over answers to Read and List alone.
-	Latency, ReadLatency time.Duration
+	// Latency is a moving average over all answers, 0 before the first.
+	Latency time.Duration
 }
 
 // PeerStatus describes a connection for people and for readiness.

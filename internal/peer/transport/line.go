@@ -233,15 +233,12 @@ func (l *line) conclude(outcomes []outcome) {
 	}
 }
 
-// noteLatency counts an answer in the peer's averages. Control calls may take any time.
+// noteLatency counts an answer in the peer's average. Control calls may take any time.
 func (p *peer) noteLatency(kind wire.Kind, ns int64) {
 	if kind == wire.KindCall {
 		return
 	}
 	average(&p.latency, ns)
-	if kind != wire.KindApply {
-		average(&p.readLatency, ns)
-	}
 }
 
 // average moves a moving average by an eighth of the difference; never to 0,

@@ -33,8 +33,8 @@ type peer struct {
 
 	writeTurn, readTurn atomic.Uint32 // for pickLane
 
-	// Moving averages over the lines for data, ns. Of two samples at once, one may be lost.
-	latency, readLatency atomic.Int64
+	// A moving average over the lines for data, ns. Of two samples at once, one may be lost.
+	latency atomic.Int64
 
 	clock         atomic.Int64 // what it last showed, less t.now(), ns; 0: nothing yet
 	clockAhead    atomic.Int64 // the value of its clock, of its physical time, ns
@@ -63,9 +63,8 @@ func newPeer(t *Transport, p Peer) *peer {
 // state is the peer as the coordinator sees it.
 func (p *peer) state(now int64) PeerState {
 	s := PeerState{
-		Connected:   p.local || p.requests.connected.Load(),
-		Latency:     time.Duration(p.latency.Load()),
-		ReadLatency: time.Duration(p.readLatency.Load()),
+		Connected: p.local || p.requests.connected.Load(),
+		Latency:   time.Duration(p.latency.Load()),
 	}
 	if since := p.owesSince(); since != 0 {
 		s.OwesWrites = time.Duration(max(now-since, 0))
