@@ -91,7 +91,7 @@ func (s matchSet) add(matches []StoredMatch) {
 		if !ok || m.Timestamp > known.Timestamp {
 			m.Line = cmp.Or(m.Line, known.Line)
 			s[key] = m
-		} else if m.Timestamp == known.Timestamp && known.Error == "" { // a member of release 0.6 knows fewer errors
+		} else if m.Timestamp == known.Timestamp && known.Error == "" { // a member of another release may know other errors
 			known.Error = m.Error
 			s[key] = known
 		}

@@ -113,8 +113,7 @@ type Response struct {
 	SyncSeconds float64 `json:"sync_seconds"`
 	// Parts are all that the worker owns.
 	Parts []Grant `json:"parts"`
-	// Protocol is ProtocolReports once all nodes have that feature level, and else 0. With 0, the
-	// request's stalls and dead letters were not stored: this node may not have learned of the level yet.
+	// Protocol is always ProtocolReports. Workers that follow an earlier manual look for it.
 	Protocol int `json:"protocol,omitempty"`
 	// TracksFailures says that all nodes keep budgets and crashes. It is no new Protocol, because a worker
 	// that follows the manual of release 0.5 may compare that number with 2.

@@ -35,8 +35,7 @@ func cutAfter(span round.Span, id event.ID) (older, newer round.Span) {
 }
 
 // rankWidthMax is the largest Position.Width that counts the bits of a distance between ranks. No
-// page covers so short a time, since the times of ids are multiples of 100 ns. A node of release
-// 0.4 takes such a width for a time, which costs that node only speed.
+// page covers so short a time, since the times of ids are multiples of 100 ns.
 const rankWidthMax = 64
 
 // widthOf returns the Position.Width of a page.

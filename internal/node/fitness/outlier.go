@@ -78,7 +78,7 @@ func (o *Outlier) Compare(ctx context.Context) (idle bool, err error) {
 	})
 	var others []time.Duration
 	for _, reply := range replies {
-		response, _ := reply.Get() // a peer that does not tell, as in release 0.5, counts as healthy
+		response, _ := reply.Get() // a peer that does not respond counts as healthy
 		others = append(others, response.Took)
 	}
 	o.worse.Store(isOutlier(own, others))

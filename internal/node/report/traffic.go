@@ -10,7 +10,7 @@ import (
 // trafficTimeout is below the interval at which the console polls.
 const trafficTimeout = 1500 * time.Millisecond
 
-// withHistory is the body of a CallTraffic that asks for earlier readings too. Release 0.3 ignores it.
+// withHistory is the body of a CallTraffic that asks for earlier readings too.
 const withHistory = `{"history":true}`
 
 // Traffic asks all members for their counters.

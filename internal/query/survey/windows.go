@@ -9,8 +9,7 @@ type oldWindows struct {
 }
 
 // WindowSizes adds up what all members store of each window of a table below one, all replicas
-// counted. missing is how many members are not in the sums: they have not responded, or are
-// of a release that does not know the request.
+// counted. missing is how many members are not in the sums, because they have not responded.
 func (k *Surveyor) WindowSizes(ctx context.Context, table, below uint32) (sizes map[uint32]uint64, missing int, err error) {
 	replies, err := ask[map[uint32]uint64](ctx, k, question{Windows: &oldWindows{Table: table, Below: below}})
 	if err != nil {
