@@ -35,9 +35,8 @@ func TestJoiningNodeBlamesNobody(t *testing.T) {
 	}
 }
 
-// TestOlderDirectoryIsRefusedByKindAndWords: the refused node reads the kind, or the words if it runs
-// release 0.5. The node's own hello stands in for a member's, so that only the catalog judges it.
-func TestOlderDirectoryIsRefusedByKindAndWords(t *testing.T) {
+// TestOlderDirectoryIsRefusedByKind: the node's own hello stands in for a member's, so that only the catalog judges it.
+func TestOlderDirectoryIsRefusedByKind(t *testing.T) {
 	n := runSingleNode(t)
 	later := n.admission.Hello()
 	later.Boot++

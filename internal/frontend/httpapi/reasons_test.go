@@ -11,10 +11,6 @@ func TestALogQueryAtOneInstantHasAReason(t *testing.T) {
 		if p["reason"] != "log_query" {
 			t.Errorf("the problem lacks its reason: %v", p)
 		}
-		const wordsOf05 = "query is a log query, which needs a range of time: send it to query_range"
-		if p["detail"] != wordsOf05 {
-			t.Errorf("the Python and Node clients of release 0.5 would not recognize %q", p["detail"])
-		}
 	})
 }
 

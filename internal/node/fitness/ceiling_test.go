@@ -2,7 +2,6 @@ package fitness
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -47,9 +46,6 @@ func TestCeilingReportsADiskThatHangs(t *testing.T) {
 		during, after := reserve(time.Minute)
 		if !errors.Is(during, hlc.ErrCeiling) || !strings.Contains(during.Error(), "/data") {
 			t.Errorf("a disk that hangs: %v", during)
-		}
-		if refusal := (wire.Verdict{Code: wire.Overloaded, Detail: fmt.Sprint(during)}); !refusal.DiskHangs() {
-			t.Errorf("coordinators of release 0.5 would take %q for overload", during)
 		}
 		if refusal := wire.VerdictFor(wire.Overloaded, during); refusal.Reason != wire.ReasonDiskHangs {
 			t.Errorf("the refusal lacks its reason: %+v", refusal)

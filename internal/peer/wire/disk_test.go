@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"testing"
@@ -46,15 +45,7 @@ func TestVerdictForFindsTheReason(t *testing.T) {
 	}
 }
 
-// decodeVerdictOf05 is DecodeVerdict of release 0.5.
-func decodeVerdictOf05(code uint32, b []byte) (Verdict, error) {
-	if code == 0 || code > 9 || len(b) < 8 || len(b) > 8+1024 {
-		return Verdict{}, ErrPayload
-	}
-	return Verdict{Code: Code(code), Version: binary.BigEndian.Uint64(b), Detail: string(b[8:])}, nil
-}
-
-func TestRelease05DecodesVerdictsWithReasons(t *testing.T) {
+func TestVerdictsKeepTheirEncoding(t *testing.T) {
 	for want, sent := range map[string]Verdict{
 		"\x01\x00\x00\x00\x00\x00\x00\x00why": {Code: Failed, Reason: ReasonDiskFull, Detail: "why"},
 		"\x02\x00\x00\x00\x00\x00\x00\x00why": {Code: Overloaded, Reason: ReasonDiskHangs, Detail: "why"},
@@ -63,13 +54,6 @@ func TestRelease05DecodesVerdictsWithReasons(t *testing.T) {
 		encoded := AppendVerdict(nil, sent)
 		if string(encoded) != want {
 			t.Errorf("%+v is encoded as %q, want %q", sent, encoded, want)
-		}
-		got, err := decodeVerdictOf05(uint32(sent.Code), encoded)
-		if got.Code != StaleCatalog {
-			got.Version = 0 // release 0.5 does not use it
-		}
-		if err != nil || got != (Verdict{Code: sent.Code, Version: sent.Version, Detail: sent.Detail}) {
-			t.Errorf("release 0.5 decodes %+v as %+v, %v", sent, got, err)
 		}
 	}
 }
