@@ -16,6 +16,7 @@ import (
 type Meta interface {
 	Get(key string) (value []byte, ok bool, err error)
 	SetAll(values map[string][]byte) error
+	SetAfterRows(key string, value []byte) error
 }
 
 const (
@@ -27,6 +28,9 @@ const (
 	endedBytesMax = 1 << 20
 	keptFor       = 7 * 24 * time.Hour
 )
+
+// checkpointKey never has a value. Writing it makes a checkpoint of the row store: see lost.go.
+const checkpointKey = "erasures/checkpoint"
 
 func shardKey(shard byte) string { return fmt.Sprintf("erasures/%d", shard) }
 
@@ -105,6 +109,8 @@ func (j *journal) list(wanted func(*Record) bool) (records []Record, size int) {
 
 func isRunning(r *Record) bool { return r.Ended == 0 }
 
+func isRunningQuery(r *Record) bool { return r.ByQuery() && isRunning(r) }
+
 // expire forgets the ended erasures that are too old or too many. It never forgets a running one, nor a
 // note while one is running.
 func (j *journal) expire(now hlc.Timestamp) {
@@ -140,7 +146,13 @@ func (j *journal) sync(ctx context.Context) error {
 	if len(dirty) == 0 {
 		return nil
 	}
-	err := j.meta.SetAll(values)
+	var err error
+	if running, _ := j.list(isRunningQuery); len(running) > 0 {
+		err = j.meta.SetAfterRows(checkpointKey, nil)
+	}
+	if err == nil {
+		err = j.meta.SetAll(values)
+	}
 	if err != nil {
 		j.mu.Lock()
 		defer j.mu.Unlock()

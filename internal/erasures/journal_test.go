@@ -16,6 +16,8 @@ import (
 type fakeMeta struct {
 	values map[string][]byte
 	err    error
+
+	checkpoints int
 }
 
 func (m *fakeMeta) Get(key string) ([]byte, bool, error) { return m.values[key], true, nil }
@@ -25,6 +27,25 @@ func (m *fakeMeta) SetAll(values map[string][]byte) error {
 		maps.Copy(m.values, values)
 	}
 	return m.err
+}
+
+func (m *fakeMeta) SetAfterRows(string, []byte) error {
+	m.checkpoints++
+	return m.err
+}
+
+func TestOnlyAnErasureByAQueryNeedsACheckpoint(t *testing.T) {
+	for subject, want := range map[Subject]int{{At: 1}: 1, {At: 1, Stream: "s"}: 0} {
+		meta := &fakeMeta{values: map[string][]byte{}}
+		j, err := openJournal(meta)
+		if err != nil {
+			t.Fatal(err)
+		}
+		j.merge(Record{Subject: subject})
+		if err := j.sync(t.Context()); err != nil || meta.checkpoints != want {
+			t.Errorf("%+v is stored after %d checkpoints, want %d: %v", subject, meta.checkpoints, want, err)
+		}
+	}
 }
 
 func reopened(t *testing.T, meta Meta) []Record {

@@ -12,10 +12,14 @@ import (
 // Without its query, an erasure cannot notice that its tombstones were lost: the matches are then events like
 // any others. So an erasure by a query ends as Incomplete if acknowledged deletes may have been lost since it
 // began. The erasure of a stream needs no such rule, because its proof finds the rows and deletes them again.
+//
+// After a crash, damage to the last records of a log passes for a torn write, and a sole replica loses them
+// (ADR 77). So a member makes a checkpoint of its rows before it stores the record. It then cannot start without
+// the deletes, unless an operator accepts the damaged log. A crash casts doubt only on records that arrive later.
 
-// NoteCrash marks the stored erasures whose deletes a crash of this node may have lost. It must precede New, and
-// every step at which a start can fail or be stopped: that stop is clean, so the next start knows of no crash.
-func NoteCrash(meta Meta, v *schema.View) error {
+// NoteAcceptedLog marks the stored erasures whose deletes a damaged log may have lost. It must precede New, and
+// every step at which a start can fail or be stopped, because the next start finds no damage.
+func NoteAcceptedLog(meta Meta, v *schema.View) error {
 	if v == nil || !isSoleReplica(v) {
 		return nil
 	}
@@ -23,7 +27,7 @@ func NoteCrash(meta Meta, v *schema.View) error {
 	if err != nil {
 		return err
 	}
-	running, _ := j.list(func(r *Record) bool { return r.ByQuery() && isRunning(r) })
+	running, _ := j.list(isRunningQuery)
 	for _, r := range running {
 		r.Unsearched = true
 		j.merge(r)
@@ -35,20 +39,21 @@ func NoteCrash(meta Meta, v *schema.View) error {
 func (f *Finisher) mergeDoubting(records []Record) []Record {
 	records = slices.Clone(records)
 	for i := range records {
-		if r := &records[i]; r.ByQuery() && isRunning(r) && f.mayHaveLostDeletes(r.At.Time()) {
+		if r := &records[i]; isRunningQuery(r) && f.mayHaveLostDeletes(r) {
 			r.Unsearched = true
 		}
 	}
 	return f.journal.merge(records...)
 }
 
-func (f *Finisher) mayHaveLostDeletes(began time.Time) bool {
+func (f *Finisher) mayHaveLostDeletes(r *Record) bool {
+	began := r.At.Time()
 	// The cluster has given up rows or members, or has replaced the table.
 	if events := f.env.Completeness(); events.Since.After(events.Cutoff) && !events.Since.Before(began) {
 		return true
 	}
-	// After a crash, damage to the last records of a log passes for a torn write (ADR 77).
-	if f.restarted.IsZero() || !isSoleReplica(f.env.View()) {
+	_, known := f.journal.get(r.Subject) // stored before the crash, or already judged
+	if known || f.restarted.IsZero() || !isSoleReplica(f.env.View()) {
 		return false
 	}
 	// The wall clock may have been wrong at the start, so this compares the erasure's age with the uptime.

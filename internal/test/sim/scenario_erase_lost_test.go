@@ -21,35 +21,34 @@ func (s leakStory) awaitEnd(plan api.EventErasure, want string) {
 	}
 }
 
-// TestErasureByAQueryDoubtsItsDeletes: a sole replica that crashes may lose the last records of its log,
-// and a table that takes the name may have events that the erasure has never seen.
+// TestErasureByAQueryDoubtsItsDeletes: a sole replica that crashes may lose deletes until it has stored the
+// erasure's record, and a table that takes the name may have events that the erasure has never seen.
 func TestErasureByAQueryDoubtsItsDeletes(t *testing.T) {
+	nothing := func(leakStory) {}
 	crash := func(s leakStory) {
 		s.c.Kill(0, true, 0)
 		s.c.Start(0)
+		time.Sleep(15 * time.Second)
 	}
-	// The second stop is clean, and comes before the first step of any job.
-	crashAndStop := func(s leakStory) {
-		crash(s)
-		s.c.Stop(0)
-		s.c.Start(0)
-	}
+	truncate := func(s leakStory) { s.ask(0, wire.One, "TRUNCATE dunlin.events") }
 	for name, test := range map[string]struct {
-		happen func(leakStory)
-		want   string
+		beforeRecord, afterRecord func(leakStory)
+		want                      string
 	}{
-		"a clean restart": {leakStory.restartAll, api.ErasureErased},
-		"a crash":         {crash, api.ErasureIncomplete},
-		"a short start":   {crashAndStop, api.ErasureIncomplete},
-		"another table":   {func(s leakStory) { s.ask(0, wire.One, "TRUNCATE dunlin.events") }, api.ErasureIncomplete},
+		"a clean restart":           {leakStory.restartAll, nothing, api.ErasureErased},
+		"a crash before the record": {crash, nothing, api.ErasureIncomplete},
+		"a crash after the record":  {nothing, crash, api.ErasureErased},
+		"another table":             {nothing, truncate, api.ErasureIncomplete},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runLeakStory(t, 1, everyday, func(s leakStory) {
 				s.append("all", s.leak(leakStream, 1))
 				plan := s.plan(1)
+				time.Sleep(time.Second)
+				test.beforeRecord(s)
 				s.erase(plan)
 				time.Sleep(time.Second)
-				test.happen(s)
+				test.afterRecord(s)
 				s.awaitEnd(plan, test.want)
 
 				again := s.plan(0)

@@ -24,7 +24,7 @@ erasures that you could have begun. The list never has a query.
   erased      No member's files hold the events, or a copy that names their stream.
   incomplete  The search of "event erase" could not see some place, and the command was
               interrupted before it could check that place. Or its deletes may have been
-              lost meanwhile, as in a crash of the only replica. Repeat the command.
+              lost meanwhile, as by damage to the only replica. Repeat the command.
 
 With --at, the exit code is 0 only if that erasure is in the state erased.`
 
