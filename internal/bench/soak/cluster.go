@@ -16,7 +16,8 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
 
-const adminTimeout = 5 * time.Second
+// adminTimeout exceeds the time after which a node without a majority says so.
+const adminTimeout = 10 * time.Second
 
 // cluster is what the admin ports report.
 type cluster struct {

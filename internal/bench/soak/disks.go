@@ -16,7 +16,7 @@ import (
 
 // askMembers returns the members that have reported to any admin port.
 func (r *run) askMembers(ctx context.Context) (members []admin.Member, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*adminTimeout)
+	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
 	statuses := make([]admin.Status, len(r.cfg.Admins))
 	failures := make([]error, len(r.cfg.Admins))
