@@ -48,6 +48,12 @@ func (w *world) heal() {
 	}
 	wait(func() string { return pendingUnless(!w.filling && !w.outage(), "a fault has not ended") })
 	w.endWorkers()
+	// Short power cuts leave a lag, which each round of tombstone GC takes twice. A waiting erasure names the remedy.
+	if len(w.erasures) > 0 {
+		if clocks, ok := w.readClocks(); ok && clocks.LagSeconds >= time.Minute.Seconds() {
+			w.later("confirming the time", 0, w.confirmTime)
+		}
+	}
 	before := w.workDone()
 	// A node cannot repair its own records, and erasures wait for it as for a dead node until it has rejoined.
 	w.revealDamage((*machine).fragile)
