@@ -29,7 +29,6 @@ import (
 
 // fakeBatch is a columns.Batch.
 type fakeBatch struct {
-	noDetails
 	events []Event
 	rows   []uint16
 	lacks  map[string]bool // labels without a column
@@ -316,10 +315,3 @@ func (r random) metric() string {
 	}
 	return fmt.Sprintf("%s%s %s) %s", r.pick("avg_over_time(", "min_over_time(", "max_over_time(", "quantile_over_time(0.5, "), text, window, grouping)
 }
-
-// noDetails is the part of a batch that knows nothing without reading its pack.
-type noDetails struct{}
-
-func (noDetails) Seconds(bool) ([]int64, bool)   { return nil, false }
-func (noDetails) Lengths() ([]int64, bool)       { return nil, false }
-func (noDetails) MetadataKeys() ([][]byte, bool) { return nil, false }

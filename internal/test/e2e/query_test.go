@@ -18,9 +18,8 @@ import (
 	"github.com/dunlindb/dunlin/event"
 )
 
-// queryProxy forwards to a node, and counts queries. With a status, it refuses them as a cluster
-// does that is not upgraded.
-func queryProxy(t *testing.T, n *node, status int) (address string, queries *atomic.Int32) {
+// queryProxy forwards to a node, and counts queries.
+func queryProxy(t *testing.T, n *node) (address string, queries *atomic.Int32) {
 	target, err := url.Parse(n.url())
 	if err != nil {
 		t.Fatal(err)
@@ -30,10 +29,6 @@ func queryProxy(t *testing.T, n *node, status int) (address string, queries *ato
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/loki/") {
 			queries.Add(1)
-			if status != 0 {
-				w.WriteHeader(status)
-				return
-			}
 		}
 		forward.ServeHTTP(w, r)
 	}))
@@ -67,20 +62,18 @@ func awkwardEvents() (events []client.Event, middle string) {
 	return events, event.LineID(six, 1, 0).String()
 }
 
-// TestEventReadIsTheSameOnBothPaths compares a query with the reads that replace it in an older cluster.
-func TestEventReadIsTheSameOnBothPaths(t *testing.T) {
+// TestEventReadByAQuery counts the events of the selections that "event read" turns into queries.
+func TestEventReadByAQuery(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
 	n := startNodes(t, 108, 1)[0]
 	events, middle := awkwardEvents()
 	mustAppend(t, n, events)
-	upgraded, queries := queryProxy(t, n, 0)
-	oldRelease, _ := queryProxy(t, n, http.StatusNotFound)
-	lowLevel, _ := queryProxy(t, n, http.StatusNotImplemented)
+	proxy, queries := queryProxy(t, n)
 
 	// The numbers follow from awkwardEvents: 15 events a stream, with data and types in turns.
-	for i, tc := range []struct {
+	for _, tc := range []struct {
 		args  string
 		lines int
 	}{
@@ -107,23 +100,15 @@ func TestEventReadIsTheSameOnBothPaths(t *testing.T) {
 		{"shop/a --type error --limit 2 -o table", 3},
 		{"shop/a --grep absent", 0},
 	} {
-		read := func(address string) string {
-			code, out := cli(t, append([]string{"event", "read", "--http", address}, strings.Fields(tc.args)...)...)
-			if code != 0 {
-				t.Fatalf("%s: exit code %d: %s", tc.args, code, out)
-			}
-			return out
-		}
 		queries.Store(0)
-		byQuery := read(upgraded)
-		byReads := read([]string{oldRelease, lowLevel}[i%2])
-		lines := len(strings.FieldsFunc(byQuery, func(r rune) bool { return r == '\n' }))
-		if byQuery != byReads || lines != tc.lines || queries.Load() == 0 {
-			t.Errorf("%s: %d lines, want %d, from %d queries:\n%s\nfrom reads:\n%s", tc.args, lines, tc.lines, queries.Load(), byQuery, byReads)
+		code, out := cli(t, append([]string{"event", "read", "--http", proxy}, strings.Fields(tc.args)...)...)
+		lines := len(strings.FieldsFunc(out, func(r rune) bool { return r == '\n' }))
+		if code != 0 || lines != tc.lines || queries.Load() == 0 {
+			t.Errorf("%s: exit code %d and %d lines, want %d, from %d queries:\n%s", tc.args, code, lines, tc.lines, queries.Load(), out)
 		}
 	}
 	queries.Store(0)
-	if code, out := cli(t, "event", "read", "--http", upgraded, "*"); code != 0 || len(strings.Split(out, "\n")) != 90 || queries.Load() > 0 {
+	if code, out := cli(t, "event", "read", "--http", proxy, "*"); code != 0 || len(strings.Split(out, "\n")) != 90 || queries.Load() > 0 {
 		t.Errorf("whole streams are cheaper to read than to query: exit code %d after %d queries:\n%s", code, queries.Load(), out)
 	}
 }
