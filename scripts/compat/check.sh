@@ -105,8 +105,8 @@ check_surface() {
       return 1
     fi
   done
-  # --define was hidden after 0.2, and the changelog has its upgrade step.
-  gone=$(comm -23 "$release.surface" "$out/surface" | sed '/^flag dunlin user [a-z-]* --define VALUE$/d')
+  # --define was hidden after 0.2, and --http-origins had no effect. The changelog has their upgrade steps.
+  gone=$(comm -23 "$release.surface" "$out/surface" | sed -E '/^flag dunlin (user [a-z-]* --define|[a-z ]* --http-origins) VALUE$/d')
   if [[ -n $gone ]]; then
     printf 'the release offers these, and this tree does not:\n%s\n' "$gone"
     return 1
