@@ -157,7 +157,10 @@ func (r *releaseCluster) checkErasures(upgraded, old *node) {
 			erase.Env = append(os.Environ(), "DUNLIN_USER="+n.login.User, "DUNLIN_PASSWORD="+n.login.Password)
 			out, err := erase.CombinedOutput()
 			// This version's command exits with 1, because only an upgraded cluster finishes an erasure.
-			if (err != nil && program == r.release) || strings.Contains(string(out), "Not searched") {
+			failed := err != nil && program == r.release
+			// The writers that run meanwhile may have a hint or a conditional write under way.
+			skipsAMember := strings.Count(string(out), "Not searched") > strings.Count(string(out), "has hints, logged batches")
+			if failed || skipsAMember {
 				r.t.Errorf("%s erases through %s: %v\n%s", program, n.host, err, out)
 			}
 			var left []string
