@@ -157,10 +157,8 @@ func (n *Node) build() error {
 	if err := n.openCatalog(caller, found); err != nil {
 		return err
 	}
-	if len(n.env.AcceptDamagedLogs) > 0 && !n.engine.StoppedCleanly() {
-		if err := erasures.NoteAcceptedLog(n.engine.Meta(), n.catalog.View()); err != nil {
-			return fmt.Errorf("record that a damaged log may have had the deletes of erasures: %w", err)
-		}
+	if err := noteAcceptedLogs(n.env.AcceptDamagedLogs, n.engine, n.catalog.View()); err != nil {
+		return err
 	}
 	n.upgrade = upgradeWait{catalog: n.catalog, listen: n.listen}
 	server := &server{}
