@@ -32,11 +32,14 @@ const (
 	FeatureBlocks = FeatureWriteOrder
 	// FeatureReadAhead lets a query's cursor name its read, and its matches have their expiries. It is the same level.
 	FeatureReadAhead = FeatureWriteOrder
+
+	// FeatureRelease09 allows the messages and formats that release 0.8 does not know.
+	FeatureRelease09 FeatureLevel = 11
 )
 
 // OldestFeatureLevel is the level of the previous release. Below it a node serves nothing, and waits
 // until all members can rise together. So no code needs a gate for this level or an earlier one.
-const OldestFeatureLevel FeatureLevel = 9
+const OldestFeatureLevel FeatureLevel = 10
 
 // NewestFeatureLevel is the highest level that this binary supports.
-func NewestFeatureLevel() FeatureLevel { return FeatureWriteOrder }
+func NewestFeatureLevel() FeatureLevel { return FeatureRelease09 }
