@@ -11,6 +11,7 @@ cluster_name: "dunlin"
 data_dir: "./dunlin-data"
 
 # Create a new cluster if data_dir is empty. Ignored once the node is a member.
+# The cluster requires a login, unless insecure is set.
 # Pass it once, by hand: in a service file it would create a second cluster if data_dir were lost.
 # --bootstrap, DUNLIN_BOOTSTRAP
 bootstrap: false
@@ -50,8 +51,7 @@ zone: ""
 datacenter: ""
 
 listen:
-  # Address on which all ports listen. A cluster bootstrapped on an address other than loopback
-  # requires TLS and credentials from clients.
+  # Address on which all ports listen.
   # --listen-host, DUNLIN_LISTEN_HOST
   host: "127.0.0.1"
 
@@ -143,7 +143,7 @@ tls:
 
 # Turn off TLS for clients, which exposes data and passwords on the network. At bootstrap, it also turns off
 # authentication: anyone who can reach a node can read, write and delete all data.
-# Use it only behind your own proxy. Traffic between nodes always uses TLS.
+# Use it only for tests, or behind your own proxy. Traffic between nodes always uses TLS.
 # --insecure, DUNLIN_INSECURE
 insecure: false
 

@@ -59,6 +59,11 @@ type FirstLogin struct {
 	CAFile string `json:"ca_file"` // there too
 }
 
+// command gives the login to the dunlin commands and the clients that a shell starts afterwards.
+func (l *FirstLogin) command() string {
+	return fmt.Sprintf("export %s=%s %s=%s %s=%s", UserVariable, l.User, PasswordVariable, l.Secret, CAVariable, literal.ShellQuote(l.CAFile))
+}
+
 // command starts another node.
 func (i *Invitation) command() string {
 	join := i.Join
@@ -107,8 +112,8 @@ func (i *Invitation) Text() (text string) {
 	}
 	switch {
 	case i.First != nil:
-		text += fmt.Sprintf("Authentication is on. Shown once; also in %s, which only you can read:\n  administrator   %s  %s\n  other nodes     %s\n  CA for clients  %s\n",
-			i.First.File, i.First.User, i.First.Secret, i.command(), i.First.CAFile)
+		text += fmt.Sprintf("Authentication is on. Shown once; also in %s, which only you can read:\n  administrator   %s  %s\n  other nodes     %s\n  CA for clients  %s\n  to log in       %s\n",
+			i.First.File, i.First.User, i.First.Secret, i.command(), i.First.CAFile, i.First.command())
 	case i.TokenFile != "":
 		text += "Other nodes join with the same token file:\n  " + i.command() + "\n"
 	case i.Replaces != nil:

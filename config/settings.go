@@ -46,7 +46,7 @@ func identitySettings() []setting {
 			field: func(c *Config) any { return &c.Node.ClusterName }},
 		{key: "data_dir", kind: kindText, help: "Directory for this node's data. Each node needs its own.",
 			field: func(c *Config) any { return &c.Node.DataDir }},
-		{key: "bootstrap", kind: kindBool, help: "Create a new cluster if data_dir is empty. Ignored once the node is a member.\nPass it once, by hand: in a service file it would create a second cluster if data_dir were lost.",
+		{key: "bootstrap", kind: kindBool, help: "Create a new cluster if data_dir is empty. Ignored once the node is a member.\nThe cluster requires a login, unless insecure is set.\nPass it once, by hand: in a service file it would create a second cluster if data_dir were lost.",
 			field: func(c *Config) any { return &c.Node.Bootstrap }},
 		{key: "join", kind: kindList, help: "Members to contact to join a cluster if data_dir is empty: host[:7481], separated by commas.\nIgnored once the node is a member.",
 			field: func(c *Config) any { return &c.Node.Join }},
@@ -67,7 +67,7 @@ func identitySettings() []setting {
 
 func listenSettings() []setting {
 	return []setting{
-		{key: "listen.host", kind: kindText, help: "Address on which all ports listen. A cluster bootstrapped on an address other than loopback\nrequires TLS and credentials from clients.",
+		{key: "listen.host", kind: kindText, help: "Address on which all ports listen.",
 			field: func(c *Config) any { return &c.Node.Listen.Host }},
 		{key: "listen.http_port", kind: kindInt, help: "Port of the HTTP API.",
 			field: func(c *Config) any { return &c.Node.Listen.HTTPPort }},
@@ -120,7 +120,7 @@ func clientSettings() []setting {
 			field: func(c *Config) any { return &c.Node.TLS.CertFile }},
 		{key: "tls.key_file", kind: kindText, help: "PEM file with the private key for tls.cert_file.",
 			field: func(c *Config) any { return &c.Node.TLS.KeyFile }},
-		{key: "insecure", kind: kindBool, help: "Turn off TLS for clients, which exposes data and passwords on the network. At bootstrap, it also turns off\nauthentication: anyone who can reach a node can read, write and delete all data.\nUse it only behind your own proxy. Traffic between nodes always uses TLS.",
+		{key: "insecure", kind: kindBool, help: "Turn off TLS for clients, which exposes data and passwords on the network. At bootstrap, it also turns off\nauthentication: anyone who can reach a node can read, write and delete all data.\nUse it only for tests, or behind your own proxy. Traffic between nodes always uses TLS.",
 			field: func(c *Config) any { return &c.Node.Insecure }},
 	}
 }

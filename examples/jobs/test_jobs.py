@@ -54,7 +54,8 @@ class Cluster:
 
     def start(self):
         for host in HOSTS:
-            role = ["--bootstrap", "--replication-factor", "3"] if host == HOSTS[0] else ["--join", HOSTS[0]]
+            founder = ["--bootstrap", "--insecure", "--replication-factor", "3"]
+            role = founder if host == HOSTS[0] else ["--join", HOSTS[0]]
             with (self.directory / f"{host}.log").open("w") as log:
                 command = ["dunlin", "serve", "--listen-host", host, "--data-dir", self.directory / host, *role]
                 self.nodes.append(subprocess.Popen(command, env=self.environment, stdout=log, stderr=log))

@@ -389,7 +389,7 @@ func (c Config) reachable() string {
 	return ""
 }
 
-// exposed says why this node's cluster has to be protected; empty: it need not be.
+// exposed says why this node must not be a member of an open cluster; empty: it may be.
 func (c Config) exposed() string {
 	if c.Insecure {
 		return ""

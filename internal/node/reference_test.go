@@ -120,7 +120,7 @@ func readPage(t *testing.T, file string) string {
 func runSingleNode(t *testing.T) *Node {
 	cfg := DefaultConfig()
 	cfg.DataDir = t.TempDir()
-	cfg.Bootstrap = true
+	cfg.Bootstrap, cfg.Insecure = true, true
 	cfg.ReplicationFactor = 1
 	assignFreePorts(t, &cfg.Listen.HTTPPort, &cfg.Listen.InternodePort, &cfg.Listen.GossipPort, &cfg.Listen.AdminPort, &cfg.Listen.CQLPort)
 	env, err := SystemEnv(slog.New(slog.DiscardHandler))

@@ -25,7 +25,7 @@ await() {
 
 for i in 1 2 3; do
   role=(--join "$NET.1")
-  ((i > 1)) || role=(--bootstrap --replication-factor 3)
+  ((i > 1)) || role=(--bootstrap --insecure --replication-factor 3)
   "$dunlin" serve --data-dir "$dir/$i" --listen-host "$NET.$i" "${role[@]}" --memory-budget 160MiB \
     --antientropy-purge-lag 10s --antientropy-purge-pace 2s --clock-max-skew 1s >"$dir/$i.log" 2>&1 &
   pids+=($!)

@@ -99,7 +99,7 @@ for archive in dunlin_*.tar.gz; do
   # shellcheck disable=SC2016 # the inner shell expands these
   timeout 120 unshare --net --pid --fork --kill-child bash -ec '
     ip link set lo up
-    "${@:2}" serve --bootstrap --replication-factor 1 --data-dir "$1" 2>"$1.log" &
+    "${@:2}" serve --bootstrap --insecure --replication-factor 1 --data-dir "$1" 2>"$1.log" &
     until grep -qs msg=ready "$1.log"; do kill -0 $!; sleep 0.2; done
     echo "{\"data\":\"Knot\"}" | "${@:2}" event append tugs >/dev/null 2>&1
     [[ $("${@:2}" event read tugs) == *Knot* ]]

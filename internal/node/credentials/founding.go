@@ -27,8 +27,9 @@ func (s *Issuer) Init(ctx context.Context) (client.Invitation, error) {
 }
 
 // Found makes a cluster with this node as its first member, and an invitation for the others
-// if somebody is there to read it, or this node was given the token. A cluster that other
-// machines can reach is protected from its first version on.
+// if somebody is there to read it, or this node was given the token. Unless the node is
+// insecure, the cluster is protected from its first version on. That holds on a loopback address
+// too, which every account on the machine can reach.
 func (s *Issuer) Found(ctx context.Context, seeds []string, read bool) (client.Invitation, error) {
 	token, lasts, err := s.env.Token.Read()
 	if err != nil {
@@ -39,7 +40,7 @@ func (s *Issuer) Found(ctx context.Context, seeds []string, read bool) (client.I
 		i.Token, i.TokenFile = "", s.env.Token.File
 	}
 	var invited []document.Invitation
-	if i.TokenFile == "" && (read || s.env.Exposed || i.Token != "") {
+	if i.TokenFile == "" && (read || !s.env.Insecure || i.Token != "") {
 		first, err := s.invitation(&i, firstInvitation)
 		if err != nil {
 			return i, err
@@ -52,7 +53,7 @@ func (s *Issuer) Found(ctx context.Context, seeds []string, read bool) (client.I
 		if width := s.env.EventsWindow; width != 0 {
 			d.Schema.Table(schema.EventsTable).Window = schema.Seconds(width) // no view shares this schema yet
 		}
-		if !s.env.Exposed {
+		if s.env.Insecure {
 			return d, nil
 		}
 		if p, err = s.newProtection(); err != nil {
@@ -67,7 +68,11 @@ func (s *Issuer) Found(ctx context.Context, seeds []string, read bool) (client.I
 		i = client.Invitation{}
 	}
 	s.address(&i)
-	if i.Founded && s.env.Exposed {
+	switch {
+	case !i.Founded:
+	case s.env.Insecure:
+		s.env.Logger.Info(`authentication is off: anyone who reaches a node can read, write and delete all data; "dunlin auth on" turns it on`)
+	default:
 		err = s.publishFirstLogin(&i, &p)
 	}
 	return i, err
@@ -83,14 +88,18 @@ func (s *Issuer) address(i *client.Invitation) {
 // publishFirstLogin puts a new cluster's secrets into a file, and only its name into the log: logs
 // are copied everywhere.
 func (s *Issuer) publishFirstLogin(i *client.Invitation, p *protection) error {
+	dir, err := filepath.Abs(s.env.DataDir) // the reader may be in another directory
+	if err != nil {
+		return fmt.Errorf("node: %w", err)
+	}
 	i.First = &client.FirstLogin{
 		User: document.FirstAdministrator, Secret: p.secret,
-		File: filepath.Join(s.env.DataDir, client.FirstLoginFile), CAFile: filepath.Join(s.env.DataDir, client.CAFile),
+		File: filepath.Join(dir, client.FirstLoginFile), CAFile: filepath.Join(dir, client.CAFile),
 	}
 	if err := s.publish(client.FirstLoginFile, i.Text()); err != nil {
 		return err
 	}
-	s.env.Logger.Info("authentication is on: the administrator's credentials and the join command were written to a file", "file", i.First.File)
+	s.env.Logger.Info("authentication is on: the commands to log in as the administrator and to join other nodes were written to a file", "file", i.First.File)
 	return nil
 }
 

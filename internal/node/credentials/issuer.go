@@ -26,9 +26,9 @@ type Env struct {
 	Seeds []string
 	// Reachable says that other machines can reach this node.
 	Reachable bool
-	// Exposed says that a cluster that this node founds must be protected.
-	Exposed bool
-	DataDir string
+	// Insecure says that a cluster that this node founds is open.
+	Insecure bool
+	DataDir  string
 	// Publish writes or removes a file as WriteFile does. If it is nil, no files are written.
 	Publish func(path, text string) error
 	// Unfit says why this node coordinates no writes, such as a wrong clock; nil if it does.

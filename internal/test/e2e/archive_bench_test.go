@@ -27,7 +27,7 @@ func cpuOf(b *testing.B, in io.Reader, program string, args ...string) (lines in
 func backUpLogs(b *testing.B, events int64, text string) string {
 	const host = "127.0.92.2"
 	data, location := b.TempDir()+"/data", b.TempDir()
-	serve := exec.Command(binary, "serve", "--bootstrap", "--replication-factor", "1", "--listen-host", host, "--data-dir", data)
+	serve := exec.Command(binary, "serve", "--bootstrap", "--insecure", "--replication-factor", "1", "--listen-host", host, "--data-dir", data)
 	if err := serve.Start(); err != nil {
 		b.Fatal(err)
 	}

@@ -33,7 +33,7 @@ func (s *scenario) runFirstExamples() {
 		if block == nil {
 			s.t.Fatalf("%s has no example", page)
 		}
-		n := &node{t: s.t, host: host, args: []string{"serve", "--listen-host", host, "--data-dir", s.t.TempDir(), "--bootstrap", "--replication-factor", "1"}}
+		n := &node{t: s.t, host: host, args: []string{"serve", "--listen-host", host, "--data-dir", s.t.TempDir(), "--bootstrap", "--insecure", "--replication-factor", "1"}}
 		n.start()
 		n.awaitReady()
 		awaitNewestFeatures(s.t, []*node{n})

@@ -78,7 +78,7 @@ func startClientCluster(t *testing.T) *clientCluster {
 	c := &clientCluster{passwords: map[string]string{}, goProgram: filepath.Join(t.TempDir(), "clients")}
 	prints(t, exec.Command("go", "build", "-ldflags", "-w", "-o", c.goProgram, "./clients"))
 	address := netip.MustParseAddr(*clientsAddress)
-	role := []string{"--bootstrap", "--replication-factor", "3"}
+	role := []string{"--bootstrap", "--insecure", "--replication-factor", "3"}
 	for range 3 {
 		n := &node{t: t, host: address.String(), dir: filepath.Join(t.TempDir(), "data")}
 		n.args = append([]string{"serve", "--listen-host", n.host, "--data-dir", n.dir}, role...)

@@ -21,7 +21,7 @@ import (
 func startAlone(t *testing.T, host string) *node {
 	t.Helper()
 	n := &node{t: t, host: host, dir: filepath.Join(t.TempDir(), "data")}
-	n.args = []string{"serve", "--listen-host", host, "--data-dir", n.dir, "--bootstrap", "--replication-factor", "1"}
+	n.args = []string{"serve", "--listen-host", host, "--data-dir", n.dir, "--bootstrap", "--insecure", "--replication-factor", "1"}
 	n.start()
 	n.awaitReady()
 	return n

@@ -240,7 +240,7 @@ func TestDeployImage(t *testing.T) {
 	}
 
 	c := &container{net: deployNetwork(t, 1), image: image, address: 1, hostname: "one", mounts: []bindMount{image.newVolume(t, "/data")}}
-	server := c.serve([]string{"serve", "--bootstrap", "--replication-factor", "1"})
+	server := c.serve([]string{"serve", "--bootstrap", "--insecure", "--replication-factor", "1"})
 	await(t, deployDeadline, "the node to be ready", func() bool { return strings.Contains(server.log.String(), "msg=ready") || server.ended() })
 	c.exec("dunlin", "kv", "put", "harbour", "tug", "Knot")
 	if got := c.exec("dunlin", "kv", "get", "harbour", "tug"); !strings.Contains(got, "Knot") {

@@ -52,6 +52,9 @@ func TestDev(t *testing.T) {
 			!strings.Contains(out.String(), "24 sample events stored") || strings.Count(out.String(), "assist") != 8 {
 			t.Errorf("round %d, the sample:\n%s", round, out.String())
 		}
+		if !strings.Contains(out.String(), "Authentication is off") {
+			t.Errorf("round %d does not say that the cluster is open:\n%s", round, out.String())
+		}
 		dev.signal(syscall.SIGINT)
 		dev.awaitEnd(30 * time.Second)
 		if code := cmd.ProcessState.ExitCode(); code != 0 {

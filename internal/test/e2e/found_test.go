@@ -187,6 +187,9 @@ func TestInit(t *testing.T) {
 	})
 	for _, n := range nodes {
 		n.awaitReady()
+		if status, body := get(n.url() + "/v1/streams"); status != http.StatusUnauthorized {
+			t.Errorf("%s answers a request without a login with %d: %s", n.host, status, body)
+		}
 	}
 	if code, out := told(nodes[2]); code != 0 || !strings.Contains(out, "nothing to bootstrap") {
 		t.Errorf("the second time: %d %s", code, out)

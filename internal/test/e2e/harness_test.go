@@ -103,7 +103,7 @@ func newNodes(t *testing.T, first, count int, extra ...string) []*node {
 	return newNodesIn(t, 77, first, count, extra...)
 }
 
-// newNodesIn lays out a cluster on 127.0.subnet.first and the addresses after it. Tests run side
+// newNodesIn lays out an open cluster on 127.0.subnet.first and the addresses after it. Tests run side
 // by side, so each needs addresses of its own, and few are left in subnet 77.
 func newNodesIn(t *testing.T, subnet, first, count int, extra ...string) []*node {
 	t.Helper()
@@ -112,7 +112,7 @@ func newNodesIn(t *testing.T, subnet, first, count int, extra ...string) []*node
 		n := &node{t: t, host: fmt.Sprintf("127.0.%d.%d", subnet, first+i), dir: filepath.Join(t.TempDir(), "data")}
 		n.args = append([]string{"serve", "--listen-host", n.host, "--data-dir", n.dir}, extra...)
 		if i == 0 {
-			n.args = append(n.args, "--bootstrap", "--replication-factor", fmt.Sprint(min(count, 3)))
+			n.args = append(n.args, "--bootstrap", "--insecure", "--replication-factor", fmt.Sprint(min(count, 3)))
 		} else {
 			n.args = append(n.args, "--join", nodes[0].host)
 		}

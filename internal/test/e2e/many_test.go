@@ -22,7 +22,7 @@ func TestFortyNodesForm(t *testing.T) {
 	for i, n := range nodes {
 		n.host = fmt.Sprint("127.0.79.", 1+i)
 		n.env = []string{"DUNLIN_JOIN_TOKEN="}
-		n.args = []string{"serve", "--listen-host", n.host, "--data-dir", n.dir, "--join", "127.0.79.1,127.0.79.2,127.0.79.3", "--join-token-file", file}
+		n.args = []string{"serve", "--insecure", "--listen-host", n.host, "--data-dir", n.dir, "--join", "127.0.79.1,127.0.79.2,127.0.79.3", "--join-token-file", file}
 		n.start()
 	}
 	await(t, time.Minute, "the cluster to be founded", func() bool {

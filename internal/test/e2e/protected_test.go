@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -44,6 +45,43 @@ func protect(t *testing.T, nodes []*node) (ca string) {
 	return ca
 }
 
+func (n *node) dropFlag(flag string) {
+	n.args = slices.DeleteFunc(n.args, func(arg string) bool { return arg == flag })
+}
+
+// TestLoopbackIsProtected: a node with default settings serves no account that lacks a login.
+// The command in its first-login file logs in.
+func TestLoopbackIsProtected(t *testing.T) {
+	t.Parallel()
+	n := newNodesIn(t, 131, 240, 1)[0]
+	n.dropFlag("--insecure")
+	n.start()
+	n.awaitReady()
+	await(t, readyDeadline, "the CA's file", func() bool { return contents(filepath.Join(n.dir, client.CAFile)) != "" })
+
+	file := filepath.Join(n.dir, client.FirstLoginFile)
+	if !strings.Contains(n.log.String(), file) {
+		t.Errorf("the log does not name %s:\n%s", file, n.log)
+	}
+	login := regexp.MustCompile(`export .*`).FindString(contents(file))
+	loggedIn := func(line string) string {
+		t.Helper()
+		cmd := exec.Command("sh", "-ec", login+"\n"+line)
+		cmd.Env = append(os.Environ(), "DUNLIN_NODE="+n.host, "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"))
+		return stdoutOf(t, cmd)
+	}
+	loggedIn(`echo '{"data":"Knot"}' | dunlin event append orders`)
+	for _, command := range []string{"event read orders", "stream delete orders"} {
+		code, out := cli(t, append(strings.Fields(command), "--http", n.url())...)
+		if code == 0 || !strings.Contains(out, "authentication is required") {
+			t.Errorf("%s without a login: exit code %d: %s", command, code, out)
+		}
+	}
+	if out := loggedIn("dunlin event read orders"); !strings.Contains(out, "Knot") {
+		t.Errorf("with the login: %s", out)
+	}
+}
+
 // TestAuthOn: an open cluster is neither served to a network nor joined from there until it is
 // protected. Then the Go client works over TLS, with the right to append alone.
 func TestAuthOn(t *testing.T) {
@@ -64,6 +102,7 @@ func TestAuthOn(t *testing.T) {
 	first.awaitReady()
 	refused(second)
 	first.kill()
+	first.dropFlag("--insecure") // an open cluster stays open without it, on loopback
 	refused(first)
 	first.start()
 	first.awaitReady()

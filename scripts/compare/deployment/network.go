@@ -23,8 +23,7 @@ const (
 	farNode   = nearNodes // its number
 )
 
-// networkFlags spare the clients TLS and logins, as on loopback. Nothing else can reach the nodes.
-var networkFlags = []string{"--memory-budget=1GiB", "--insecure"}
+var networkFlags = []string{"--memory-budget=1GiB"}
 
 // networkHosts exist only in the benchmark's namespaces. RFC 2544 reserves these addresses for benchmarks.
 var networkHosts = []string{"198.18.0.1", "198.18.0.2", "198.18.0.3", "198.18.0.4"}

@@ -23,6 +23,9 @@ Data is kept in --dir and reused by the next run. A node that dies is not restar
 the command to restart it is printed. Ctrl-C stops all nodes. Each node has a memory
 budget of 160MiB, unless DUNLIN_MEMORY_BUDGET is set.
 
+Authentication is off, also with --temp: every account on this machine can read,
+write and delete all data. "dunlin serve" runs a cluster that requires a login.
+
 Use --add and --remove from another terminal, with the cluster's --base and --dir.
 --add starts one more node, waits until it holds its ranges, and runs it until
 Ctrl-C. It remains a member, and the next "dunlin dev" starts it too. --remove

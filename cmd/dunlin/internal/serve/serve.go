@@ -36,10 +36,12 @@ shutdown.delay, finishes the requests in flight, and exits. A second signal skip
 delay. SIGHUP reloads log.level from the file, and logs which other changes need a
 restart.
 
-Start the first node of a cluster with --bootstrap, once. On a terminal, it prints
-the command and the join token for the other nodes. "dunlin node invite" creates a
-token at any time. To start all nodes with the same command, see "dunlin init". A
-node that is already a member ignores --bootstrap and the token.
+Start the first node of a cluster with --bootstrap, once. The cluster requires a
+login, unless that node has --insecure. The node writes the commands to log in and
+to start the other nodes to the file first-login in its data directory, and prints
+them on a terminal. "dunlin node invite" creates a join token at any time. To start
+all nodes with the same command, see "dunlin init". A node that is already a member
+ignores --bootstrap and the token.
 
 Settings come from flags, the environment (DUNLIN_…) and --config FILE, in that order
 of precedence. "dunlin config" checks and shows them.

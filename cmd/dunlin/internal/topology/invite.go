@@ -47,7 +47,8 @@ func newInitCommand() *cobra.Command {
 		Long: `Bootstrap a cluster whose nodes were all started with the same command, as in a
 StatefulSet: with all their addresses in --join, and the same token file. They wait
 until you run this command on any one of them; the others then join that node.
-Repeating the command does nothing.
+Repeating the command does nothing. The cluster requires a login, which the command
+prints, unless that node has --insecure.
 
 The command is refused while one of these nodes does not respond, because that node
 may already belong to a cluster. So a node that lost its disk never creates a second

@@ -98,7 +98,7 @@ func (d *Dunlin) launch(node int, more []string) (p *Process, err error) {
 	if node > 0 {
 		role = "--join=" + d.Hosts[0]
 	}
-	args := []string{"serve", role, "--data-dir", d.dataDir(node), "--listen-host", d.Hosts[node], "--join-token-file", filepath.Join(d.dir, "join-token")}
+	args := []string{"serve", role, "--insecure", "--data-dir", d.dataDir(node), "--listen-host", d.Hosts[node], "--join-token-file", filepath.Join(d.dir, "join-token")}
 	args = slices.Concat(args, d.flags, d.placement.Flags[d.Hosts[node]], more)
 	err = d.placement.Enter(d.Hosts[node], func() error {
 		p, err = Launch(d.dir, filepath.Base(d.dataDir(node)), d.binary, args...)

@@ -149,7 +149,7 @@ func (n node) firstArgs() []string {
 	if n.founds == 0 {
 		return n.args()
 	}
-	args := append(n.args(), "--bootstrap", "--replication-factor", strconv.Itoa(min(n.founds, 3)))
+	args := append(n.args(), "--bootstrap", "--insecure", "--replication-factor", strconv.Itoa(min(n.founds, 3)))
 	if n.eventsWindow != 0 {
 		args = append(args, "--events-window", units.FormatDuration(n.eventsWindow))
 	}

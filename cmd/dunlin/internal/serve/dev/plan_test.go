@@ -19,7 +19,7 @@ func TestPlan(t *testing.T) {
 	if plan[0].httpURL() != "http://127.0.0.1:7480" || plan[2].adminURL() != "http://127.0.0.3:7483" {
 		t.Errorf("addresses: %s, %s", plan[0].httpURL(), plan[2].adminURL())
 	}
-	if args := strings.Join(plan[0].firstArgs(), " "); !strings.Contains(args, "--bootstrap --replication-factor 3") {
+	if args := strings.Join(plan[0].firstArgs(), " "); !strings.Contains(args, "--bootstrap --insecure --replication-factor 3") {
 		t.Errorf("the first node does not bootstrap: %s", args)
 	}
 	for _, n := range plan[1:] {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 )
 
@@ -54,6 +55,10 @@ func Run(ctx context.Context, out io.Writer, o Options) error {
 			err, o.Dir, os.Args[0], o.where())
 	}
 	fmt.Fprintf(out, "\n%s ready.\n", text.Count(ready, "node is", "nodes are"))
+	// A cluster has a CA once "dunlin auth on" has protected it.
+	if !exists(filepath.Join(plan[0].dir, client.CAFile)) {
+		fmt.Fprintln(out, "Authentication is off: every account on this machine can read, write and delete all data.")
+	}
 	o.warnOfOtherWindow(ctx, out, plan[0])
 	if o.Sample != nil {
 		var urls []string

@@ -27,7 +27,7 @@ export class Cluster {
   /** The flags are for all nodes. */
   async start(...flags) {
     process.once("exit", () => this.#processes.forEach((child) => child.kill("SIGKILL")));
-    await this.startNode(1, "--bootstrap", "--cluster-name", "harbour", ...flags);
+    await this.startNode(1, "--bootstrap", "--insecure", "--cluster-name", "harbour", ...flags);
     this.#token = /dj-[\w-]+/.exec(await this.command("node", "invite"))[0];
     for (const n of [2, 3]) {
       await this.startNode(n, "--join", this.host(1), ...flags);
