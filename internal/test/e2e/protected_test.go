@@ -71,11 +71,17 @@ func TestLoopbackIsProtected(t *testing.T) {
 		return stdoutOf(t, cmd)
 	}
 	loggedIn(`echo '{"data":"Knot"}' | dunlin event append orders`)
-	for _, command := range []string{"event read orders", "stream delete orders"} {
-		code, out := cli(t, append(strings.Fields(command), "--http", n.url())...)
-		if code == 0 || !strings.Contains(out, "authentication is required") {
-			t.Errorf("%s without a login: exit code %d: %s", command, code, out)
-		}
+	if code, out := cli(t, "event", "read", "orders", "--http", n.url()); code == 0 || !strings.Contains(out, "authentication is required") {
+		t.Errorf("a read without a login: exit code %d: %s", code, out)
+	}
+	request, _ := http.NewRequestWithContext(t.Context(), http.MethodDelete, n.url()+"/v1/streams/orders", nil)
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	response.Body.Close()
+	if response.StatusCode != http.StatusUnauthorized {
+		t.Errorf("a delete without a login: %s", response.Status)
 	}
 	if out := loggedIn("dunlin event read orders"); !strings.Contains(out, "Knot") {
 		t.Errorf("with the login: %s", out)
