@@ -53,14 +53,20 @@ const (
 
 // Error says what the node said.
 func (p *Problem) Error() string {
+	if p.Type == supersededType {
+		return p.Detail
+	}
 	if p.Detail == "" {
 		return fmt.Sprintf("%d %s", p.Status, p.Title)
 	}
 	return fmt.Sprintf("%s (%d)", p.Detail, p.Status)
 }
 
-// Is reports whether the problem is ErrConditionFailed.
+// Is reports whether the problem is ErrConditionFailed or ErrSuperseded.
 func (p *Problem) Is(target error) bool {
+	if target == ErrSuperseded {
+		return p.Type == supersededType
+	}
 	return target == ErrConditionFailed && p.Status == http.StatusPreconditionFailed
 }
 

@@ -5,7 +5,8 @@
 // one, with growing pauses and as Retry-After asks. That is safe because every
 // write can be repeated: the client makes the ids of events, and a write keeps the
 // timestamp of its first attempt (but for Load, whose lines are stamped as they come).
-// If a replica holds a newer timestamp, the write is sent once more, above that timestamp.
+// If a replica holds a newer timestamp, the write is sent once more, above that timestamp,
+// unless an earlier attempt may have been applied: see ErrSuperseded.
 // Conditional writes have rules of their own: see PutIf and AppendIf.
 //
 // Timestamps follow the cluster's clock, which the client asks a node for, and never

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -9,6 +10,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 )
+
+var errErasureSuperseded = errors.New("the stream has events that are newer than the erasure, and the cluster has not taken over: to erase those too, repeat the erasure")
 
 // erasureBeginning is the timestamp of an erasure.
 type erasureBeginning struct {
@@ -51,9 +54,11 @@ func (c *Client) EraseStream(ctx context.Context, stream, level string) (at int6
 	}
 	r := erasureDelete(stream, level, began.At)
 	response, err := c.do(ctx, r)
-	if err == nil && !began.Complete && r.superseded > 0 { // perhaps by a member that did not respond at first
-		r.rewriteAbove(r.superseded)
-		response, err = c.do(ctx, r)
+	if err == nil && !began.Complete && r.isSupersededBy(r.superseded) { // perhaps by a member that did not respond at first
+		response, err = c.overrule(ctx, r)
+		if errors.Is(err, ErrSuperseded) {
+			err = fmt.Errorf("%w: %w", errErasureSuperseded, err)
+		}
 	}
 	a, err := parsed[Appended](response, err)
 	if err != nil {

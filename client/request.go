@@ -40,6 +40,9 @@ type request struct {
 	// superseded is the newer timestamp that the last attempt's response has named, or 0.
 	superseded int64
 	rewrite    *rewrite // nil in the first write of a call
+	// mayBeStored says that an attempt before the last one may have been applied. The timestamp is then final.
+	mayBeStored bool
+	refusals    int // of a timestamp that the request needs
 	// failed is the error of a first attempt that was made as part of a batch.
 	failed error
 	// mayRetry, if set, hears of each failed attempt, and can forbid another.
@@ -117,6 +120,7 @@ func (c *Client) failOver(ctx context.Context, r *request) (*answer, error) {
 	r.tried = nil // the request may have been sent before, in another form
 	var last error
 	var asked time.Duration
+	lastMayBeStored := false
 	allowed := c.cfg.Attempts
 	for attempt := 0; attempt < allowed; attempt++ {
 		if attempt > 0 && attempt%len(c.nodes) == 0 {
@@ -125,13 +129,22 @@ func (c *Client) failOver(ctx context.Context, r *request) (*answer, error) {
 			}
 			asked = 0
 		}
+		if lastMayBeStored {
+			r.mayBeStored, r.inDoubt = true, true
+		}
 		a, err := c.attempt(ctx, r)
 		if err == nil {
 			return a, nil
 		}
-		unsafe := r.unsafeToRepeat(err) // before the error speaks for earlier attempts too
+		lastMayBeStored = mayHaveStoredAny(err) // before the error speaks for earlier attempts too
 		last = r.keepDoubt(err)
-		if r.noteRefusedRewrite(err) {
+		if lastMayBeStored && r.rewrittenByNode() {
+			break
+		}
+		if refusedStamp(err) && r.needsItsTimestamp() {
+			if !c.noteRefusal(r) {
+				break
+			}
 			allowed++
 			continue
 		}
@@ -139,7 +152,7 @@ func (c *Client) failOver(ctx context.Context, r *request) (*answer, error) {
 			c.reportRateLimit()
 			allowed = attempt + 1 + c.cfg.Attempts // or a dead node would use up the attempts during a long wait
 		}
-		if unsafe || (r.mayRetry != nil && !r.mayRetry(err)) {
+		if r.mayRetry != nil && !r.mayRetry(err) {
 			break
 		}
 		if asks := retryAfter(err); asks > 0 && (asked == 0 || asks < asked) {
@@ -216,7 +229,7 @@ func (c *Client) stamp(ctx context.Context, r *request) error {
 // from a node whose clock is wrong, and would fail every request from now on. It
 // reports whether the request may be tried again without it.
 func (c *Client) forgetClock(err error) bool {
-	if refusedStamp(err) { // nothing was written, and the new timestamp is lower
+	if refusedStamp(err) { // the next timestamp comes from a new reading
 		c.clock.forget(c.nodes)
 		return true
 	}

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/dunlindb/dunlin/internal/test/vectors"
 )
@@ -17,7 +19,9 @@ import (
 const farAhead = 1 << 60
 
 func TestRewriteVectors(t *testing.T) {
-	vectors.Run(t, "../sdk/vectors/rewrites.json", map[string]vectors.Kind{"writes": inVirtualTime(rewritesOf)})
+	vectors.Run(t, "../sdk/vectors/rewrites.json", map[string]vectors.Kind{
+		"writes": inVirtualTime(rewritesOf), "batches": inVirtualTime(resultsOfBatch),
+	})
 }
 
 func rewritesOf(t *testing.T, given struct {
@@ -27,6 +31,17 @@ func rewritesOf(t *testing.T, given struct {
 	var sent []http.Header
 	script := append(given.Attempts, "ok") // for the next write
 	c := virtual(t, telling(func(r *http.Request) (*http.Response, error) {
+		switch {
+		case r.URL.Path == "/v1/erasure/begin":
+			return reply(200, `{"at":7,"complete":false}`), nil
+		case r.URL.Path == "/v1/erasure/finish":
+			return reply(200, `{"erasure":{"at":7}}`), nil
+		case r.URL.Query().Get("ack") == "each": // AppendBatch asks which events the summary has meant
+			if got := labelTimestamps([]http.Header{sent[0], r.Header}); got[1] != "first" {
+				t.Errorf("the batch is repeated with the timestamp %q", got[1])
+			}
+			return namingReply(r, []string{"newer", "newer"}), nil
+		}
 		if len(sent) == len(script) {
 			t.Fatal("a request has come after the last attempt")
 		}
@@ -34,6 +49,8 @@ func rewritesOf(t *testing.T, given struct {
 		switch outcome := script[len(sent)-1]; {
 		case outcome == "superseded":
 			return reply(201, "{}", fmt.Sprint("Dunlin-Superseded: ", farAhead)), nil
+		case outcome == "own":
+			return reply(201, "{}", "Dunlin-Superseded: "+r.Header.Get("Dunlin-Timestamp")), nil
 		case outcome == "ok" && r.Header.Get("Dunlin-Timestamp") == "":
 			return reply(201, "{}", fmt.Sprint("Dunlin-Clock: ", farAhead+1)), nil
 		default:
@@ -54,6 +71,9 @@ func rewritesOf(t *testing.T, given struct {
 	outcome := verdictOf(err)
 	if err != nil && mayHaveApplied(err) {
 		outcome = "unknown"
+		if errors.Is(err, ErrSuperseded) {
+			outcome = "superseded"
+		}
 	}
 	return map[string]any{"timestamps": timestamps, "outcome": outcome}
 }
@@ -66,6 +86,8 @@ func rewrittenCall(t *testing.T, c *Client, call string) (err error) {
 		err = c.Delete(t.Context(), "b", "k", "")
 	case "delete stream":
 		err = c.DeleteStream(t.Context(), "s", "")
+	case "erase stream":
+		_, err = c.EraseStream(t.Context(), "s", "")
 	case "append":
 		_, err = c.Append(t.Context(), "s", ev, "")
 	case "append many":
@@ -74,6 +96,87 @@ func rewrittenCall(t *testing.T, c *Client, call string) (err error) {
 		t.Fatalf("the call %q is unknown", call)
 	}
 	return err
+}
+
+// namingReply acknowledges a batch, and names for each event no timestamp, a newer one, or its own.
+func namingReply(r *http.Request, named []string) *http.Response {
+	own, _ := strconv.ParseInt(r.Header.Get("Dunlin-Timestamp"), 10, 64)
+	timestamps := map[string]int64{"newer": farAhead, "own": own}
+	var lines strings.Builder
+	var greatest int64
+	for i, name := range named {
+		fmt.Fprintf(&lines, `{"line":%d,"status":"ok","superseded":%d}`+"\n", i+1, timestamps[name])
+		greatest = max(greatest, timestamps[name])
+	}
+	if r.URL.Query().Get("ack") == "each" {
+		return reply(200, lines.String())
+	}
+	return reply(200, fmt.Sprintf(`{"accepted":%d}`, len(named)), fmt.Sprint("Dunlin-Superseded: ", greatest))
+}
+
+func resultsOfBatch(t *testing.T, given struct {
+	Lost  bool
+	Named []string
+}) any {
+	var sent []http.Header
+	c := virtual(t, telling(func(r *http.Request) (*http.Response, error) {
+		sent = append(sent, r.Header)
+		if given.Lost && len(sent) == 1 {
+			return attemptOutcomes["lost"]()
+		}
+		return namingReply(r, given.Named), nil
+	}))
+	events := slices.Repeat([]Event{{Stream: "s", Data: []byte("1")}}, len(given.Named))
+	stored, err := c.AppendBatch(t.Context(), events, "")
+	superseded := []int{}
+	if failed, ok := errors.AsType[*BatchError](err); ok && failed.Problem.MayHaveApplied {
+		superseded = failed.Superseded
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	raised := slices.ContainsFunc(labelTimestamps(sent), func(label string) bool { return label != "first" })
+	return map[string]any{"stored": stored, "superseded": superseded, "raised": raised}
+}
+
+// TestPartlyStoredBatchIsNotRaised: a 429 refuses only some lines, and the others may have been deleted since.
+func TestPartlyStoredBatchIsNotRaised(t *testing.T) {
+	const partly = `{"accepted":1,"failed":1,"errors":[{"line":2,"error":{"type":"urn:dunlin:problem:overloaded","status":429}}]}`
+	synctest.Test(t, func(t *testing.T) {
+		var sent []http.Header
+		c := virtual(t, telling(func(r *http.Request) (*http.Response, error) {
+			sent = append(sent, r.Header)
+			if len(sent) == 1 {
+				return reply(429, partly, "Content-Type: application/json"), nil
+			}
+			return namingReply(r, []string{"newer", "none"}), nil
+		}))
+		ev := Event{Stream: "s", Data: []byte("1")}
+		accepted, err := c.AppendBatch(t.Context(), []Event{ev, ev}, "")
+		if got := fmt.Sprint(labelTimestamps(sent)); got != "[first first first]" || accepted != 1 || !errors.Is(err, ErrSuperseded) {
+			t.Errorf("the timestamps are %s, and the result is %d, %v", got, accepted, err)
+		}
+	})
+}
+
+// TestMembersOfALostBatchAreNotRaised: each member retries alone, and must remember the shared attempt.
+func TestMembersOfALostBatchAreNotRaised(t *testing.T) {
+	withBusyClient(t, func(t *testing.T, c *busyClient) {
+		calls := c.startAll("erased", "kept")
+		c.next().response <- reply(502, "bad gateway")
+		time.Sleep(c.cfg.PauseMax)
+		for _, retry := range c.received(2) {
+			if retry.URL.Query().Get("stream") == "kept" {
+				retry.acknowledge()
+				continue
+			}
+			retry.response <- reply(201, "{}", fmt.Sprint("Dunlin-Superseded: ", farAhead))
+		}
+		c.wantStored(calls[1])
+		c.received(0)
+		if !errors.Is(calls[0].err, ErrSuperseded) {
+			t.Errorf("the erased event's call is %+v", calls[0])
+		}
+	})
 }
 
 func labelTimestamps(sent []http.Header) (labels []string) {

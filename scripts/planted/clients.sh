@@ -15,7 +15,19 @@ plant 'client: a busy client sends few events of each stream in a request' \
 
 plant 'rewrites: go takes a superseded write for a success' \
   --test ./client TestRewriteVectors \
-  --edit client/rewrite.go 's/r.superseded == 0 ||/r.superseded >= 0 ||/'
+  --edit client/rewrite.go 's/!r.isSupersededBy(r.superseded) ||/true ||/'
+
+plant "life: a client's retry undoes what happened since its first attempt" \
+  --test ./internal/test/sim/life TestRetriesUndoNothing \
+  --edit client/rewrite.go 's/^\tif r.mayBeStored {/\tif false {/'
+
+plant "rewrites: python's retry of an event undoes a delete" \
+  --vectors \
+  --edit sdk/python/src/dunlindb/_writer.py 's/^        if event.in_doubt:/        if False:/'
+
+plant "rewrites: node's retry of an event undoes a delete" \
+  --vectors \
+  --edit sdk/node/src/write/sender.ts 's/^      if (pending.inDoubt) {/      if (pending.inFlight) {/'
 
 plant 'python: each attempt gives an event a new id' \
   --clients appends \
@@ -27,7 +39,7 @@ plant 'python: a cursor is committed before the handler has run' \
 
 plant 'node: each attempt gives an event a new id' \
   --clients appends \
-  --edit sdk/node/src/write/sender.ts 's/^        pending.inFlight = true;$/& event.id = event.id.slice(0, -6) + Math.random().toString(16).slice(2, 8);/'
+  --edit sdk/node/src/write/sender.ts 's/^        pending.attemptBegins(request.timestamp);$/& event.id = event.id.slice(0, -6) + Math.random().toString(16).slice(2, 8);/'
 
 plant 'node: a cursor is committed before the handler has run' \
   --clients group \

@@ -1726,7 +1726,8 @@ components:
     superseded:
       description: |
         a newer timestamp that a replica holds, and to which the request's `Dunlin-Timestamp` has lost. The write is stored, but has not
-        taken full effect. To make it win, send it once more with a higher timestamp, or with none.
+        taken full effect. To make it win, send it once more with a higher timestamp. Do not do so if an earlier attempt may have
+        been applied: the newer write may have followed that attempt, and would be undone.
       schema: {type: integer}
     timestamp: {description: "the write timestamp, in microseconds since 1970", schema: {type: integer}}
     receipt: {description: "with `receipt=1`: a Receipt, as JSON", schema: {type: string}}

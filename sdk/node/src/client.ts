@@ -78,8 +78,8 @@ export class Client {
    * Stores events of any streams, from a source of any length, and returns their number. It is not atomic, and
    * its requests overlap: a read has the events in order, but a tail or a group may not. A producer keeps that order too.
    *
-   * An invalid event fails alone. After any other failure the rest of the source is not read. Either way the call
-   * throws `IncompleteError`, whose `stored` and `failed` add up to the events that were read.
+   * An invalid or superseded event fails alone. After any other failure the rest of the source is not read. Either way
+   * the call throws `IncompleteError`, whose `stored` and `failed` add up to the events that were read.
    */
   appendMany(events: Iterable<NewEvent> | AsyncIterable<NewEvent>, options: AppendManyOptions = {}): Promise<number> {
     return this.#call(options, (scope) => appendMany(this.#sender, this.#encoder, scope, events, options));

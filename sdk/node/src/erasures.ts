@@ -1,12 +1,12 @@
 // An erasure has three steps: all members give it a timestamp, the client deletes with that timestamp, and the
 // cluster takes over.
-import { amend, asDunlinError, hasStatus, InputError } from "./core/errors.js";
+import { amend, asDunlinError, hasStatus, InputError, SupersededError } from "./core/errors.js";
 import { type CallOptions, checkInteger, checkName, checkOptions, levelText, type WriteOptions } from "./core/input.js";
 import type { Scope } from "./core/scope.js";
 import { type Cluster, type Request, supersededOf } from "./net/cluster.js";
 import { bodyWith } from "./net/exchange.js";
 import { isForeign } from "./net/retry.js";
-import { Rewrite, targetOf } from "./net/rewrite.js";
+import { Rewrite, supersedes, targetOf } from "./net/rewrite.js";
 import { streamsAt } from "./streams.js";
 
 /** How far the cluster is with an erasure. One by a query has neither `stream` nor `prefix`. */
@@ -111,12 +111,15 @@ export class Eraser {
 
   /** Returns the timestamp of the delete. */
   async #deleteStream(stream: string, { at, complete }: Beginning): Promise<number> {
-    const superseded = await this.#delete(stream, at);
-    if (complete || superseded === 0n) {
+    const { named, mayBeStored } = await this.#delete(stream, at);
+    if (complete || !supersedes(named, BigInt(at), mayBeStored)) {
       return at;
     }
+    if (mayBeStored) {
+      throw new SupersededError();
+    }
     // The newer event may be from before the call, on a member that did not respond at first.
-    const request = { ...this.#deleteRequest(stream), stamped: true, number: this.#number, rewrite: new Rewrite(superseded, false) };
+    const request = { ...this.#deleteRequest(stream), stamped: true, number: this.#number, rewrite: new Rewrite(named, false) };
     return await this.cluster.send(this.scope, request, (response) => bodyWith<{ timestamp: number }>("timestamp", response).timestamp);
   }
 
@@ -136,14 +139,14 @@ export class Eraser {
     return at;
   }
 
-  /** Returns the newer timestamp that has superseded the delete; 0 if there is none. */
-  #delete(stream: string, at: number): Promise<bigint> {
+  /** Returns the newer timestamp that the response names, or 0, and whether an earlier attempt may have been applied. */
+  #delete(stream: string, at: number): Promise<{ named: bigint; mayBeStored: boolean }> {
     // Unlike the request's own timestamp, a header stays after a node has refused it.
     const request = { ...this.#deleteRequest(stream), headers: { "Dunlin-Timestamp": String(at) } };
     this.cluster.recentWrites.note(this.#number, request.targets, BigInt(at));
     return this.cluster.send(this.scope, request, (response) => {
       bodyWith<{ timestamp: number }>("timestamp", response);
-      return supersededOf(response);
+      return { named: supersededOf(response), mayBeStored: request.mayBeStored === true };
     });
   }
 

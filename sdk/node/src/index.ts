@@ -25,6 +25,7 @@ export {
   type Problem,
   ReplayError,
   ResponseError,
+  SupersededError,
   UnavailableError,
 } from "./core/errors.js";
 export type { CallOptions, Level, WriteOptions } from "./core/input.js";

@@ -57,6 +57,18 @@ for (const [name, code, status, output = ""] of [
   });
 }
 
+test("events that are in flight at an exit keep their timestamp", async (t) => {
+  const { urls, calls, until } = await cluster(t, (call, i) => {
+    if (call.method === "PUT") {
+      return until(() => calls.length > 1).then(() => call.acknowledge());
+    }
+    return i > 1 && call.acknowledge();
+  });
+  const [status, said] = await runProgram(urls[0], 'send(); await db.put("b", "k", ""); process.exit(3);');
+  const timestamps = calls.filter(({ method }) => method === "POST").map(({ headers }) => headers["dunlin-timestamp"]);
+  assert.deepEqual([status, timestamps], [3, [timestamps[0], timestamps[0]]], said);
+});
+
 test("a signal loses no event of a program that sends without a pause", async (t) => {
   const { urls, calls } = await cluster(t, (call) => call.acknowledge());
   const code = `

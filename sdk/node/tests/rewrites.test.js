@@ -74,3 +74,30 @@ for (const foreign of [false, true]) {
     assert.deepEqual(bodies, foreign ? ["older", "newer", "older", "newer"] : ["older", "newer"]);
   });
 }
+
+const losesFirst = (call, i) => (i === 0 ? call.drop() : call.query.ack === "each" ? supersede(call, { erased: ahead }) : written(call));
+
+test("a producer reports a superseded retry, continues, and ends with an error", async (t) => {
+  const { db, calls } = await cluster(t, losesFirst);
+  const reported = Promise.withResolvers();
+  const producer = db.producer({ onError: reported.resolve });
+  ["erased", "kept"].forEach((stream) => producer.send(stream, 1));
+  const { index, error } = await reported.promise;
+  assert.deepEqual([index, error.name, error.mayBeApplied], [0, "SupersededError", true]);
+  producer.send("later", 1);
+  const { stored, failed } = await failure(producer.close());
+  assert.deepEqual([stored, failed], [2, 1]);
+  assert.ok(calls.every((call) => timestampOf(call) < ahead));
+});
+
+test("appendMany continues after a superseded retry", async (t) => {
+  const { db } = await cluster(t, losesFirst);
+  const reported = Promise.withResolvers();
+  async function* source() {
+    yield* ["erased", "kept"].map((stream) => ({ stream, data: 1 }));
+    await reported.promise;
+    yield* ["later", "last"].map((stream) => ({ stream, data: 1 }));
+  }
+  const { stored, failed } = await failure(db.appendMany(source(), { onError: reported.resolve }));
+  assert.deepEqual([stored, failed], [3, 1]);
+});

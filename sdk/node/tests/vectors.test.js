@@ -150,18 +150,23 @@ const rewritten = {
   put: writes.put,
   delete: (db) => db.delete("b", "k"),
   "delete stream": (db) => db.deleteStream("s"),
+  "erase stream": (db) => db.eraseStream("s"),
   append: writes.append,
   "append many": (db) => db.appendMany(range(2).map((data) => ({ stream: "s", data }))),
 };
 
-function acknowledge(call, superseded) {
-  const timestamp = "dunlin-timestamp" in call.headers ? 1n : farAhead + 1n;
+const namedBy = { ok: "none", superseded: "newer", own: "own" };
+
+/** Names for each write no timestamp, a newer one, or its own. */
+function acknowledge(call, named) {
+  const own = BigInt(call.headers["dunlin-timestamp"] ?? 0);
+  const superseded = named.map((name) => ({ none: 0n, newer: farAhead, own })[name]);
+  const timestamp = own > 0n ? 1n : farAhead + 1n;
   const headers = { "Dunlin-Clock": String(timestamp) };
   if (call.query.ack === "each") {
-    const rest = `"status":"ok","timestamp":${timestamp}${superseded ? `,"superseded":${farAhead}` : ""}`;
-    call.lines(call.events.map(({ id }, i) => `{"line":${i + 1},"id":"${id}",${rest}}`), headers);
+    call.lines(call.events.map(({ id }, i) => `{"line":${i + 1},"id":"${id}","status":"ok","timestamp":${timestamp},"superseded":${superseded[i]}}`), headers);
   } else {
-    call.json({ id: call.events[0]?.id, timestamp: 1 }, 200, superseded ? { ...headers, "Dunlin-Superseded": String(farAhead) } : headers);
+    call.json({ id: call.events[0]?.id, timestamp: 1 }, 200, superseded[0] ? { ...headers, "Dunlin-Superseded": String(superseded[0]) } : headers);
   }
 }
 
@@ -175,20 +180,36 @@ function labelTimestamps(calls) {
 }
 
 async function rewritesOf({ call, attempts }, t) {
-  const serve = (request, i) => {
-    const name = attempts[i] ?? "ok";
-    return name === "ok" || name === "superseded" ? acknowledge(request, name === "superseded") : attemptOutcomes[name](request);
+  const sent = [];
+  const serve = (request) => {
+    if (request.path.startsWith("/v1/erasure/")) {
+      return request.json({ at: 7, complete: false, erasure: { at: 7 } });
+    }
+    const name = attempts[sent.push(request) - 1] ?? "ok";
+    return name in namedBy ? acknowledge(request, [namedBy[name], namedBy[name]]) : attemptOutcomes[name](request);
   };
   const { db, calls } = await cluster(t, serve, { attempts: 3 });
   const error = await rewritten[call](db).then(() => undefined, (thrown) => thrown.failures?.[0].error ?? thrown);
-  const timestamps = labelTimestamps(calls);
+  const timestamps = labelTimestamps(sent);
   await db.put("b", "next", "");
   const { headers } = calls.at(-1);
   assert.ok(BigInt(headers["dunlin-timestamp"]) < farAhead && BigInt(headers["dunlin-clock"]) < farAhead, "the next write is far ahead");
   if (error === undefined) {
     return { timestamps, outcome: "applied" };
   }
-  return { timestamps, outcome: error.mayBeApplied ? "unknown" : "not applied" };
+  const doubt = error.name === "SupersededError" ? "superseded" : "unknown";
+  return { timestamps, outcome: error.mayBeApplied ? doubt : "not applied" };
+}
+
+async function resultsOfBatch({ lost, named }, t) {
+  const { db, calls } = await cluster(t, (call, i) => (lost && i === 0 ? call.drop() : acknowledge(call, named)), { attempts: 3 });
+  const events = named.map((data) => ({ stream: "s", data }));
+  const { stored, failures } = await db.appendMany(events).then((stored) => ({ stored, failures: [] }), (error) => error);
+  return {
+    stored,
+    superseded: failures.filter(({ error }) => error.name === "SupersededError").map(({ index }) => index),
+    raised: labelTimestamps(calls).some((label) => label !== "first"),
+  };
 }
 
 /** The calls that send a name, each with the parameter or field that must have it, and its path. */
@@ -255,7 +276,7 @@ const files = {
   "letters.json": { hops, picks },
   "ids.json": { new: newIds, given: givenId, conditional: conditionalId, dead_letters: deadLetterIds },
   "errors.json": { responses: classify, writes: outcomeOfWrite },
-  "rewrites.json": { writes: rewritesOf },
+  "rewrites.json": { writes: rewritesOf, batches: resultsOfBatch },
   "names.json": { names: fateOfName, groups: pathOfGroup },
 };
 

@@ -1,12 +1,13 @@
 """Superseded writes beside other calls of the same client. sdk/vectors/rewrites.json has the single calls."""
 
 import asyncio
+from types import SimpleNamespace
 
 import pytest
-from fake import Cluster, Seen, Serve, ndjson, response, until
+from fake import Cluster, Seen, Serve, lose_response, ndjson, response, until
 from httpx import Response
 
-from dunlindb import AsyncClient, Unavailable
+from dunlindb import AsyncClient, EventsFailed, Superseded, Unavailable, _background, _writer
 
 AHEAD = 6_000_000_000  # of the fake cluster's clock
 
@@ -92,3 +93,60 @@ async def test_overlapping_puts_keep_their_order(cluster: Cluster, db: AsyncClie
     first.release.set()
     await older
     assert [r.body for r in sorted(cluster.requests, key=timestamp)] == [b"older", b"newer"] * (2 if foreign else 1)
+
+
+async def supersede_erased(request: Seen, _serve: Serve) -> Response:
+    reports = [
+        {"line": n, "id": line["id"], "status": "ok", "superseded": AHEAD if line["stream"] == "erased" else None}
+        for n, line in enumerate(request.lines, 1)
+    ]
+    return response(ndjson(*reports))
+
+
+async def test_a_producer_reports_a_superseded_retry_and_continues(
+    cluster: Cluster, db: AsyncClient, caplog: pytest.LogCaptureFixture
+) -> None:
+    cluster.faults += [lose_response, supersede_erased]
+    producer = db.producer()
+    await producer.send("erased", 1)
+    await producer.send("kept", 2)
+    await until(lambda: "may have been applied" in caplog.text)
+    await producer.send("kept", 3)
+    with pytest.raises(EventsFailed) as raised:
+        await producer.close()
+    [failure] = raised.value.failures
+    assert (raised.value.stored, failure.index, type(failure.error)) == (2, 0, Superseded)
+    assert cluster.data("kept") == [2, 3]
+    assert all(timestamp(request) < AHEAD for request in cluster.requests)
+
+
+async def test_append_many_continues_after_a_superseded_retry(
+    cluster: Cluster, db: AsyncClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(_writer, "CHUNK_EVENTS", 2)
+    cluster.faults += [lose_response, supersede_erased] * 2
+    with pytest.raises(EventsFailed) as raised:
+        await db.append_many({"stream": name, "data": 1} for name in ("erased", "a", "b", "erased", "c"))
+    assert (raised.value.stored, raised.value.failed) == (3, 2)
+    assert [failure.index for failure in raised.value.failures] == [0, 3]
+    assert cluster.data("c") == [1]
+
+
+async def test_a_handover_gives_no_event_a_second_timestamp(
+    cluster: Cluster, db: AsyncClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    first = SlowFirst(cluster)
+    cluster.always = supersede_erased
+    producer = db.producer()
+    await producer.send("erased", 1)
+    await until(lambda: cluster.requests)
+    await producer.send("queued", 2)
+    cluster.clock += 1_000_000
+    with monkeypatch.context() as patch:
+        patch.setattr(_background, "current", lambda: SimpleNamespace(loop=asyncio.get_running_loop()))
+        producer._outbox.hand_over()
+    await asyncio.sleep(1)
+    first.release.set()
+    await producer.close()
+    assert [[line["stream"] for line in r.lines] for r in cluster.requests] == [["erased"], ["erased", "queued"]]
+    assert timestamp(cluster.requests[0]) == timestamp(cluster.requests[1])

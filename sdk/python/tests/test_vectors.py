@@ -168,18 +168,28 @@ REWRITTEN = {
     "put": WRITES["put"],
     "delete": lambda db: db.delete("b", "k"),
     "delete stream": lambda db: db.delete_stream("s"),
+    "erase stream": lambda db: db.erase_stream("s"),
     "append": WRITES["append"],
     "append many": lambda db: db.append_many([{"stream": "s", "data": n} for n in range(2)]),
 }
 
 
-def acknowledge(request, superseded):
-    timestamp = 1 if "Dunlin-Timestamp" in request.headers else FAR_AHEAD + 1
+NAMED = {"ok": "none", "superseded": "newer", "own": "own"}
+
+
+def acknowledge(request, named):
+    """Names for each write no timestamp, a newer one, or its own."""
+    own = int(request.headers.get("Dunlin-Timestamp", 0))
+    superseded = [{"none": 0, "newer": FAR_AHEAD, "own": own}[name] for name in named]
+    timestamp = 1 if own else FAR_AHEAD + 1
     headers = {"Dunlin-Clock": str(timestamp)}
     if request.method != "POST":
-        return response({"acks": 2}, 200, headers | ({"Dunlin-Superseded": str(FAR_AHEAD)} if superseded else {}))
-    report = {"status": "ok", "timestamp": timestamp} | ({"superseded": FAR_AHEAD} if superseded else {})
-    reports = [{"line": number, "id": line["id"]} | report for number, line in enumerate(request.lines, 1)]
+        headers |= {"Dunlin-Superseded": str(superseded[0])} if superseded[0] else {}
+        return response({"acks": 2, "timestamp": timestamp}, 200, headers)
+    reports = [
+        {"line": i + 1, "id": line["id"], "status": "ok", "timestamp": timestamp, "superseded": superseded[i]}
+        for i, line in enumerate(request.lines)
+    ]
     return response(ndjson(*reports), 200, headers)
 
 
@@ -197,9 +207,12 @@ async def rewrites_of(call, attempts):
     outcome = "applied"
 
     async def serve(request, _serve):
+        if request.path.startswith("/v1/erasure/"):
+            erasure = {"at": 7, "state": "running", "waiting": []}
+            return response({"at": 7, "complete": False, "erasure": erasure})
         name = script.pop(0)
-        if name in ("ok", "superseded"):
-            return acknowledge(request, name == "superseded")
+        if name in NAMED:
+            return acknowledge(request, [NAMED[name]] * 2)
         return await ATTEMPTS[name](request, stored)
 
     async def calls(db):
@@ -209,12 +222,29 @@ async def rewrites_of(call, attempts):
         except dunlindb.DunlinError as error:
             cause = error.failures[0].error if isinstance(error, dunlindb.EventsFailed) else error
             outcome = "unknown" if cause.may_be_applied else "not applied"
+            if cause.may_be_applied and isinstance(cause, dunlindb.Superseded):
+                outcome = "superseded"
         await db.put("b", "next", b"")
 
     error, (*requests, following) = await run(calls, serve, attempts=3)
     assert error is None
     assert all(int(following.headers[name]) < FAR_AHEAD for name in ("Dunlin-Timestamp", "Dunlin-Clock"))
-    return {"timestamps": label_timestamps(requests), "outcome": outcome}
+    writes = [request for request in requests if not request.path.startswith("/v1/erasure/")]
+    return {"timestamps": label_timestamps(writes), "outcome": outcome}
+
+
+async def results_of_batch(lost, named):
+    script = [lose_response] if lost else []
+
+    async def serve(request, _serve):
+        return await script.pop()(request, stored) if script else acknowledge(request, named)
+
+    error, requests = await run(lambda db: db.append_many({"stream": "s", "data": 1} for _ in named), serve, attempts=3)
+    return {
+        "stored": error.stored if error else len(named),
+        "superseded": [f.index for f in error.failures if isinstance(f.error, dunlindb.Superseded)] if error else [],
+        "raised": set(label_timestamps(requests)) != {"first"},
+    }
 
 
 # The calls that send a name, each with the parameter or field that must have it, and its path.
@@ -260,7 +290,7 @@ FILES = {
     "letters": {"hops": hops, "picks": picks},
     "ids": {"new": new_ids, "given": given_id, "conditional": conditional_id, "dead_letters": dead_letter_ids},
     "errors": {"responses": classify, "writes": outcome_of_write},
-    "rewrites": {"writes": rewrites_of},
+    "rewrites": {"writes": rewrites_of, "batches": results_of_batch},
     "names": {"names": fate_of_name, "groups": path_of_group},
 }
 

@@ -29,6 +29,7 @@
 //   - a read or a table of a backup shows a value that was refused, or an older value than its level allows;
 //   - after a machine's pause (paused_machines.go), a write loses to an earlier one with which it shares
 //     an acknowledging replica, or a paused minority shortens a lease or a TTL (contests.go);
+//   - a client's retry undoes what another user has done since its first attempt (retries.go);
 //   - an event has survived, at any level, and a tail (lasting_tail.go) or the group never gets it;
 //   - a tail repeats an event that was not written again (repeats.go), or exceeds its batch;
 //   - the group commits past an event that is neither handled nor a dead letter (groups.go), or two

@@ -30,6 +30,18 @@ export class AbortError extends DunlinError {
   override name = "AbortError";
 }
 
+/**
+ * The write may have been applied, and its retry has found a newer write or delete. To repeat the call would overrule
+ * the newer write, so read the data first.
+ */
+export class SupersededError extends DunlinError {
+  override name = "SupersededError";
+
+  constructor() {
+    super("the write may have been applied, and a newer write or delete has superseded it: read the data before you repeat the write", { mayBeApplied: true });
+  }
+}
+
 /** A producer's buffer has no room for the event, which was not queued. */
 export class BufferFullError extends DunlinError {
   override name = "BufferFullError";
@@ -143,7 +155,7 @@ export class ReplayError extends DunlinError {
   }
 }
 
-shareClasses({ DunlinError, InputError, ConnectionError, AbortError, BufferFullError, IncompleteError, ReplayError });
+shareClasses({ DunlinError, InputError, ConnectionError, AbortError, SupersededError, BufferFullError, IncompleteError, ReplayError });
 shareClasses({ ResponseError, BadRequestError, LoginError, PermissionError, UnavailableError, ConditionFailedError });
 
 function hasOwnType({ type }: Problem): boolean {

@@ -1,7 +1,7 @@
 // Requests to a cluster: the choice of a node, failover, and the clock that requests carry.
 import { randomInt } from "node:crypto";
 import type http from "node:http";
-import { amend, asDunlinError, ConnectionError, DunlinError, messageOf, problemError, ResponseError } from "../core/errors.js";
+import { amend, asDunlinError, ConnectionError, DunlinError, messageOf, problemError, ResponseError, SupersededError } from "../core/errors.js";
 import { Scope, sleep } from "../core/scope.js";
 import type { Ticks } from "../core/time.js";
 import { performance } from "../core/timers.js";
@@ -11,7 +11,7 @@ import { Exchange, refusal, type Response, SilenceError } from "./exchange.js";
 import { Host, type Node } from "./host.js";
 import { LineSplitter } from "./lines.js";
 import { Attempts, blamesRequest, isForeign, isGatewayFault, isRateLimit, isRetryable } from "./retry.js";
-import { RecentWrites, Rewrite } from "./rewrite.js";
+import { RecentWrites, refusalsMax, Rewrite, supersedes } from "./rewrite.js";
 import { Rotation } from "./rotation.js";
 import { Trust } from "./trust.js";
 
@@ -54,8 +54,10 @@ export interface Request extends Patience {
   number?: number | undefined;
   /** Is undefined in the first write of a call. */
   rewrite?: Rewrite | undefined;
-  /** An attempt that arrives after the call has ended replaces only the same event. */
-  appends?: boolean;
+  /** A failed attempt may have been applied, so the timestamp is final. */
+  mayBeStored?: boolean;
+  /** How often nodes have refused a timestamp that the request needs. */
+  refusals?: number;
   /** The request does not wait for a connection behind others. */
   unpooled?: boolean;
   /** Is called as each attempt begins, and returns its limit on silence. A 102 response ends a silence too. */
@@ -105,17 +107,21 @@ export class Cluster {
   }
 
   /**
-   * Makes a stamped write, and one more if a newer timestamp has superseded it. The second response needs no check,
-   * since the first has named every write from before the call.
+   * Makes a stamped write, and one more if a newer timestamp has superseded it, and if that undoes nothing.
+   * The second response needs no check, since the first has named every write from before the call.
    *
    * @param replacedBy the targets of writes that replace all of this one
    */
   async write<T>(scope: Scope, plain: Request, replacedBy: string[], read: (response: Response) => T): Promise<T> {
-    const request = { ...plain, isWrite: true, stamped: true };
-    const [result, superseded] = await this.send(scope, request, (response) => [read(response), supersededOf(response)] as const);
-    const rewrite = superseded > 0n && Rewrite.plan(superseded, this.recentWrites.after(request.number!)(replacedBy));
+    const request: Request = { ...plain, isWrite: true, stamped: true };
+    const [result, named] = await this.send(scope, request, (response) => [read(response), supersededOf(response)] as const);
+    const isSuperseded = supersedes(named, request.timestamp!, request.mayBeStored === true);
+    const rewrite = isSuperseded && Rewrite.plan(named, this.recentWrites.after(request.number!)(replacedBy));
     if (!rewrite) {
       return result;
+    }
+    if (request.mayBeStored) {
+      throw new SupersededError();
     }
     try {
       return await this.send(scope, { ...request, timestamp: undefined, rewrite }, read);
@@ -253,6 +259,7 @@ export class Cluster {
         } catch (thrown) {
           const error = asDunlinError(thrown);
           mayBeApplied ||= error.mayBeApplied;
+          request.mayBeStored ||= error.mayBeApplied;
           if (isRetryable(error) || isForeign(error)) {
             node.host.failed();
           }
@@ -260,11 +267,14 @@ export class Cluster {
             triedAll = true;
           }
           const allowed = request.mayRetry?.(error) !== false && (request.persist?.(error) !== false || !triedAll);
-          if (noteRefusedRewrite(request, error)) {
-            continue;
+          if (request.mayBeStored && request.rewrite !== undefined && request.timestamp === undefined) {
+            throw error; // the node would give each attempt a higher timestamp
           }
-          if (request.rewrite?.byNode && !request.appends && error.mayBeApplied) {
-            throw error; // that attempt could get a timestamp above the writes that follow a successful call
+          if (refusesTimestamp(error) && needsItsTimestamp(request)) {
+            if (!this.#noteRefusal(request)) {
+              throw error;
+            }
+            continue;
           }
           const retriesForeign = request.outlastsGateway || (isPortDoubtful && blamesRequest(error));
           const curable = this.forgetRefusedClock(error) || isRetryable(error) || (retriesForeign && isGatewayFault(error));
@@ -272,7 +282,7 @@ export class Cluster {
           if (pauseMs === undefined) {
             throw error;
           }
-          if (error instanceof ResponseError && error.problem.field === "Dunlin-Timestamp") {
+          if (refusesTimestamp(error)) {
             request.timestamp = undefined;
           }
           if (pauseMs > 0) {
@@ -283,6 +293,23 @@ export class Cluster {
     } catch (thrown) {
       throw amend(asDunlinError(thrown), { mayBeApplied });
     }
+  }
+
+  /** Counts a refusal of a timestamp that a request needs, and reports whether it has another attempt. */
+  #noteRefusal(request: Request): boolean {
+    if (request.rewrite === undefined) {
+      this.clock.forget(); // a rewrite's timestamp is no fault of the clock
+    }
+    request.refusals = (request.refusals ?? 0) + 1;
+    if (request.refusals < refusalsMax) {
+      return true;
+    }
+    if (request.mayBeStored || request.rewrite === undefined) {
+      return false;
+    }
+    request.rewrite.byNode = true;
+    request.timestamp = undefined;
+    return true;
   }
 
   /**
@@ -395,17 +422,13 @@ export function supersededOf(response: Response): bigint {
   return parseClock(response.headers["dunlin-superseded"]);
 }
 
-/** Reports whether a rewrite's timestamp is too far ahead for a node. That is no fault of the client's clock. */
-function noteRefusedRewrite(request: Request, error: DunlinError): boolean {
-  const { rewrite } = request;
-  if (rewrite === undefined || request.timestamp === undefined || !(error instanceof ResponseError) || error.problem.field !== "Dunlin-Timestamp") {
-    return false;
-  }
-  rewrite.refusals++;
-  if (rewrite.byNode) {
-    request.timestamp = undefined;
-  }
-  return true;
+function refusesTimestamp(error: DunlinError): boolean {
+  return error instanceof ResponseError && error.problem.field === "Dunlin-Timestamp";
+}
+
+/** With a fresh timestamp, a rewrite would lose, and a write that may be stored would take effect twice. */
+function needsItsTimestamp({ timestamp, rewrite, mayBeStored }: Request): boolean {
+  return timestamp !== undefined && (rewrite !== undefined || mayBeStored === true);
 }
 
 function malformed(node: Node, request: Request, cause: unknown): ConnectionError {

@@ -3,6 +3,10 @@
 // A node never raises a client's timestamp, because the request may be a delayed attempt of a call that has
 // ended. The node reports the newer timestamp that a replica holds. The client knows that its caller still
 // waits, and sends the write once more, above that timestamp.
+//
+// That is safe only if no earlier attempt may have been applied. Otherwise the newer timestamp may belong to
+// somebody who has seen the write and has acted on it, and a higher timestamp would undo that. So a write
+// whose attempt is in doubt never gets another timestamp.
 import { randomInt } from "node:crypto";
 
 /**
@@ -10,8 +14,8 @@ import { randomInt } from "node:crypto";
  * could be stored as a mix of both.
  */
 const spread = 64;
-/** The first refusal may come from a node whose clock is behind. */
-const refusalsMax = 2;
+/** How often nodes may refuse a timestamp that a write needs. The first refusal may come from a node whose clock is behind. */
+export const refusalsMax = 2;
 /** The events of four full requests. */
 const remembered = 32_768;
 const timestampMax = 2n ** 63n - 1n;
@@ -21,9 +25,15 @@ export function targetOf(kind: "key" | "event" | "stream", ...names: string[]): 
   return JSON.stringify([kind, ...names]);
 }
 
+/** Judges a timestamp that a response names. A busy replica of release 0.8 may name a retry's own first attempt. */
+export function supersedes(named: bigint, own: bigint, mayBeStored: boolean): boolean {
+  return named > (mayBeStored ? own : 0n);
+}
+
 /** The second write of a call. */
 export class Rewrite {
-  refusals = 0;
+  /** Nodes refuse the timestamp as too far ahead, so the write goes without one. The node's own must not enter the session. */
+  byNode = false;
 
   /**
    * @param above the timestamp that has superseded the first write
@@ -37,11 +47,6 @@ export class Rewrite {
   /** Returns undefined if the newer timestamp is among those of this client's later writes of the same target. */
   static plan(superseded: bigint, ownLater: bigint[]): Rewrite | undefined {
     return ownLater.includes(superseded) ? undefined : new Rewrite(superseded, ownLater.length > 0);
-  }
-
-  /** Nodes refuse the timestamp as too far ahead, so the write goes without one. The node's own must not enter the session. */
-  get byNode(): boolean {
-    return this.refusals >= refusalsMax;
   }
 
   /** The clock does not learn the result, which may lie far ahead. */

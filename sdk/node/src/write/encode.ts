@@ -47,6 +47,8 @@ export interface Encoded {
   bytes: number;
   /** The caller has given the id or a key, so the event may have other versions. */
   mayReplace?: boolean;
+  /** Is set if another thread's attempt may have stored the event: that attempt's timestamp, or null if it had none. */
+  storedWith?: bigint | null;
   /** When its TTL ends, in RFC 3339. */
   expires?: string | undefined;
 }

@@ -1,4 +1,4 @@
-import { asDunlinError, type Failure, InputError, notify, refusesContent } from "../core/errors.js";
+import { asDunlinError, type Failure, InputError, notify, refusesContent, SupersededError } from "../core/errors.js";
 import { checkCallback, checkOptions, invalid, levelText, type WriteOptions } from "../core/input.js";
 import type { Scope } from "../core/scope.js";
 import { bulkLimits } from "./batcher.js";
@@ -77,7 +77,7 @@ export async function appendMany(
 
 /** Any other failure would probably hit the rest of the source too. */
 function isFaultOfEvent({ error }: Failure): boolean {
-  return error instanceof InputError || (refusesContent(error) && !concernsAllEvents(error));
+  return error instanceof InputError || error instanceof SupersededError || (refusesContent(error) && !concernsAllEvents(error));
 }
 
 function encode(encoder: Encoder, event: NewEvent): Encoded {

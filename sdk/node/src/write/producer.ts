@@ -97,7 +97,7 @@ export class Producer {
     this.#outbox = new Outbox(orderedLimits, (events) => host.sender.send(host.lifetime, events, { w, patience }));
     this.#holder = {
       onIdle: () => lingerMs !== undefined && this.#linger(lingerMs),
-      backlog: () => ({ config: host.config, w, events: [...this.#outbox.unsettled.values()].map(({ event }) => event) }),
+      backlog: () => ({ config: host.config, w, events: [...this.#outbox.unsettled.values()].map((pending) => pending.handOver()) }),
       settled: (scope) => this.#outbox.settledBelow(this.#sent, scope),
       report,
     };

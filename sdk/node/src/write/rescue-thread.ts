@@ -1,4 +1,4 @@
-// The thread of rescue.ts. Each event has its id, so one that was in flight is still stored once.
+// The thread of rescue.ts. An event that was in flight has its id and its timestamp, so it takes effect once.
 import { workerData } from "node:worker_threads";
 import { Scope } from "../core/scope.js";
 import { Cluster } from "../net/cluster.js";

@@ -1,11 +1,11 @@
 // Stores batches of events, for append, appendMany and producers alike.
-import { AbortError, amend, asDunlinError, type DunlinError, hasStatus } from "../core/errors.js";
+import { AbortError, amend, asDunlinError, type DunlinError, hasStatus, SupersededError } from "../core/errors.js";
 import { Scope } from "../core/scope.js";
 import { type Cluster, ndjson, type Patience, type Request, supersededOf } from "../net/cluster.js";
 import type { Response } from "../net/exchange.js";
 import { linesOf } from "../net/lines.js";
 import { blamesRequest, isForeign, isGatewayFault, isRateLimit, isRetryable } from "../net/retry.js";
-import { Rewrite, targetOf } from "../net/rewrite.js";
+import { Rewrite, supersedes, targetOf } from "../net/rewrite.js";
 import { eventJson } from "./encode.js";
 import type { Pending } from "./pending.js";
 import { readResults, type Results } from "./results.js";
@@ -65,19 +65,23 @@ export class Sender {
     scope.end();
   }
 
-  /** Groups the superseded events that somebody still waits for. It settles those that need no second write. */
+  /** Groups the superseded events that somebody still waits for. It settles those that get no second write. */
   #planRewrites(first: Delivery, events: Pending[]): [Rewrite, Pending[]][] {
     const hidden = events.filter((pending) => !pending.settled);
     if (hidden.length === 0) {
       return [];
     }
-    const later = this.cluster.recentWrites.after(first.number!);
+    const later = this.cluster.recentWrites.after(first.number ?? 0);
     const groups = new Map<bigint, [Rewrite, Pending[]]>();
     for (const pending of hidden) {
       const rewrite = Rewrite.plan(pending.superseded!, later([targetOf("stream", pending.event.stream), eventTarget(pending)]));
       pending.superseded = undefined;
       if (rewrite === undefined) {
         pending.settle();
+        continue;
+      }
+      if (pending.inDoubt) {
+        pending.settle(new SupersededError());
         continue;
       }
       const key = rewrite.followed ? rewrite.above : 0n;
@@ -144,11 +148,12 @@ export class Sender {
       headers: { "Content-Type": ndjson },
       body: () => {
         open = unsettled(open);
-        open.forEach((pending) => (pending.inFlight = true));
+        open.forEach((pending) => pending.attemptBegins(request.timestamp));
         return open.map(({ event }) => `${eventJson(event, true)}\n`).join("");
       },
       mayRetry: (error) => {
         open.forEach((pending) => pending.attemptFailed(error));
+        request.mayBeStored ||= open.some((pending) => pending.inDoubt);
         return true;
       },
     };
@@ -212,7 +217,7 @@ export class Sender {
         if (pending.settled) {
           throw new AbortError("the append was aborted"); // its caller may have been told that nothing was written
         }
-        pending.inFlight = true;
+        pending.attemptBegins(request.timestamp);
         return eventJson(event, false);
       },
       mayRetry: (error) => {
@@ -246,14 +251,22 @@ export class Sender {
   #request({ timestamp, number, rewrite, patience }: Delivery, events: Pending[]) {
     const stamped = !this.#appendOnly;
     const targets = events.filter(({ event }) => event.mayReplace).map(eventTarget);
-    const keeps = stamped && !rewrite?.byNode;
-    return { method: "POST", isWrite: true, appends: true, stamped, timestamp: keeps ? timestamp : undefined, targets, number, rewrite, ...patience };
+    const doubtful = events.filter((pending) => pending.inDoubt);
+    const kept = earliestTimestamp(doubtful) ?? (rewrite?.byNode ? undefined : timestamp);
+    const mayBeStored = doubtful.length > 0;
+    return { method: "POST", isWrite: true, stamped, timestamp: stamped ? kept : undefined, mayBeStored, targets, number, rewrite, ...patience };
   }
+}
+
+function earliestTimestamp(events: Pending[]): bigint | undefined {
+  const timestamps = events.flatMap(({ timestamp }) => timestamp ?? []);
+  return timestamps.length === 0 ? undefined : timestamps.reduce((a, b) => (b < a ? b : a));
 }
 
 /** Settles a stored event, unless its first write is superseded. */
 function acknowledge(request: Request, pending: Pending, superseded: bigint | undefined): void {
-  if (superseded && request.stamped && request.rewrite === undefined) {
+  const isFirstWrite = request.timestamp !== undefined && request.rewrite === undefined;
+  if (superseded && isFirstWrite && supersedes(superseded, request.timestamp!, pending.inDoubt)) {
     pending.supersede(superseded);
   } else {
     pending.settle();

@@ -20,6 +20,7 @@ from ._errors import (
     NotFound,
     OutcomeUnknown,
     ReplayFailed,
+    Superseded,
     Unavailable,
 )
 from ._groups import Group, GroupPosition
@@ -63,6 +64,7 @@ __all__ = [
     "RetryLater",
     "Series",
     "Stream",
+    "Superseded",
     "Unavailable",
     "Value",
     "Watermark",

@@ -91,8 +91,9 @@ class AsyncClient(GroupCalls, StreamCalls):
         pauses, use a producer. `deadline` covers all requests, but not the time that the iterable takes.
 
         Raises:
-            EventsFailed: The call has stopped at a failure. It has taken `stored + failed` events from the iterable,
-                and all of those are stored, apart from the error's `failures`.
+            EventsFailed: The call has taken `stored + failed` events from the iterable, and all of those are stored,
+                apart from the error's `failures`. It stops at any failure other than `Superseded`, and lists at least
+                the first 8,192 of those.
         """
         load = Load(self._session, w, _times.deadline(deadline))
         if isinstance(events, AsyncIterable):

@@ -72,6 +72,13 @@ class OutcomeUnknown(DunlinError):
     """
 
 
+class Superseded(DunlinError):
+    """The write may have been applied, and its retry has found a newer write or delete.
+
+    To repeat the call would overrule the newer write, so read the data first.
+    """
+
+
 class BufferFull(DunlinError):
     """A producer has not accepted the event, because its buffer has stayed full."""
 
@@ -186,6 +193,14 @@ def expired(deadline: float, last: DunlinError | None) -> Unavailable:
     error = Unavailable(f"the deadline of {deadline:g} s has passed: {last or 'no node has responded'}")
     error.__cause__ = last
     return error
+
+
+def superseded_error() -> Superseded:
+    return Superseded(
+        "the write may have been applied, and a newer write or delete has superseded it: "
+        "read the data before you repeat the write",
+        may_be_applied=True,
+    )
 
 
 def malformed(cause: object) -> Unavailable:

@@ -57,6 +57,10 @@ class Outbox:
         self.handed_over = 0  # of the accepted events: the first so many no longer depend on this outbox
         self._sending = False
         self.closed = False
+        # The next two fields know a line by its identity, since a program may send an equal one on purpose.
+        self._inherited: dict[int, int] = {}  # the timestamps with which a predecessor may have stored lines
+        self._stored_by_successor: dict[int, Line] = {}
+        self._predecessor: Outbox | None = None
 
         # Only the event loop changes the fields below.
         self._task: asyncio.Task[None] | None = None
@@ -97,11 +101,13 @@ class Outbox:
     def hand_over(self) -> None:
         """Lets the background thread send the events of a task that is cancelled, or whose loop does not run.
 
-        The events stay here too, since the loop may run again. They have their ids, so they are stored once.
+        The events stay here too, since the loop may run again. An event that may be stored keeps its timestamp there,
+        and one that is stored there is not sent again here. A higher timestamp could undo a delete.
         """
         with self._lock:
             accepted = self.accepted
             unsettled = [None if event.result.done() else event.line for event in self._in_flight] + list(self._queue)
+            doubtful = [event for event in self._in_flight if event.in_doubt or event.sending]
         earlier = max(len(unsettled) - (accepted - self.handed_over), 0)
         lines = [line for line in unsettled[earlier:] if line]
         if not lines:
@@ -111,10 +117,27 @@ class Outbox:
         except RuntimeError:  # no thread can start, so the events are reported as lost
             return
         successor = Outbox(Session(self._session.config), loop, self._options)
+        successor._predecessor = self
+        successor._inherited = {id(event.line): event.timestamp for event in doubtful if not event.result.done()}
         for line in lines:
             successor._accept(line)
         asyncio.run_coroutine_threadsafe(successor._close_with_session(), loop)
         self.handed_over = accepted
+
+    def _note_stored_by_successor(self, lines: list[Line]) -> None:
+        self._stored_by_successor |= {id(line): line for line in lines}
+        self._apply_handovers()
+
+    def _apply_handovers(self) -> None:
+        """Tells the events in flight what a predecessor or a successor has done with them."""
+        if not self._inherited and not self._stored_by_successor:
+            return
+        for event in self._in_flight:
+            if id(event.line) in self._inherited:
+                event.timestamp = self._inherited.pop(id(event.line))
+                event.in_doubt = True
+            if self._stored_by_successor.pop(id(event.line), None) and not event.result.done():
+                event.result.set_result(None)
 
     async def _close_with_session(self) -> None:
         try:
@@ -199,6 +222,7 @@ class Outbox:
                 self._queue.popleft()
             self._in_flight = [Pending(line) for line in chunk.lines]
             self._sending = bool(chunk.lines)
+            self._apply_handovers()
         return bool(chunk.lines)
 
     def _retry(self, error: DunlinError) -> bool:
@@ -242,6 +266,10 @@ class Outbox:
             if keep_all or tally.bytes < self._options.buffer_bytes:
                 tally.failures.append(Failure(index, _codec.to_new_event(event.line), error))
                 tally.bytes += len(event.line.text) + len(str(error))
+        if predecessor := self._predecessor:
+            stored = [event.line for event in events if event.result.result() is None]
+            with contextlib.suppress(RuntimeError):  # its loop is closed, and sends nothing more
+                predecessor.loop.call_soon_threadsafe(predecessor._note_stored_by_successor, stored)
         if errors:  # first, because an exit goes on as soon as the events are settled
             self._report(f"{len(errors)} events of a producer were not acknowledged: {errors[0]}")
         self.settled += len(events)

@@ -3,6 +3,10 @@
 A node never raises a client's timestamp, because the request may be a delayed attempt of a call that has ended. The
 node reports the newer timestamp that a replica holds. The client knows that its caller still waits, and sends the
 write once more, above that timestamp.
+
+That is safe only if no earlier attempt may have been applied. Otherwise the newer timestamp may belong to somebody who
+has seen the write and has acted on it, and a higher timestamp would undo that. So a write whose attempt is in doubt
+never gets another timestamp.
 """
 
 import secrets
@@ -16,7 +20,7 @@ Target = tuple[object, ...]
 # Keeps apart the clients that were told the same timestamp, in microseconds. Two writes with one timestamp could be
 # stored as a mix of both.
 _SPREAD = 64
-_REFUSALS = 2  # the first refusal may come from a node whose clock is behind
+REFUSALS_MAX = 2  # of a timestamp that a write needs; the first may come from a node whose clock is behind
 _REMEMBERED = 32_768  # the events of four full requests
 _TIMESTAMP_MAX = 2**63 - 1
 
@@ -27,17 +31,17 @@ class Rewrite:
 
     above: int  # the timestamp that has superseded the first write
     followed: bool  # this client has begun a later write of the same target, which must stay the later one
-    refusals: int = 0
+    by_node: bool = False  # nodes refuse the timestamp as too far ahead, so the write goes without one
 
     def timestamp(self, fresh: int) -> int:
         """The clock does not learn the result, which may lie far ahead."""
         chosen = self.above + 1 if self.followed else max(fresh, self.above + 2 + secrets.randbelow(_SPREAD))
         return min(chosen, _TIMESTAMP_MAX)
 
-    @property
-    def by_node(self) -> bool:
-        """Nodes refuse the timestamp as too far ahead, so the write goes without one."""
-        return self.refusals >= _REFUSALS
+
+def supersedes(named: int, own: int, *, may_be_stored: bool) -> bool:
+    """Judges a timestamp that a response names. A busy replica of release 0.8 may name a retry's own first attempt."""
+    return named > (own if may_be_stored else 0)
 
 
 def plan_rewrite(superseded: int, own_later: Collection[int]) -> Rewrite | None:

@@ -22,12 +22,13 @@ from ._errors import (
     is_foreign,
     json_object,
     malformed,
+    superseded_error,
 )
 from ._host import Host
 from ._names import plain
 from ._node import Exchange, Node
 from ._retry import Retries, jitter
-from ._rewrite import RecentWrites, Rewrite, Target, plan_rewrite
+from ._rewrite import REFUSALS_MAX, RecentWrites, Rewrite, Target, plan_rewrite, supersedes
 from ._waiting import cancel_and_wait, now, within
 
 log = logging.getLogger("dunlindb")
@@ -57,6 +58,8 @@ class Request:
     targets: Sequence[Target] = ()  # of a stamped write
     number: int = 0  # orders the stamped writes of a session; a rewrite keeps it
     rewrite: Rewrite | None = None  # None in the first write of a call
+    may_be_stored: bool = False  # a failed attempt may have been applied, so the timestamp is final
+    refusals: int = 0  # of a timestamp that the request needs
     timeout: float | None = None  # replaces Config.timeout
     attempts: float | None = None  # replaces Config.attempts
     deadline: float | None = None  # seconds for all attempts
@@ -69,6 +72,16 @@ class Request:
     def rewritten_by_node(self) -> bool:
         """The node's timestamp may then lie far ahead, so it must not enter the session."""
         return self.rewrite is not None and self.rewrite.by_node
+
+    @property
+    def needs_its_timestamp(self) -> bool:
+        """With a fresh timestamp, a rewrite would lose, and a write that may be stored would take effect twice."""
+        return self.stamped and TIMESTAMP in self.headers and (self.rewrite is not None or self.may_be_stored)
+
+    def superseded_by(self, response: Response) -> int:
+        """Returns the newer timestamp that a response names, or 0."""
+        named = _micros(response.headers, "Dunlin-Superseded")
+        return named if supersedes(named, int(self.headers[TIMESTAMP]), may_be_stored=self.may_be_stored) else 0
 
 
 @dataclass
@@ -153,7 +166,7 @@ class Session:
         return await self._within_deadline(request, history, self._attempts(request, attempt, history))
 
     async def write(self, request: Request, replaced_by: Target | None) -> None:
-        """Makes a stamped write, and one more if a newer timestamp has superseded it.
+        """Makes a stamped write, and one more if a newer timestamp has superseded it, and if that undoes nothing.
 
         The second response needs no check, since the first has named every write from before the call.
         """
@@ -161,15 +174,18 @@ class Session:
 
         async def both() -> None:
             response = await self._attempts(request, self._read_whole, history)
-            superseded = _micros(response.headers, "Dunlin-Superseded")
+            superseded = request.superseded_by(response)
             if not superseded:
                 return
             own_later = self.recent_writes.after(request.number).get(replaced_by, []) if replaced_by else []
             request.rewrite = plan_rewrite(superseded, own_later)
-            if request.rewrite:
-                history.in_doubt = True  # the first write is stored, and may have had a part of its effect
-                del request.headers[TIMESTAMP]
-                await self._attempts(request, self._read_whole, history)
+            if request.rewrite is None:
+                return
+            if request.may_be_stored:
+                raise superseded_error()
+            history.in_doubt = True  # the first write is stored, and may have had a part of its effect
+            del request.headers[TIMESTAMP]
+            await self._attempts(request, self._read_whole, history)
 
         await self._within_deadline(request, history, both())
 
@@ -199,14 +215,17 @@ class Session:
             except DunlinError as error:
                 may_arrive = request.writes and history.sending and error.may_be_applied
                 history.in_doubt = history.in_doubt or may_arrive
+                request.may_be_stored = request.may_be_stored or may_arrive
                 history.sending = False
                 history.error = error
                 error.may_be_applied = history.in_doubt
-                if _note_refused_rewrite(request, error):
+                if request.may_be_stored and request.rewritten_by_node:
+                    raise  # each attempt would get a higher timestamp
+                if error.problem.get("field") == TIMESTAMP and request.needs_its_timestamp:
+                    if not self._note_refusal(request):
+                        raise
                     tried.append(node)
                     continue
-                if may_arrive and request.rewritten_by_node:
-                    raise  # that attempt could get a timestamp above the writes that follow a successful call
                 pause = retries.pause_after(error)
                 # A gateway's limit on the size is the same at each attempt.
                 waits = request.outlasts_gateways and is_foreign(error) and error.status != 413
@@ -219,6 +238,19 @@ class Session:
             if len(tried) >= len(self.hosts) * _ROUNDS_REMEMBERED:
                 tried.clear()
             await asyncio.sleep(jitter(pause))
+
+    def _note_refusal(self, request: Request) -> bool:
+        """Counts a refusal of a timestamp that a request needs, and returns whether it has another attempt."""
+        if request.rewrite is None:  # a rewrite's timestamp is no fault of the clock
+            self.clock.forget(TIMESTAMP)
+        request.refusals += 1
+        if request.refusals < REFUSALS_MAX:
+            return True
+        if request.may_be_stored or request.rewrite is None:
+            return False
+        request.rewrite.by_node = True
+        del request.headers[TIMESTAMP]
+        return True
 
     def _report_rate_limit(self, error: DunlinError) -> None:
         if error.problem.get("rate_limited") and now() >= self._next_rate_report:
@@ -317,16 +349,6 @@ class Session:
             await cancel_and_wait(probe)
         for host in self.hosts.values():
             await host.close()
-
-
-def _note_refused_rewrite(request: Request, error: DunlinError) -> bool:
-    """Returns whether a rewrite's timestamp is too far ahead for a node. That is no fault of the client's clock."""
-    if request.rewrite is None or request.rewrite.by_node or error.problem.get("field") != TIMESTAMP:
-        return False
-    request.rewrite.refusals += 1
-    if request.rewrite.by_node:
-        request.headers.pop(TIMESTAMP, None)
-    return True
 
 
 def _micros(headers: Headers, name: str) -> int:

@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import Any
 
 from . import _codec, _times
-from ._errors import DunlinError, InvalidRequest, is_foreign, json_object, malformed
+from ._errors import DunlinError, InvalidRequest, is_foreign, json_object, malformed, superseded_error
 from ._model import Level
 from ._names import Name, check_name, optional_name
 from ._reads import Results, check_limit
@@ -181,33 +181,36 @@ class _Calls:
         return began["at"], bool(began.get("complete"))
 
     async def _delete_stream(self, stream: str, at: int, complete: bool, number: int) -> int:
-        response = await self._delete(stream, at, number)
-        superseded = response.headers.get("Dunlin-Superseded", "")
-        if complete or not superseded.isdecimal():
+        first = self._delete_request(stream)
+        superseded = await self._delete(first, at, number)
+        if complete or not superseded:
             return at
+        if first.may_be_stored:
+            raise superseded_error()
         # The newer event may be from before the call, on a member that did not respond at first.
         request = self._delete_request(stream)
         request.stamped = True
         request.number = number
-        request.rewrite = Rewrite(int(superseded), followed=False)
+        request.rewrite = Rewrite(superseded, followed=False)
         return int((await self.ask(request, "timestamp"))["timestamp"])
 
     async def _delete_prefix(self, prefix: str, at: int, number: int) -> None:
         async with aclosing(self.streams("/v1/prefix/streams", {"prefix": prefix}, None)) as pages:
             async for page in pages:
                 for first in range(0, len(page), _DELETES_AT_ONCE):
-                    deletes = (self._delete(each.name, at, number) for each in page[first : first + _DELETES_AT_ONCE])
+                    requests = (self._delete_request(each.name) for each in page[first : first + _DELETES_AT_ONCE])
+                    deletes = (self._delete(request, at, number) for request in requests)
                     for result in await asyncio.gather(*deletes, return_exceptions=True):
                         if isinstance(result, BaseException):
                             raise result
 
-    async def _delete(self, stream: str, at: int, number: int) -> Response:
-        request = self._delete_request(stream)
+    async def _delete(self, request: Request, at: int, number: int) -> int:
+        """Returns the newer timestamp that has superseded the delete, or 0."""
         request.headers[TIMESTAMP] = str(at)
         # A retry would drop a refused timestamp, and the node's own may spare events.
         request.may_retry = lambda error: error.problem.get("field") != TIMESTAMP
         self._session.recent_writes.note(number, request.targets, at)
-        return await self._send(request, "timestamp")
+        return request.superseded_by(await self._send(request, "timestamp"))
 
     def _delete_request(self, stream: str) -> Request:
         params = {"stream": stream, "w": self._w}

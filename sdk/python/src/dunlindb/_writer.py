@@ -9,10 +9,21 @@ from typing import Any
 
 from . import _codec
 from ._codec import Line
-from ._errors import DunlinError, Failure, InvalidRequest, Unavailable, events_failed, expired, from_problem, malformed
+from ._errors import (
+    DunlinError,
+    Failure,
+    InvalidRequest,
+    Superseded,
+    Unavailable,
+    events_failed,
+    expired,
+    from_problem,
+    malformed,
+    superseded_error,
+)
 from ._model import Level, NewEvent
 from ._node import Node
-from ._rewrite import Rewrite, Target, plan_rewrite
+from ._rewrite import Rewrite, Target, plan_rewrite, supersedes
 from ._session import NDJSON, TIMESTAMP, Request, Session, split_lines
 from ._waiting import now, within
 
@@ -52,7 +63,8 @@ class Pending:
     result: asyncio.Future[DunlinError | None] = field(
         default_factory=lambda: asyncio.get_running_loop().create_future()
     )
-    in_doubt: bool = False  # an attempt may have stored the event
+    in_doubt: bool = False  # a failed attempt may have stored the event
+    timestamp: int = 0  # of the last attempt that had one
     sending: bool = False  # an attempt has the event, and no result for it yet
     error: DunlinError | None = None  # of the last attempt
     superseded: int = 0  # the newer timestamp that hides the event's first write
@@ -67,7 +79,7 @@ class Pending:
         own = copy.copy(error)  # many events share a request's error, and each caller raises its own
         own.__cause__ = error.__cause__
         self.in_doubt = self.in_doubt or self.sending
-        own.may_be_applied = self.in_doubt
+        own.may_be_applied = self.in_doubt or self.superseded > 0
         own.id = self.line.id
         self.result.set_result(own)
 
@@ -102,6 +114,8 @@ async def write(
 
     first = request(stamped=True)
     first.targets = _targets(events)
+    if inherited := [event.timestamp for event in events if event.timestamp]:  # from another session's attempts
+        first.headers[TIMESTAMP] = str(min(inherited))
     await _Write(session, first, request(stamped=False)).run(events)
     for rewrite, group in _plan_rewrites(session, first.number, events):
         second = request(stamped=True)
@@ -116,7 +130,7 @@ def _targets(events: list[Pending]) -> list[Target]:
 
 
 def _plan_rewrites(session: Session, number: int, events: list[Pending]) -> list[tuple[Rewrite, list[Pending]]]:
-    """Groups the superseded events that somebody still waits for. It settles those that need no second write."""
+    """Groups the superseded events that somebody still waits for. It settles those that get no second write."""
     hidden = [event for event in events if event.superseded and not event.result.done()]
     later = session.recent_writes.after(number) if hidden else {}
     groups: dict[int, tuple[Rewrite, list[Pending]]] = {}
@@ -126,6 +140,9 @@ def _plan_rewrites(session: Session, number: int, events: list[Pending]) -> list
         rewrite = plan_rewrite(event.superseded, own_later)
         if rewrite is None:
             event.result.set_result(None)
+            continue
+        if event.in_doubt:
+            event.fail(superseded_error())
             continue
         shared, group = groups.setdefault(rewrite.above if rewrite.followed else 0, (rewrite, []))
         shared.above = max(shared.above, rewrite.above)
@@ -204,8 +221,10 @@ class _Write:
             return
         request.body = b"".join(event.line.text for event in sent)
         self._undecided = []
+        timestamp = int(request.headers.get(TIMESTAMP, 0))
         for event in sent:
             event.sending = True
+            event.timestamp = timestamp or event.timestamp
         reported = 0
         try:
             async with self._session.open(node, request) as (_headers, body), aclosing(split_lines(body)) as arrivals:
@@ -218,6 +237,7 @@ class _Write:
         except DunlinError as error:
             for event in sent[reported:]:
                 self._keep(event, error)
+        request.may_be_stored = request.may_be_stored or any(event.in_doubt for event in self._undecided)
         errors = [event.error for event in self._undecided if event.error]
         if errors:
             raise copy.copy(errors[-1]) from errors[-1].__cause__
@@ -237,9 +257,10 @@ class _Write:
             # The response's Dunlin-Clock is in a trailer, which a connection does not keep.
             if not request.rewritten_by_node:
                 self._session.clock.observe(report.get("timestamp", 0))
-            if request.stamped and not request.rewrite and report.get("superseded"):
-                event.superseded = report["superseded"]
-                event.in_doubt = True
+            named = report.get("superseded") if request.stamped and not request.rewrite else None
+            if named and supersedes(named, event.timestamp, may_be_stored=event.in_doubt):
+                event.superseded = named
+                event.sending = False
             elif not event.result.done():
                 event.result.set_result(None)
         elif isinstance(error, Unavailable) or error.problem.get("field") == TIMESTAMP:
@@ -265,6 +286,8 @@ class Load:
         self._chunk = Chunk()
         self._overflow: Line | None = None  # begins the next chunk
         self._invalid: tuple[NewEvent, DunlinError] | None = None
+        self._failures: list[Failure] = []  # an endless source must not fill the memory with them
+        self._failed = 0
         self.stored = 0
 
     def add(self, event: NewEvent | Mapping[str, Any]) -> bool:
@@ -288,18 +311,24 @@ class Load:
         events = [Pending(line) for line in self._chunk.lines]
         await self._write(events)
         results = [(event.line, event.result.result()) for event in events]
-        if self._overflow and any(error for _, error in results):
+        # A superseded event says nothing about the later ones.
+        stops = any(error and not isinstance(error, Superseded) for _, error in results)
+        if self._overflow and stops:
             results.append((self._overflow, DunlinError("the event was not sent, because an earlier one has failed")))
         failures = [
             Failure(index, _codec.to_new_event(line), error)
-            for index, (line, error) in enumerate(results, self.stored)
+            for index, (line, error) in enumerate(results, self.stored + self._failed)
             if error
         ]
         self.stored += len(results) - len(failures)
         if self._invalid:
-            failures.append(Failure(self.stored + len(failures), *self._invalid))
-        if failures:
-            raise events_failed(self.stored, len(failures), failures) from failures[0].error
+            failures.append(Failure(self.stored + self._failed + len(failures), *self._invalid))
+            stops = True
+        self._failed += len(failures)
+        if stops or len(self._failures) < CHUNK_EVENTS:
+            self._failures += failures
+        if stops:
+            self._raise_failures()
         self._chunk = Chunk()
         if self._overflow:
             self._chunk.add(self._overflow)
@@ -322,4 +351,9 @@ class Load:
     async def finish(self) -> int:
         if self._chunk.lines:
             await self.flush()
+        self._raise_failures()
         return self.stored
+
+    def _raise_failures(self) -> None:
+        if self._failures:
+            raise events_failed(self.stored, self._failed, self._failures) from self._failures[0].error
