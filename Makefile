@@ -25,7 +25,7 @@ test race-core: export RAPID_SEED ?= 1
 # Go reports a skipped test only with -v.
 REPORT_SKIPPED = @[ "$$(id -u)" = 0 ] || echo "SKIPPED for lack of root: the tests that create network namespaces or mount file systems (internal/test/e2e)"
 
-# The list must fit on a screen, so one line may name related targets. TestHelpFitsOnAScreen has the limits.
+# The list must fit on a screen, so one line may name related targets.
 .PHONY: help
 help:
 	@awk -F':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite the table of subjects in docs/ARCHITECTURE.md, and shorten the lists in testdata")
+var update = flag.Bool("update", false, "rewrite the table of subjects in docs/ARCHITECTURE.md")
 
 // subject is a folder at the root or in internal/, with all the packages below it.
 type subject struct {

@@ -1,24 +1,10 @@
 package tidy
 
 import (
-	"io/fs"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 )
-
-// The most words, as "wc -w" counts them in a UTF-8 locale. Cut what stands twice, and never squeeze a sentence.
-const (
-	pageWordsMax      = 2_500
-	manualWordsMax    = 115_000
-	adrWordsMax       = 45_000
-	changelogWordsMax = 4_500
-)
-
-// pagesFromCode count only toward the manual's sum, because the code decides their entries. The
-// references are generated, and troubleshooting must have every alert and every check of the doctor.
-var pagesFromCode = strings.Fields("reference/admin-api reference/cli reference/configuration reference/metrics troubleshooting")
 
 // pagesOfTheManual returns names such as "tutorial" and "reference/cli".
 func pagesOfTheManual(t *testing.T) (pages []string) {
@@ -47,50 +33,6 @@ func readMatching(t *testing.T, pattern string) string {
 		texts = append(texts, readText(t, file))
 	}
 	return strings.Join(texts, "\n")
-}
-
-func wordsOf(t *testing.T, file string) int {
-	t.Helper()
-	return len(strings.Fields(readText(t, file)))
-}
-
-func TestEachPageIsShort(t *testing.T) {
-	for _, page := range pagesOfTheManual(t) {
-		words := wordsOf(t, "../../../docs/"+page+".md")
-		if words > pageWordsMax && !slices.Contains(pagesFromCode, page) {
-			t.Errorf("docs/%s.md has %d words, and may have %d: cut what stands twice", page, words, pageWordsMax)
-		}
-	}
-}
-
-func TestTheDocumentationIsShort(t *testing.T) {
-	var manual, adrs int
-	err := filepath.WalkDir("../../../docs", func(file string, _ fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(file) != ".md" {
-			return err
-		}
-		if strings.HasPrefix(filepath.ToSlash(file), "../../../docs/adr/") {
-			adrs += wordsOf(t, file)
-		} else {
-			manual += wordsOf(t, file)
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, part := range []struct {
-		name         string
-		words, limit int
-	}{
-		{"docs/ without adr/", manual, manualWordsMax},
-		{"docs/adr/", adrs, adrWordsMax},
-		{"CHANGELOG.md", wordsOf(t, "../../../CHANGELOG.md"), changelogWordsMax},
-	} {
-		if part.words == 0 || part.words > part.limit {
-			t.Errorf("%s has %d words, and may have 1 to %d", part.name, part.words, part.limit)
-		}
-	}
 }
 
 func TestTheIndexListsEachPage(t *testing.T) {

@@ -27,11 +27,6 @@ type sourceFile struct {
 	fset  *token.FileSet
 }
 
-// lines returns the number of lines of the file.
-func (f sourceFile) lines() int {
-	return f.fset.Position(f.ast.FileEnd).Line
-}
-
 // at formats a position inside the file for a failure message.
 func (f sourceFile) at(p token.Pos) string {
 	pos := f.fset.Position(p)
@@ -120,4 +115,15 @@ func parseSources() ([]sourceFile, error) {
 		return nil
 	})
 	return files, err
+}
+
+// fileWith returns a file whose function f evaluates the expressions.
+func fileWith(t *testing.T, path string, expressions ...string) sourceFile {
+	t.Helper()
+	fset := token.NewFileSet()
+	parsed, err := parser.ParseFile(fset, path, "package p\nfunc f() {\n_ = "+strings.Join(expressions, "\n_ = ")+"\n}", 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return sourceFile{path: path, test: strings.HasSuffix(path, "_test.go"), ast: parsed, fset: fset}
 }

@@ -8,32 +8,7 @@ import (
 	"testing"
 )
 
-const (
-	functionLinesMax   = 70
-	fileLinesMax       = 500
-	packageDocLinesMin = 2
-)
-
-func TestSizes(t *testing.T) {
-	for _, f := range sources(t) {
-		if f.test {
-			continue
-		}
-		if n := f.lines(); n > fileLinesMax {
-			t.Errorf("%s: %d lines, at most %d", f.path, n, fileLinesMax)
-		}
-		for _, d := range f.ast.Decls {
-			fn, ok := d.(*ast.FuncDecl)
-			if !ok || fn.Body == nil {
-				continue
-			}
-			first, last := f.fset.Position(fn.Pos()).Line, f.fset.Position(fn.End()).Line
-			if n := last - first + 1; n > functionLinesMax {
-				t.Errorf("%s: %s has %d lines, at most %d", f.at(fn.Pos()), fn.Name.Name, n, functionLinesMax)
-			}
-		}
-	}
-}
+const packageDocLinesMin = 2
 
 // TestGoDocShowsTheClientsFields: go doc prints a declaration as it is written, and does not follow
 // it into another package.

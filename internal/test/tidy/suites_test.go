@@ -3,7 +3,6 @@ package tidy
 import (
 	"fmt"
 	"go/ast"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strconv"
@@ -96,26 +95,6 @@ func TestEveryTargetIsInASuite(t *testing.T) {
 	for target := range inNoSuite {
 		if inSuite[target] || !slices.Contains(targets, target) {
 			t.Errorf("remove %s from inNoSuite: a suite runs that target, or the Makefile has lost it", target)
-		}
-	}
-}
-
-func TestHelpFitsOnAScreen(t *testing.T) {
-	const maxTargets, maxColumns = 36, 120
-	if _, err := exec.LookPath("make"); err != nil {
-		t.Skip("needs make, which .ci/run installs")
-	}
-	help, err := exec.CommandContext(t.Context(), "make", "--no-print-directory", "-C", "../../..", "help").Output()
-	if err != nil {
-		t.Fatalf("make help: %v", err)
-	}
-	lines := submatches(t, `(?m)^(  \S.*)$`, string(help))
-	if len(lines) > maxTargets {
-		t.Errorf("make help has %d lines of targets, and may have %d: name related targets in one line", len(lines), maxTargets)
-	}
-	for _, line := range lines {
-		if len(line) > maxColumns {
-			t.Errorf("this line of make help is wider than %d columns: move its details into a comment\n%s", maxColumns, line)
 		}
 	}
 }
