@@ -89,7 +89,10 @@ func replaceTable(link string, reader *sstable.Reader, options *pebble.Options) 
 	format := formatMajorVersion.MaxTableFormat()
 	writer := sstable.NewRawWriter(objstorageprovider.NewFileWritable(file), options.MakeWriterOptions(0, format))
 	if reader != nil {
-		err = cmp.Or(copyReadableKeys(writer, reader), copyRangeDeletions(writer, reader))
+		err = copyReadableKeys(writer, reader)
+		if err == nil {
+			err = copyRangeDeletions(writer, reader)
+		}
 	}
 	if err := cmp.Or(err, writer.Close()); err != nil {
 		return temporaryError(err)

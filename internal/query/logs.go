@@ -220,7 +220,10 @@ func (q *LogsRequest) addEntries(ctx context.Context, events []Event) (n int, er
 		ev.Entry, _ = runner.Entry(ev.Stream, ev.Type, ev.Data)
 		ev.Failure = ev.Entry.Parsed.Get(logql.ErrorLabel)
 		size += ev.Entry.Bytes()
-		if err := cmp.Or(ctx.Err(), memory.growTo(size)); err != nil {
+		if err := ctx.Err(); err != nil {
+			return 0, err
+		}
+		if err := memory.growTo(size); err != nil {
 			return 0, err
 		}
 	}

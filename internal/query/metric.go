@@ -46,7 +46,12 @@ func (e *Engine) Metric(ctx context.Context, q *logql.Query, grid logql.Grid, o 
 		}
 	}
 	memory := reservation{hold: o.Hold}
-	series, err := q.Evaluate(grid, cells, func(bytes int) error { return cmp.Or(ctx.Err(), memory.growTo(bytes)) })
+	series, err := q.Evaluate(grid, cells, func(bytes int) error {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		return memory.growTo(bytes)
+	})
 	if limit := cmp.Or(e.MaxSeries, DefaultMaxSeries); len(series) > limit {
 		return nil, logql.LimitErrorf("the result has %d series, and the setting query.max_series allows %d: "+
 			"group by fewer labels, as in sum by (type) (…), use topk, or raise the setting", len(series), limit)

@@ -1,7 +1,6 @@
 package document
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"slices"
@@ -88,7 +87,13 @@ func (e *Encoded) resolve(r *root, s *source) (err error) {
 		p.layout, p.later, err = decode[ring.Layout](p.Raw)
 		return err
 	})
-	if err := cmp.Or(err, e.resolveUsers(r.Users, s), e.resolveTypes(r.Schema.Types, s)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := e.resolveUsers(r.Users, s); err != nil {
+		return err
+	}
+	if err := e.resolveTypes(r.Schema.Types, s); err != nil {
 		return err
 	}
 	for _, hash := range r.Schema.Tables {

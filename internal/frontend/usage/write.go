@@ -1,7 +1,6 @@
 package usage
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"time"
@@ -140,7 +139,10 @@ func (w *Write) Pace(ctx context.Context, patience time.Duration, permits Permit
 		for owed > 0 && w.currentLimiter() == l && w.sleep(ctx, min(owed, horizon)) {
 			owed -= horizon
 		}
-		err = cmp.Or(permits.Resume(), context.Cause(ctx))
+		err = permits.Resume()
+		if err == nil {
+			err = context.Cause(ctx)
+		}
 	}
 	return l.perSecond / batchesPerSecond / w.account.streams.Load(), err
 }

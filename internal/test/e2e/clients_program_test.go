@@ -128,7 +128,10 @@ func startProgram(t *testing.T, name string, args, env []string) *clientProgram 
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	input, noInput := p.cmd.StdinPipe()
 	output, noOutput := p.cmd.StdoutPipe()
-	if err := cmp.Or(noInput, noOutput, p.cmd.Start()); err != nil {
+	if err := cmp.Or(noInput, noOutput); err != nil {
+		t.Fatal(err)
+	}
+	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	p.input = input

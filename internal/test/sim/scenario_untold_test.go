@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -70,7 +69,10 @@ func (s *cqlStory) beginRestore(cluster *remote.Cluster, table string) (finish f
 		if err == nil {
 			body, err = cluster.Post(s.t.Context(), path+"?cluster="+cluster.ID().String(), "application/json", body)
 		}
-		if err := cmp.Or(err, json.Unmarshal(body, response)); err != nil {
+		if err != nil {
+			s.t.Fatal(path, err)
+		}
+		if err := json.Unmarshal(body, response); err != nil {
 			s.t.Fatal(path, err)
 		}
 	}

@@ -215,7 +215,10 @@ func (l load) measureAll(ctx context.Context, s *system, load func() (report.Res
 // settles is as for finishWork.
 func measure(ctx context.Context, s *system, settles bool, load func() (report.Result, error)) (report.Result, error) {
 	sealedBefore, mergedBefore, err := s.sealing(ctx)
-	if err := cmp.Or(s.nodes.Check(), err, s.nodes.ResetPeakMemory()); err != nil {
+	if err := cmp.Or(s.nodes.Check(), err); err != nil {
+		return report.Result{}, err
+	}
+	if err := s.nodes.ResetPeakMemory(); err != nil {
 		return report.Result{}, err
 	}
 	before, clientsBefore := s.nodes.Usage(), servers.ProcessCPU(os.Getpid())
@@ -226,7 +229,10 @@ func measure(ctx context.Context, s *system, settles bool, load func() (report.R
 	}
 	underLoad := s.nodes.Usage().Since(before)
 	sealed, merged, err := s.sealing(ctx)
-	if err := cmp.Or(err, s.finishWork(ctx, settles)); err != nil {
+	if err != nil {
+		return report.Result{}, err
+	}
+	if err := s.finishWork(ctx, settles); err != nil {
 		return report.Result{}, err
 	}
 	used, n := s.nodes.Usage().Since(before), float64(max(result.Count, 1))

@@ -103,7 +103,10 @@ func (e *edit) removeFrom(src *source, spans []Span) error {
 			continue // its pack or pointer block is rewritten
 		}
 		physical := src.span(span)
-		if err := cmp.Or(deleteSpan(e.batch, physical), e.deleteSynopses(src, span)); err != nil {
+		if err := deleteSpan(e.batch, physical); err != nil {
+			return err
+		}
+		if err := e.deleteSynopses(src, span); err != nil {
 			return err
 		}
 		e.garbage = append(e.garbage, physical)
@@ -173,7 +176,10 @@ func (e *edit) rewritePack(src *source, iter *pebble.Iterator, spans []Span) err
 	old := src.span(keySpan(Logical(iter.Key())))
 	e.garbage = append(e.garbage, old)
 	e.changes = append(e.changes, change{src, Span{Lower: bytes.Clone(p.Key(0)), Upper: Logical(old.Upper)}})
-	if err := cmp.Or(e.batch.Delete(old.Lower, nil), e.deleteSynopses(src, old.logical())); err != nil || len(kept) == 0 {
+	if err := e.batch.Delete(old.Lower, nil); err != nil {
+		return err
+	}
+	if err := e.deleteSynopses(src, old.logical()); err != nil || len(kept) == 0 {
 		return err
 	}
 	w := &e.store.editor.writer

@@ -79,7 +79,8 @@ func (v *evictor) tend(ctx context.Context) (recheck time.Duration, err error) {
 	if !v.hasRoomForSpares(room) {
 		spares = 0
 	}
-	return recheck, cmp.Or(err, v.env.Logs.Tidy(spares))
+	tidyErr := v.env.Logs.Tidy(spares) // also after a failure, since it frees space
+	return recheck, cmp.Or(err, tidyErr)
 }
 
 // sparesWanted returns how many freed logs should wait for recycling. A seal frees its logs at once, and
@@ -112,7 +113,10 @@ func (s *Store) EvictAll(ctx context.Context) error {
 
 // evict replaces a closed buffer by pointer blocks.
 func (v *evictor) evict(ctx context.Context, g buffered) error {
-	if err := cmp.Or(v.env.Stopped(), v.env.NoRoomToFree()); err != nil {
+	if err := v.env.Stopped(); err != nil {
+		return err
+	}
+	if err := v.env.NoRoomToFree(); err != nil {
 		return err
 	}
 	// This closes the log. It also takes the commits' keys out of the memtable, or Pebble would begin two
@@ -214,7 +218,10 @@ func (e *eviction) write(ctx context.Context, table, trailer *tablefile.Writer, 
 		size += int64(len(block))
 		physical = append(append(physical[:0], g.prefix...), key...)
 		// Blocks that hold their rows can take as much of the disk as the whole buffer.
-		if err := cmp.Or(ctx.Err(), v.env.NoRoomToFree()); err != nil {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := v.env.NoRoomToFree(); err != nil {
 			return err
 		}
 		return table.Set(physical, block)

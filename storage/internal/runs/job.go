@@ -79,13 +79,16 @@ func (j *job) run(ctx context.Context) error {
 		j.store.unlist(j.output)
 	} else {
 		// If this fails the run is whole all the same, and gets a summary after the next start.
-		err = cmp.Or(err, j.finish(trailer))
+		finishErr := j.finish(trailer)
+		err = cmp.Or(err, finishErr)
 	}
 	if !j.complete() {
-		return cmp.Or(err, j.trim(nil))
+		trimErr := j.trim(nil)
+		return cmp.Or(err, trimErr)
 	}
 	for _, in := range j.inputs {
-		err = cmp.Or(err, j.store.drop(in))
+		dropErr := j.store.drop(in)
+		err = cmp.Or(err, dropErr)
 	}
 	return err
 }
@@ -107,7 +110,13 @@ func (j *job) copyAll(ctx context.Context) error {
 	defer j.prepareLogs()()
 	cfg := &j.store.cfg
 	for !j.complete() {
-		if err := cmp.Or(ctx.Err(), j.store.env.Stopped(), j.diskFull()); err != nil {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := j.store.env.Stopped(); err != nil {
+			return err
+		}
+		if err := j.diskFull(); err != nil {
 			return err
 		}
 		switch err := j.copyPiece(ctx); {
@@ -248,7 +257,10 @@ func (j *job) trim(spared []pebble.SSTableInfo) error {
 				continue
 			}
 			defer s.Shapes.Drop(&in.shapes) // an erasure would find these rows only in the output
-			if err := cmp.Or(e.deleteDerived(in, span.logical()), deleteSpan(e.batch, span)); err != nil {
+			if err := e.deleteDerived(in, span.logical()); err != nil {
+				return err
+			}
+			if err := deleteSpan(e.batch, span); err != nil {
 				return err
 			}
 		}

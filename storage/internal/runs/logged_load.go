@@ -21,7 +21,10 @@ func (l *loader) loadLogged(g *source) error {
 	switch {
 	case err == nil:
 		times, logs := decodeEvicted(encoded)
-		return cmp.Or(closer.Close(), l.loadEvicted(g, times, logs))
+		if err := closer.Close(); err != nil {
+			return err
+		}
+		return l.loadEvicted(g, times, logs)
 	case errors.Is(err, pebble.ErrNotFound) && !g.unsummarized, pebble.IsCorruptionError(err):
 		return l.loadEvicted(g, nil, nil)
 	case !errors.Is(err, pebble.ErrNotFound):

@@ -114,14 +114,20 @@ func (p *piece) add(it *Iter) error {
 	p.audit.fragments += int64(it.count(0))
 	suffix, ok := suffixOf(key)
 	if !ok || len(value) > bulk.Threshold {
-		return cmp.Or(p.bulk.Merge(key, value, nil), p.sumIterated(it, nil))
+		if err := p.bulk.Merge(key, value, nil); err != nil {
+			return err
+		}
+		return p.sumIterated(it, nil)
 	}
 	p.audit.fragments-- // its pack counts the row
 	if err := p.job.builder.writer.Add(key, value); err != nil {
 		return err
 	}
 	p.rows.add(key, suffix, value, p.job.builder.writer.LastLatest())
-	return cmp.Or(p.job.filters.add(key), p.sumIterated(it, value))
+	if err := p.job.filters.add(key); err != nil {
+		return err
+	}
+	return p.sumIterated(it, value)
 }
 
 // due returns how many rows of the open pack must be written before a key is added.
@@ -163,7 +169,10 @@ func (p *piece) endPack(rows int) error {
 
 // writePack writes a pack, given the logical key of its last row.
 func (p *piece) writePack(last, encoded []byte, fast bool) error {
-	if err := cmp.Or(p.audit.wrote(last, encoded), p.sumPack(encoded)); err != nil {
+	if err := p.audit.wrote(last, encoded); err != nil {
+		return err
+	}
+	if err := p.sumPack(encoded); err != nil {
 		return err
 	}
 	p.worker.DidBlock()

@@ -2,7 +2,6 @@ package runs
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -64,7 +63,10 @@ const receivedPieces = 16
 // Add checks a pack, and appends it to the open piece. It must lie after the last one. see gets each
 // row, and may refuse it. After ErrBadPack nothing was added, though see may have got some rows.
 func (r *Reception) Add(encoded []byte, see func(key, suffix, value []byte) error) (rows int, err error) {
-	if err := cmp.Or(r.job.store.env.Stopped(), r.job.store.env.DiskFull()); err != nil {
+	if err := r.job.store.env.Stopped(); err != nil {
+		return 0, err
+	}
+	if err := r.job.store.env.DiskFull(); err != nil {
 		return 0, err
 	}
 	if err := r.check(encoded, see); err != nil {
@@ -136,7 +138,10 @@ func (r *Reception) Prepare() error { return r.piece.close() }
 // Install makes the open piece durable and visible, after all that was written to the log before.
 func (r *Reception) Install() error {
 	s, output := r.job.store, r.job.output
-	if err := cmp.Or(s.env.Stopped(), r.Prepare()); err != nil {
+	if err := s.env.Stopped(); err != nil {
+		return err
+	}
+	if err := r.Prepare(); err != nil {
 		return err
 	}
 	if err := s.db.LogData(nil, pebble.Sync); err != nil {

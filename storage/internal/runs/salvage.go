@@ -2,7 +2,6 @@ package runs
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -182,7 +181,10 @@ func (o *salvaged) add(key []byte, operands [][]byte) error {
 		key, value, o.last = g.key(last), rest, last
 	}
 	if o.size >= pieceFileMax {
-		if err := cmp.Or(o.tables[len(o.tables)-1].Close(), o.store.env.DiskFull()); err != nil {
+		if err := o.tables[len(o.tables)-1].Close(); err != nil {
+			return err
+		}
+		if err := o.store.env.DiskFull(); err != nil {
 			return err
 		}
 		o.size = 0

@@ -103,7 +103,10 @@ func EventCommand() *cobra.Command {
 }
 
 func (f *eventEraseFlags) run(cmd *cobra.Command, args []string) (err error) {
-	if err := cmp.Or(f.check(cmd), f.archive.check(cmd.Flags().Changed), f.readTimes(cmd)); err != nil {
+	if err := cmp.Or(f.check(cmd), f.archive.check(cmd.Flags().Changed)); err != nil {
+		return cli.Usage(err)
+	}
+	if err := f.readTimes(cmd); err != nil {
 		return cli.Usage(err)
 	}
 	f.DryRun = f.consent.DryRun

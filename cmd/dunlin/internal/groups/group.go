@@ -1,7 +1,6 @@
 package groups
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -197,7 +196,10 @@ follow within seconds. The command prints the previous position, to which you ca
 			return g, cli.Usage(errors.New("--part counts from 1: leave it out to move all parts"))
 		}
 		seek.To = args[1]
-		if err := cmp.Or(times.CheckUnit("the position", seek.To), times.ResolvePosition("the position", &seek.To)); err != nil {
+		if err := times.CheckUnit("the position", seek.To); err != nil {
+			return g, err
+		}
+		if err := times.ResolvePosition("the position", &seek.To); err != nil {
 			return g, err
 		}
 		before, err := c.Group(cmd.Context(), args[0])

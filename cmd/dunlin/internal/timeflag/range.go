@@ -36,14 +36,20 @@ func (f *Range) Resolve(o *client.ReadOptions) error {
 	case f.Until != "" && f.To != "":
 		return cli.Usage(errors.New("give --until or --to, not both"))
 	}
-	err := cmp.Or(
-		f.times.CheckUnit("--since", f.Since), f.times.CheckUnit("--until", f.Until),
-		f.times.resolve("--from", &f.From), f.times.resolve("--since", &f.Since),
-		f.times.resolve("--to", &f.To), f.times.resolve("--until", &f.Until),
-	)
+	if err := cmp.Or(f.times.CheckUnit("--since", f.Since), f.times.CheckUnit("--until", f.Until)); err != nil {
+		return err
+	}
+	for _, flag := range []struct {
+		name  string
+		value *string
+	}{{"--from", &f.From}, {"--since", &f.Since}, {"--to", &f.To}, {"--until", &f.Until}} {
+		if err := f.times.resolve(flag.name, flag.value); err != nil {
+			return err
+		}
+	}
 	o.From = cmp.Or(f.From, f.Since)
 	o.To = cmp.Or(f.To, f.Until)
-	return err
+	return nil
 }
 
 // TypedName returns the name under which the user has given a flag that has two names, with its

@@ -1,7 +1,6 @@
 package topology
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -61,7 +60,10 @@ func TestAbortNamesWhatKeyspacesAreLeftWith(t *testing.T) {
 		aborted, err := wouldAbort(queuedStatus(change))
 		aborted.Aborted = true
 		var out strings.Builder
-		if err := cmp.Or(err, printAborted(&out, aborted)); err != nil || out.String() != want {
+		if err == nil {
+			err = printAborted(&out, aborted)
+		}
+		if err != nil || out.String() != want {
 			t.Errorf("got %v\n%swant\n%s", err, &out, want)
 		}
 	}

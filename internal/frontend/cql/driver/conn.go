@@ -81,7 +81,10 @@ func (c *Conn) exchange(m wire.Message) (wire.Opcode, error) {
 		return 0, err
 	}
 	_, r, err := c.receive()
-	return r.Op, cmp.Or(err, refusal(r))
+	if err != nil {
+		return r.Op, err
+	}
+	return r.Op, refusal(r)
 }
 
 func refusal(r wire.Response) error {

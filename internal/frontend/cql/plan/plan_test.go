@@ -79,7 +79,10 @@ func (o *oneRow) run(p *Plan, r *Run, timestamp int64) error {
 	}
 	for _, w := range p.Writes {
 		_, _, err := w.Timestamp(r)
-		if err := cmp.Or(err, w.Mutate(r, timestamp, o)); err != nil {
+		if err != nil {
+			return err
+		}
+		if err := w.Mutate(r, timestamp, o); err != nil {
 			return err
 		}
 	}

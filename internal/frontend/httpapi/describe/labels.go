@@ -238,7 +238,8 @@ func (c *Call) detectedLabels(ctx context.Context) (any, error) {
 	events, err := c.newestEvents(ctx)
 	for _, labels := range c.SeriesOf(events) {
 		for name, value := range labels {
-			err = cmp.Or(err, n.add([]byte(name), []byte(value)))
+			addErr := n.add([]byte(name), []byte(value))
+			err = cmp.Or(err, addErr)
 		}
 	}
 	if n.seen.cut {

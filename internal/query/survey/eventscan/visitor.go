@@ -2,7 +2,6 @@ package eventscan
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -139,7 +138,10 @@ func (v *visitor) test(key []byte, c content) error {
 // may have had its type and its data in different fragments, and dropping an old version loses nothing.
 // But a mere duplicate stays, because each running merge has millions of those.
 func (v *visitor) fragment(key, fragment, merged []byte) error {
-	if err := cmp.Or(record.DecodeRow(fragment, &v.row), record.DecodeRow(merged, &v.merged)); err != nil {
+	if err := record.DecodeRow(fragment, &v.row); err != nil {
+		return err
+	}
+	if err := record.DecodeRow(merged, &v.merged); err != nil {
 		return err
 	}
 	hasOthers := v.row.HasOtherContent() && !bytes.Equal(fragment, merged)
