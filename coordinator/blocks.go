@@ -44,7 +44,7 @@ func (p *packer) accepts(w *Write) bool {
 	}
 	t := &w.terms
 	isCopy := t.restamped || t.oldBorn != 0 // replicas mostly have these keys, and would decode the block
-	return t.view.Features >= schema.FeatureBlocks && !t.whole && !isCopy
+	return !t.whole && !isCopy
 }
 
 // isDense reports whether a write's first partition is enough for a block. Such a write is not coalesced: other

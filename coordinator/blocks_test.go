@@ -153,22 +153,11 @@ func TestHintsOfBlocksHaveRows(t *testing.T) {
 	}
 }
 
-func TestSomeWritesHaveNoBlocks(t *testing.T) {
-	for name, change := range map[string]func(*tap, *WriteOptions){
-		"a mutation": func(_ *tap, opts *WriteOptions) { opts.Whole = true },
-		"a cluster with release 0.7": func(p *tap, _ *WriteOptions) {
-			catalog := kit.Cluster(t, kit.Members(3), 3)
-			catalog.Features = schema.OldestFeatureLevel
-			p.adopt(catalog.View())
-		},
-	} {
-		p, c := packingTap(t, 3)
-		var opts WriteOptions
-		change(p, &opts)
-		commitEntries(t, c, opts, denseEvents(100))
-		if len(p.seen) != 3 || slices.ContainsFunc(p.seen, func(g tapped) bool { return len(g.Blocks) > 0 }) {
-			t.Errorf("%s: %d groups, want three without blocks", name, len(p.seen))
-		}
+func TestAMutationHasNoBlocks(t *testing.T) {
+	p, c := packingTap(t, 3)
+	commitEntries(t, c, WriteOptions{Whole: true}, denseEvents(100))
+	if len(p.seen) != 3 || slices.ContainsFunc(p.seen, func(g tapped) bool { return len(g.Blocks) > 0 }) {
+		t.Errorf("%d groups, want three without blocks", len(p.seen))
 	}
 }
 

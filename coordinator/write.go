@@ -180,7 +180,7 @@ func (c *Coordinator) newWrite(ctx context.Context, opts WriteOptions) (*Write, 
 	w := c.takeWrite()
 	w.terms = terms{view: view, level: opts.Level, timeout: timeout, sloppy: opts.Sloppy, whole: opts.Whole}
 	w.receipt = opts.Receipt
-	w.ordered = opts.Ordered && view.Features >= schema.FeatureWriteOrder
+	w.ordered = opts.Ordered
 	w.clientStamped, w.callerGone = opts.Timestamp != 0, opts.CallerGone
 	w.task = conc.Task(ctx)
 	w.timestamp, w.place = timestamp, place
@@ -246,7 +246,7 @@ func (w *Write) TTLStart(t *schema.TableView) hlc.Timestamp {
 
 // StartsTTL says that a row has a TTL that counts from TTLStart. A replica whose clock is far ahead of that
 // time then refuses the write. It is for before Commit.
-func (w *Write) StartsTTL() { w.terms.expires = w.terms.view.Features >= schema.FeatureWriteOrder }
+func (w *Write) StartsTTL() { w.terms.expires = true }
 
 // Add appends one row: its storage key, of a partition with token tok, and its
 // encoded fragment. Both are copied. It returns the row's number.

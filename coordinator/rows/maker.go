@@ -63,7 +63,7 @@ func (m *Maker) Append(w *coordinator.Write, keep time.Duration, stream []byte, 
 		record.Cell{Column: schema.EventsType, Timestamp: timestamp, TTL: ttl, Expiry: expiry, Value: typ},
 		record.Cell{Column: schema.EventsData, Timestamp: timestamp, TTL: ttl, Expiry: expiry, Value: data})
 	if m.Restricted && ttl == 0 {
-		cells = Restrict(w, cells, timestamp)
+		cells = append(cells, record.RestrictedCell(timestamp))
 	}
 	m.row = record.Row{Liveness: live, Cells: cells}
 	m.value = m.row.Append(m.value[:0])
@@ -73,14 +73,6 @@ func (m *Maker) Append(w *coordinator.Write, keep time.Duration, stream []byte, 
 
 // ChoosesID reports whether an event's id follows from its request, and so may be that of a stored event.
 func ChoosesID(ev *event.Event) bool { return ev.HasID || ev.HasKey }
-
-// Restrict marks the cells of an event as a version that replaces nothing, once all members know such versions.
-func Restrict(w *coordinator.Write, cells []record.Cell, timestamp int64) []record.Cell {
-	if w.View().Features < schema.FeatureRestrictedAppends {
-		return cells
-	}
-	return append(cells, record.RestrictedCell(timestamp))
-}
 
 // rowKey makes the storage key of an event.
 func (m *Maker) rowKey(t *schema.TableView, stream []byte, id event.ID) error {

@@ -25,8 +25,7 @@ type Cells struct {
 	positions  []position
 	sets       []distinct.Set
 	histograms []quantile.Histogram
-	fineBins   int  // how many more bins the histograms have than their coarsest forms
-	coarse     bool // see KeepCoarse
+	fineBins   int // how many more bins the histograms have than their coarsest forms
 
 	bytes   int  // without fineBins
 	earlier int  // bytes of the query's other cells

@@ -14,7 +14,7 @@ import (
 //	cells     = 0 count series*  |  1 (a limit was reached)
 //	series    = length key count cell+  in the order of the keys
 //	cell      = first last samples [value [position] | histogram | set]  in the order of time
-//	histogram = [0 coarseness] bin+  the coarsest has only bins, as in release 0.7
+//	histogram = [0 coarseness] bin+  the coarsest has only bins
 //	bin       = samples least [greatest]  in ascending order
 //
 // Values are little-endian float64. A count of events has none: it equals samples. A quantile has

@@ -29,14 +29,8 @@ const (
 	encodedFine = 0
 )
 
-// KeepCoarse makes the cells' encoding one that release 0.7 reads. It must precede the first sample.
-func (c *Cells) KeepCoarse() { c.coarse = true }
-
 // binsOfCell returns how many bins a histogram may have, unless it is the coarsest.
 func (c *Cells) binsOfCell() int {
-	if c.coarse {
-		return 0
-	}
 	return min(maxFineBins>>bits.Len(uint(len(c.histograms)-1)), maxFineBinsOfCell)
 }
 

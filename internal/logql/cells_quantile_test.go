@@ -85,7 +85,7 @@ func TestFineBinsStayWithinTheirAllowanceInAnyOrder(t *testing.T) {
 	}
 }
 
-func TestQuantilesMergeWithThoseOfRelease07(t *testing.T) {
+func TestQuantilesMergeWithTheCoarsestHistogram(t *testing.T) {
 	// One series without labels, and one cell with one bin: three samples from 1010 to 1014.
 	old, _ := hex.DecodeString("0001" + "0001" + "000003" + "03" + "0000000000908f40" + "0000000000b08f40")
 	q := mustParse(t, `quantile_over_time(0.75, {stream="a"} | json | unwrap n [1s]) by ()`)
@@ -94,12 +94,6 @@ func TestQuantilesMergeWithThoseOfRelease07(t *testing.T) {
 		for _, n := range values {
 			p.NewRunner().Add(c, []byte("a"), nil, fmt.Appendf(nil, `{"n":%d}`, n), 0)
 		}
-	}
-	coarse := NewCells(p, Grid{})
-	coarse.KeepCoarse()
-	add(coarse, 1010, 1014, 1012)
-	if got := coarse.Append(nil); !bytes.Equal(got, old) {
-		t.Errorf("release 0.7 is sent %x, want %x", got, old)
 	}
 	total := NewCells(p, Grid{})
 	add(total, 1011, 1013)

@@ -98,16 +98,6 @@ func (f *rangeFunction) exampleParameter() string {
 // ordered reports whether the result depends on the order of the events.
 func (f *rangeFunction) ordered() bool { return f.reducer == reduceFirst || f.reducer == reduceLast }
 
-// NewFunction returns the name of the program's function if release 0.7 lacks that function, and else "".
-func (p *Program) NewFunction() string {
-	for name, f := range rangeFunctions {
-		if f == p.function && (f.ordered() || f.distinct) {
-			return name
-		}
-	}
-	return ""
-}
-
 func (f *rangeFunction) result(p partial, window int64) float64 {
 	switch {
 	case f.perSecond:

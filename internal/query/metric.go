@@ -5,27 +5,16 @@ import (
 	"context"
 
 	"github.com/dunlindb/dunlin/internal/logql"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/round"
 )
 
 // DefaultMaxSeries is the default of the setting query.max_series.
 const DefaultMaxSeries = 10_000
 
-// UpgradeError refuses a function that some members may lack.
-type UpgradeError struct{ Function string }
-
-func (e *UpgradeError) Error() string {
-	return e.Function + " needs a release after 0.7 on every member: finish the upgrade of all nodes"
-}
-
 // Metric returns the series of a metric query on a valid grid.
 func (e *Engine) Metric(ctx context.Context, q *logql.Query, grid logql.Grid, o Options) ([]logql.Series, error) {
 	o.Progress.begin()
 	programs := q.Programs()
-	if err := e.checkFunctions(programs); err != nil {
-		return nil, err
-	}
 	cells := make([]*logql.Cells, len(programs))
 	for i, program := range programs {
 		cells[i] = logql.NewCells(program, grid)
@@ -57,18 +46,6 @@ func (e *Engine) Metric(ctx context.Context, q *logql.Query, grid logql.Grid, o 
 			"group by fewer labels, as in sum by (type) (…), use topk, or raise the setting", len(series), limit)
 	}
 	return series, err
-}
-
-func (e *Engine) checkFunctions(programs []*logql.Program) error {
-	if view := e.View(); view == nil || view.Features >= schema.FeatureSeriesFunctions {
-		return nil
-	}
-	for _, program := range programs {
-		if name := program.NewFunction(); name != "" {
-			return &UpgradeError{name}
-		}
-	}
-	return nil
 }
 
 // totals is the sink of a metric.

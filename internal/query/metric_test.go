@@ -9,7 +9,6 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/model/record"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
@@ -75,28 +74,6 @@ func TestLimitOnSeriesNamesItsSetting(t *testing.T) {
 		}
 		c.MaxSeries = DefaultMaxSeries + 1
 		if _, err := c.instant(fmt.Sprintf(byEvent, ""), c.options()); err != nil {
-			t.Error(err)
-		}
-	})
-}
-
-func TestNewFunctionsWaitForTheirFeatureLevel(t *testing.T) {
-	inCluster(t, 3, 300, func(t *testing.T, c *cluster) {
-		old := c.catalog
-		old.Features = schema.FeatureSeriesFunctions - 1
-		c.Engine.View = old.View
-		const samples = everything + ` | json | unwrap n [1y])`
-		for function, text := range map[string]string{
-			"last_over_time":        `max_over_time(` + samples + ` - last_over_time(` + samples,
-			"first_over_time":       `first_over_time(` + samples,
-			"approx_count_distinct": `approx_count_distinct(stream, ` + everything + `[1y])`,
-		} {
-			_, err := c.instant(text, c.options())
-			if refused, ok := errors.AsType[*UpgradeError](err); !ok || refused.Function != function || c.rounds() > 0 {
-				t.Errorf("%s: got %v after %d rounds", text, err, c.rounds())
-			}
-		}
-		if _, err := c.instant(`quantile_over_time(0.5, `+samples, c.options()); err != nil {
 			t.Error(err)
 		}
 	})

@@ -24,7 +24,7 @@ type Coordinator interface {
 
 // Engine runs queries. It is safe for concurrent use.
 //
-// Its errors are those of logql.Query.Evaluate and coordinator.Read, an *UpgradeError, the error of
+// Its errors are those of logql.Query.Evaluate and coordinator.Read, the error of
 // Options.Hold, and the error of a context that has ended.
 type Engine struct {
 	Coordinator Coordinator

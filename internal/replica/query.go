@@ -112,9 +112,6 @@ func (r *Replica) search(ctx context.Context, t *schema.TableView, call *round.C
 	if err != nil {
 		return round.Reply{}, 0, err
 	}
-	if r.View().Features < schema.FeatureSeriesFunctions {
-		collector.KeepCoarse()
-	}
 	program := collector.Program()
 	program.InterruptOn(ctx.Done())
 	q := storage.SearchRequest{

@@ -8,7 +8,6 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // addedUsers is what addUsers has done.
@@ -36,10 +35,6 @@ func addUsers(d document.Document, users []access.User) (_ document.Document, di
 			did.notes = append(did.notes, fmt.Sprintf("user %s does not get permissions on what the cluster lacks: %s", u.Name, access.Flags(omitted)))
 		}
 		u.Grants = granted
-		if slices.Contains(u.Grants, access.Monitoring()) && d.FeatureLevel() < schema.FeatureMonitorPermission {
-			did.notes = append(did.notes, fmt.Sprintf(`user %[1]s may not read the metrics yet: finish the upgrade, and run "dunlin user grant %[1]s --monitor"`, u.Name))
-			u.Grants = slices.DeleteFunc(u.Grants, func(g access.Grant) bool { return g.Right == access.Monitor })
-		}
 		if err = checkUser(&u, users); err == nil {
 			d.Users, err = d.Users.Put(u)
 		}

@@ -30,17 +30,7 @@ func (d Document) Define(change schema.Change) (_ Document, err error) {
 	if d.Schema, err = change(before); err != nil {
 		return d, err
 	}
-	if d.FeatureLevel() < schema.FeatureKeepingRules && d.Schema.StreamRules().Keep() {
-		return d, Conflictf(`a retention rule can have the period forever or --keep-in-archive only when all members run this release: ` +
-			`finish the upgrade ("dunlin status" shows the feature level)`)
-	}
 	d.Schema = d.Schema.WithUndoneReturns(&before, d.Cluster)
-	if d.FeatureLevel() < schema.FeatureLateEvents {
-		d.Schema.Returns = nil // no cursor has a history yet
-	}
-	if d.FeatureLevel() < schema.FeatureDroppedColumns {
-		d.Schema = d.Schema.WithoutDroppedColumns()
-	}
 	d.followGrants(&before)
 	targets := d.takeTargets(&before)
 	if d, err = d.beginDefined(&before); err != nil {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/internal/cluster/certs"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // FirstAdministrator is the user that a protected cluster begins with.
@@ -39,10 +38,6 @@ func (d Document) Protect(a certs.Authority, secret access.Hash) (Document, erro
 func (d Document) ChangeUser(c *access.Change) (_ Document, err error) {
 	if d.Users, err = c.Apply(d.Users); err != nil {
 		return d, err
-	}
-	if slices.Contains(c.Grants, access.Monitoring()) && d.FeatureLevel() < schema.FeatureMonitorPermission {
-		return d, Conflictf(`--monitor can be granted only when all members run this release: finish the upgrade ("dunlin status" shows the feature level), ` +
-			`and scrape as an administrator until then`)
 	}
 	missing := d.missing()
 	for _, g := range c.Grants {

@@ -8,18 +8,6 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
-func TestKeepingRulesWaitForTheUpgrade(t *testing.T) {
-	d := loaded(t, 3, 3)
-	for _, rule := range []schema.StreamRule{{Prefix: "acct/", Forever: true}, {Days: 30, KeepInArchive: true}} {
-		for level, allowed := range map[schema.FeatureLevel]bool{schema.OldestFeatureLevel: false, schema.FeatureKeepingRules: true} {
-			d.Format = FormatOf(level)
-			if _, err := d.Define(schema.SetStreamRule(rule)); (err == nil) != allowed {
-				t.Errorf("%s at level %d: %v", rule.Period(), level, err)
-			}
-		}
-	}
-}
-
 func TestRecoverySuspendsRules(t *testing.T) {
 	set := schema.SetStreamRule(schema.StreamRule{Prefix: "debug/", Days: 3})
 	d := loaded(t, 3, 3)

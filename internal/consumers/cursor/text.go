@@ -30,7 +30,7 @@ const (
 	flagByTime  = 4
 )
 
-// The kinds of a Half. halfByID and flagByTime need schema.FeatureOrderedTails.
+// The kinds of a Half.
 const (
 	halfByKey = 1
 	halfByID  = 2

@@ -16,7 +16,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/tail"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
@@ -117,15 +116,7 @@ func (a *API) tailOrder(q *request, after []cursor.Cursor) (byTime bool, err err
 	case order != client.OrderIngest:
 		return false, problem.BadInput("order", "is "+problem.Quoted(order)+": use ingest or time")
 	}
-	return byTime, a.checkOrder(byTime)
-}
-
-// checkOrder refuses the order by time while some member could not continue it.
-func (a *API) checkOrder(byTime bool) error {
-	if v := a.env.View(); byTime && v != nil && v.Features < schema.FeatureOrderedTails {
-		return &problem.NotImplementedError{Detail: "the order by time needs all members to run a release after 0.7: finish the upgrade first"}
-	}
-	return nil
+	return byTime, nil
 }
 
 // tailStart reads where a tail begins.

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // The backlog takes several pages, so the node keeps it sorted between the polls.
@@ -53,12 +52,8 @@ func TestATailByTimeLosesWhatIsDeletedBetweenItsPolls(t *testing.T) {
 	})
 }
 
-func TestOrdersThatAreRefused(t *testing.T) {
-	store, catalog := newFakeStore(t), threeNodes(t)
-	catalog.Features = schema.FeatureOrderedTails - 1
-	store.view = catalog.View()
-	f := start(t, store, nil)
-	f.want(f.do("GET /v1/events?order=time", ""), 501)
+func TestAnUnknownOrderIsRefused(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
 	f.want(f.do("GET /v1/streams/s/tail?order=id", ""), 400)
 }
 

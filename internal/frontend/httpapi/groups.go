@@ -125,9 +125,6 @@ func (c *groupCall) checkConfig(given client.GroupConfig) (client.GroupConfig, e
 	if err := c.w.tenant.CheckPrefix(given.Prefix, groupStreams); err != nil {
 		return given, err
 	}
-	if err := c.w.api.checkOrder(given.Order == client.OrderTime); err != nil {
-		return given, err
-	}
 	return group.Normalize(given)
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/logql"
-	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/query/loki"
 	"github.com/dunlindb/dunlin/internal/query/running"
 	"github.com/dunlindb/dunlin/internal/quorum"
@@ -134,8 +133,6 @@ func lokiProblem(err error) client.Problem {
 		return problem.Of(asInputError(err))
 	case errors.As(err, new(*logql.EventError)):
 		return problem.Of(problem.BadInput("query", "has failed: "+err.Error()))
-	case errors.As(err, new(*engine.UpgradeError)):
-		return problem.Of(problem.BadInput("query", "cannot run yet: "+err.Error()))
 	case errors.As(err, new(*logql.LimitError)):
 		return problem.Of(problem.BadInput("query", "has reached a limit: "+err.Error()))
 	case errors.Is(err, running.ErrCanceled):

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // appendRoute is a request that gives its event the same id each time.
@@ -119,16 +118,4 @@ func TestAppendPermissionChangesNoEvent(t *testing.T) {
 			}
 		})
 	}
-}
-
-// A member of release 0.7 would merge the marker as a cell, and so disagree with the others for good.
-func TestAppendsAreNotRestrictedBelowTheirFeatureLevel(t *testing.T) {
-	store, catalog := newFakeStore(t), threeNodes(t)
-	catalog.Features = schema.FeatureRestrictedAppends - 1
-	store.view = catalog.View()
-	a := newAppendTrial(t, store, appendRoutes()["an id"])
-	a.send(a.appender)
-	a.route.body = strings.Replace(a.route.body, "sent", "other", 1)
-	a.send(a.appender)
-	a.expect("at an older level", "other")
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/scrape"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/quorum"
 )
@@ -39,17 +38,12 @@ func TestScrapeKeepsTenantsAndRights(t *testing.T) {
 	})
 }
 
-// Clients would repeat the query after a 5xx, and a node of release 0.7 responds with 400 too.
-func TestScrapeOfANewFunctionWaitsForTheUpgrade(t *testing.T) {
+func TestScrapeOfDistinctValues(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *front, _ *pipeListener) {
 		f.storePushed("shop", "cart", "own", time.Time{})
 		time.Sleep(5 * time.Second)
 		apps := scrapeOf(`approx_count_distinct(app, {app=~".+"}[5m]) by ()`)
 		f.wantText(f.do(apps, "", asShop), 200, "\nerrors 1\n")
-		old := threeNodes(t)
-		old.Features = schema.FeatureSeriesFunctions - 1
-		f.store.view = old.View()
-		f.wantText(f.do(apps, "", asShop), 400, "approx_count_distinct needs a release after 0.7")
 	})
 }
 

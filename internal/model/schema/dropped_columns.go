@@ -7,9 +7,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/types"
 )
 
-// FeatureDroppedColumns lets a table remember the types of its dropped columns.
-const FeatureDroppedColumns = FeatureWriteOrder
-
 // droppedColumnsMax is how many dropped columns a table remembers, so that they cannot fill the schema.
 const droppedColumnsMax = 100
 
@@ -49,15 +46,4 @@ func (t *Table) validateDroppedColumns() error {
 		}
 	}
 	return nil
-}
-
-// WithoutDroppedColumns is the schema for a cluster below FeatureDroppedColumns.
-func (s Schema) WithoutDroppedColumns() Schema {
-	next := s.Clone()
-	for _, t := range s.Tables {
-		if len(t.DroppedColumns) > 0 {
-			next.edit(t).DroppedColumns = nil
-		}
-	}
-	return next
 }

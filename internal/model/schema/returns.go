@@ -45,9 +45,9 @@ type EventSource struct {
 	Returns []Return
 }
 
-// EventSource is zero below FeatureLateEvents. The view may be nil.
+// EventSource is zero for a nil view.
 func (v *View) EventSource() EventSource {
-	if v == nil || v.Features < FeatureLateEvents {
+	if v == nil {
 		return EventSource{}
 	}
 	t := v.schema.onlineEvents()

@@ -11,9 +11,6 @@ import (
 
 // This file has the promises of the rules that keep events, and what conflicts with them (ADR 109).
 
-// FeatureKeepingRules allows the rules that keep events, which an older member would not honor.
-const FeatureKeepingRules = FeatureWriteOrder
-
 // Keeps reports whether nothing but the rule itself may remove its events. Any other rule only sets an upper limit.
 func (r StreamRule) Keeps() bool { return r.Forever || r.KeepInArchive }
 

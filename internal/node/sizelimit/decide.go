@@ -19,8 +19,6 @@ type disk struct {
 	// Windows has the tables with limits, and the size of each of their windows.
 	Windows map[uint32]map[uint32]uint64 `json:"windows,omitempty"`
 
-	// Checks is always true. Release 0.7 makes no room for a member that omits it.
-	Checks bool `json:"checks,omitempty"`
 	// Working is the space that the member needs beyond Used and its reserve, such as for its logs.
 	Working uint64 `json:"working,omitempty"`
 	// Growth is how much the tables with limits have lately grown, in about the time that a drop takes to act.

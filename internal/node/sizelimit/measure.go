@@ -66,7 +66,7 @@ func (l *Limiter) measureVolume(v *schema.View) (measurement, error) {
 	volume, err := l.env.Store.Disk.Usage()
 	volume.Free += uint64(max(temporary, l.env.Temporary())) // a file may have grown or gone meanwhile
 	return measurement{
-		disk: disk{Version: v.Version, Total: volume.Total, Used: volume.Total - min(volume.Total, volume.Free), Reserve: volume.Reserve, Checks: true},
+		disk: disk{Version: v.Version, Total: volume.Total, Used: volume.Total - min(volume.Total, volume.Free), Reserve: volume.Reserve},
 		room: int64(volume.Free + stores),
 		full: volume.Full,
 	}, err

@@ -32,8 +32,6 @@ const (
 	// about betweenRounds of those, which may each cross an ocean.
 	betweenReads  = 16
 	betweenRounds = 16
-	// tailLag is how far behind a consumer that keeps up may have been when a table went offline.
-	tailLag = time.Minute
 )
 
 // readAll asks every replica: a row or a tombstone that only one has must count, because the
@@ -222,17 +220,7 @@ func (c *copier) addRow(tok token.Token, partition []byte, r *coordinator.Row) (
 	c.rows++
 	c.value = r.Row.Append(c.value[:0])
 	// New ingest times would send running consumers the whole history again: their cursors go back
-	// instead (schema.Return). Until they can, the last events get new ones, since no consumer had read them.
-	unread := c.lineage.Source().Offline.Since.Add(-tailLag).UnixMicro()
-	cursorsGoBack := c.write.View().Features >= schema.FeatureLateEvents
-	if !target.AppendOnly || cursorsGoBack || r.Row.LastPlace(record.Never) < unread {
-		_, err = c.write.AddIngested(target, tok, c.key, c.value)
-		return err
-	}
-	placed, err := record.AppendPlaced(nil, c.value, int64(c.write.Place()))
-	if err != nil {
-		return err
-	}
-	_, err = c.write.Add(target, tok, c.key, placed)
+	// instead (schema.Return).
+	_, err = c.write.AddIngested(target, tok, c.key, c.value)
 	return err
 }

@@ -90,13 +90,6 @@ func NewCollector(call *Call, shape *record.Shape, limits Limits) (*Collector, e
 // Program returns the call's program.
 func (c *Collector) Program() *logql.Program { return c.program }
 
-// KeepCoarse makes the reply one that release 0.7 reads. It must precede the scan.
-func (c *Collector) KeepCoarse() {
-	if c.cells != nil {
-		c.cells.KeepCoarse()
-	}
-}
-
 // Wants reports whether the call covers a stream.
 func (c *Collector) Wants(stream []byte) bool {
 	return c.call.Streams.Has(stream) && c.program.MatchesStream(stream)

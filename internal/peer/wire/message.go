@@ -24,11 +24,10 @@ type Group struct {
 	// Place is the first place (record.PlaceColumn) of what a client appends: a replica that
 	// has closed it answers Late. 0: the group is of anything else.
 	Place hlc.Timestamp
-	// Ordered asks the replica to name the rows for which it holds something newer (Verdict.Newer). It
-	// needs schema.FeatureWriteOrder.
+	// Ordered asks the replica to name the rows for which it holds something newer (Verdict.Newer).
 	Ordered bool
 	// TTLClock, unless it is 0, is what the clock that has started the rows' TTL shows now. A replica whose
-	// own clock is far ahead of that refuses the group. It needs schema.FeatureWriteOrder.
+	// own clock is far ahead of that refuses the group.
 	TTLClock hlc.Timestamp
 	// Target is the replica that the receiver shall hold the group for, durably, as
 	// a hint; zero: the receiver is a replica itself.
@@ -44,8 +43,8 @@ type Group struct {
 	// Entries are record entries (key and fragment) sorted by key; at most
 	// 64 KiB unless the group is one row, or one partition's mutation.
 	Entries []byte
-	// Blocks are further rows, as encoded storage.Blocks. Only a group for StoreRows may have them. They need
-	// schema.FeatureBlocks, and never change: so a copy of the group may share them.
+	// Blocks are further rows, as encoded storage.Blocks. Only a group for StoreRows may have them. They never
+	// change, so a copy of the group may share them.
 	Blocks [][]byte
 	// PackedBytes is the size of the entries that Blocks decode to.
 	PackedBytes int

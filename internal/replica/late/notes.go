@@ -106,7 +106,7 @@ func (s *Notes) Stage(b *storage.Batch, v *schema.View, past *Past, key, fragmen
 
 // Concern reports whether rows of a key's partition can need notes. The receiver may be nil.
 func (s *Notes) Concern(v *schema.View, key []byte) bool {
-	if space, _ := record.KeySpace(key); s == nil || space != record.SpaceWindows || v.Features < schema.FeatureLateEvents {
+	if space, _ := record.KeySpace(key); s == nil || space != record.SpaceWindows {
 		return false
 	}
 	// An offline table counts, since it may come back to tails that have read it.

@@ -59,7 +59,7 @@ func NewResolver(env Env) *Resolver { return &Resolver{env: env, failed: backoff
 // Step is a job. It resolves what it can of the next page of notes.
 func (r *Resolver) Step(ctx context.Context) (idle bool, err error) {
 	notes, v := r.env.Notes, r.env.View()
-	if v == nil || v.Features < schema.FeatureLateEvents {
+	if v == nil {
 		return true, nil
 	}
 	resolved, err := r.step(ctx, v)

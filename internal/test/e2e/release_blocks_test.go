@@ -4,11 +4,9 @@ package e2e
 
 import (
 	"fmt"
-
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
-// This file has the dense batches of TestUpgradeFromRelease. They may become blocks only when all nodes can store those.
+// This file has the dense batches of TestUpgradeFromRelease.
 
 const denseStream = "dense"
 
@@ -37,20 +35,6 @@ func (r *releaseCluster) checkDense(where string, n *node) {
 	r.t.Helper()
 	for _, level := range []string{"one", "all"} {
 		r.events.check(r.t, connect(r.t, 23, n), where, level, denseStream)
-	}
-}
-
-// checkDenseAsRows needs a cluster in which a node still runs the release.
-func (r *releaseCluster) checkDenseAsRows(where string, through ...*node) {
-	r.t.Helper()
-	r.appendDense(where, through...)
-	if r.level() >= schema.FeatureBlocks {
-		return
-	}
-	for _, n := range r.nodes {
-		if rows := awaitMetric(n, sentBlockRowsMetric) + awaitMetric(n, storedBlockRowsMetric); rows != 0 {
-			r.t.Errorf("%s: %s has sent or stored %.0f rows in blocks", where, n.host, rows)
-		}
 	}
 }
 

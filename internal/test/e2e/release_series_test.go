@@ -5,14 +5,12 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
-// This file has the metric queries of TestUpgradeFromRelease whose partial results have changed since the release.
+// This file has the metric queries of TestUpgradeFromRelease.
 
 // checkSeries asks each of some nodes about 101 readings from 1010 to 1015. Their streams differ, so that each node leads a round.
 func (r *releaseCluster) checkSeries(where string, through ...*node) {
@@ -26,7 +24,6 @@ func (r *releaseCluster) checkSeries(where string, through ...*node) {
 	}
 	_, err := writer.AppendBatch(r.t.Context(), events, "all")
 	r.must(err)
-	upgraded := schema.FeatureLevel(r.status(through[0]).FeatureLevel) >= schema.FeatureSeriesFunctions
 	for _, n := range through {
 		ask := func(query string) (float64, error) {
 			series, err := connect(r.t, 32, n).QueryMetric(r.t.Context(), query, client.QueryOptions{})
@@ -40,8 +37,7 @@ func (r *releaseCluster) checkSeries(where string, through ...*node) {
 			r.t.Errorf("%s: the median through %s is %v: %v", where, n.host, median, err)
 		}
 		last, err := ask("last_over_time(" + readings)
-		refused := err != nil && strings.Contains(err.Error(), "last_over_time")
-		if (upgraded && last != 1015) || upgraded == refused {
+		if err != nil || last != 1015 {
 			r.t.Errorf("%s: the last reading through %s is %v: %v", where, n.host, last, err)
 		}
 	}

@@ -166,7 +166,7 @@ func (r *releaseCluster) upgradeNodeByNode() {
 	r.checkPolicies("both versions run", first)
 	r.checkLines("both versions run", last, first)
 	r.checkErasures(first, last)
-	r.checkDenseAsRows("both versions run", first, last)
+	r.appendDense("both versions run", first, last)
 	r.checkSeries("both versions run", first, last)
 	r.checkDeadLetters("both versions run", first)
 	programs.check("both versions run")
@@ -174,7 +174,7 @@ func (r *releaseCluster) upgradeNodeByNode() {
 	r.execute(wire.Quorum, "CREATE TABLE fleet.brief (k int PRIMARY KEY)\nTRUNCATE fleet.brief\nDROP TABLE fleet.brief")
 	r.restart(last, binary)
 	r.requireLevelUnchanged("one node runs the release")
-	r.checkDenseAsRows("one node runs the release", last, r.nodes[2])
+	r.appendDense("one node runs the release", last, r.nodes[2])
 
 	t.Log("the last node is upgraded")
 	r.restart(r.nodes[2], binary)

@@ -344,7 +344,7 @@ func (w *writer) restrict(row *record.Row) {
 	if typ := row.Cell(schema.EventsType); typ.Tombstone {
 		*typ = record.Cell{Column: typ.Column, Timestamp: typ.Timestamp}
 	}
-	w.cells = rows.Restrict(w.write, row.Cells, row.Liveness.Timestamp)
+	w.cells = append(row.Cells, record.RestrictedCell(row.Liveness.Timestamp))
 	row.Cells = w.cells
 }
 

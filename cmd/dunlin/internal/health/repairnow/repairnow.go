@@ -54,11 +54,7 @@ func unreachable(r *admin.RequestedRepair) string {
 
 // Started describes the response to the request.
 func Started(r admin.Repair) string {
-	const started = "The comparison has only started, and goes on in the background."
-	if r.Requested == nil {
-		return started + ` This node's release does not report its peers: check them with "dunlin status".`
-	}
-	summary := started + " --wait waits for its result."
+	summary := "The comparison has only started, and goes on in the background. --wait waits for its result."
 	if peers := unreachable(r.Requested); peers != "" {
 		summary += "\nWarning: it cannot finish, because " + peers + "."
 	}
@@ -67,9 +63,6 @@ func Started(r admin.Repair) string {
 
 // Wait polls until the comparison is complete, and describes the result. A timeout of 0 is none.
 func Wait(ctx context.Context, progress io.Writer, started admin.Repair, poll func(context.Context) (admin.Repair, error), timeout time.Duration) (string, error) {
-	if started.Requested == nil {
-		return "", errors.New("the comparison has started, but this node's release cannot report its end: upgrade the node")
-	}
 	began := time.Now()
 	printed := began
 	for now := started; ; {
