@@ -6,7 +6,7 @@
 // A Pile is such a file for bytes that are in order already.
 //
 // A Space makes the files and limits their total size. They have no names, so they end with the process
-// however that ends.
+// however that ends. A revocable file, such as that of a cache, gives way to all others.
 //
 // The package has no goroutines.
 package extsort

@@ -27,7 +27,7 @@ func (p *Pile) Bytes() int64 { return p.bytes }
 // Add writes some bytes, and may change them.
 func (p *Pile) Add(b []byte) (at Piece, err error) {
 	if p.file == nil {
-		if p.file, err = p.space.open(p.wipes); err != nil {
+		if p.file, err = p.space.open(p.wipes, false); err != nil {
 			return at, err
 		}
 	}

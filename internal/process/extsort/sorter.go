@@ -27,10 +27,11 @@ type Record struct{ Key, Value []byte }
 // Between a Flush and the next Add or Close, several goroutines may read it. No other use may be concurrent.
 // After an error, only Bytes, KeyAt and Close may be called.
 type Sorter struct {
-	space   *Space
-	wipes   uint64 // of the space, when the sorter was made
-	memory  int
-	compare func(a, b []byte) int
+	space     *Space
+	wipes     uint64 // of the space, when the sorter was made
+	revocable bool
+	memory    int
+	compare   func(a, b []byte) int
 
 	records  []Record // not in the file yet
 	unsorted bool
@@ -54,6 +55,14 @@ type block struct {
 // gets very large: see RunBytes.
 func (s *Space) NewSorter(memoryBytes int, compare func(a, b []byte) int) *Sorter {
 	return &Sorter{space: s, wipes: s.wipes.Load(), memory: memoryBytes, compare: compare}
+}
+
+// NewRevocableSorter is NewSorter for records that only save work. The space closes its file as soon as a
+// file that is not revocable needs the room. The sorter's error is then ErrWiped.
+func (s *Space) NewRevocableSorter(memoryBytes int, compare func(a, b []byte) int) *Sorter {
+	sorter := s.NewSorter(memoryBytes, compare)
+	sorter.revocable = true
+	return sorter
 }
 
 // Bytes returns the size of all keys and values.
@@ -116,7 +125,7 @@ func (s *Sorter) Flush() (err error) {
 		return err
 	}
 	if s.file == nil {
-		if s.file, err = s.space.open(s.wipes); err != nil {
+		if s.file, err = s.space.open(s.wipes, s.revocable); err != nil {
 			return err
 		}
 	}

@@ -193,3 +193,35 @@ func TestTemporaryFilesHaveNoName(t *testing.T) {
 		t.Errorf("files %v, and %d records: %v", names, len(got), err)
 	}
 }
+
+func TestRevocableFilesGiveWay(t *testing.T) {
+	const limit = 100_000
+	space := NewSpace(func() (File, error) { return &memoryFile{}, nil }, limit, func() int64 { return math.MaxInt64 })
+	filled := func(s *Sorter, records int) error {
+		if err := fill(s, records); err != nil {
+			return err
+		}
+		return s.Flush()
+	}
+	older, newer := space.NewRevocableSorter(1<<20, bytes.Compare), space.NewRevocableSorter(1<<20, bytes.Compare)
+	if err := errors.Join(filled(older, 400), filled(newer, 400)); err != nil || space.Free() != limit {
+		t.Fatalf("error %v, and %d bytes count as free", err, space.Free())
+	}
+	third := space.NewRevocableSorter(1<<20, bytes.Compare)
+	if err := filled(third, 400); !errors.Is(err, ErrNoSpace) {
+		t.Errorf("a revocable file beyond the limit: %v", err)
+	}
+	third.Close()
+	if err := filled(space.NewSorter(1<<20, bytes.Compare), 400); err != nil {
+		t.Errorf("an ordinary file: %v", err)
+	}
+	if _, err := collect(older, nil); !errors.Is(err, ErrWiped) {
+		t.Errorf("the older revocable file: %v", err)
+	}
+	if all, err := collect(newer, nil); len(all) != 400 || err != nil {
+		t.Errorf("the newer revocable file has %d records: %v", len(all), err)
+	}
+	if err := filled(space.NewSorter(1<<20, bytes.Compare), 700); !errors.Is(err, ErrNoSpace) {
+		t.Errorf("ordinary files beyond the limit: %v", err)
+	}
+}

@@ -28,11 +28,14 @@ type Space struct {
 	create func() (File, error)
 	limit  int64
 	room   func() int64
-	used   atomic.Int64
 
-	mu    sync.Mutex // guards files, and changes of wipes
-	files map[*file]struct{}
-	wipes atomic.Uint64
+	used      atomic.Int64
+	revocable atomic.Int64 // the part of used that is in revocable files
+
+	mu     sync.Mutex // guards files, opened, and changes of wipes
+	opened uint64
+	files  map[*file]struct{}
+	wipes  atomic.Uint64
 }
 
 // NewSpace returns a space of at most limit bytes. room reports how many more bytes the disk can spare.
@@ -65,10 +68,40 @@ func (f namedFile) Close() error { return errors.Join(f.File.Close(), os.Remove(
 // Used returns the size of all files.
 func (s *Space) Used() int64 { return s.used.Load() }
 
-// Free returns how many more bytes the files may take.
-func (s *Space) Free() int64 {
-	used := s.used.Load()
-	return max(min(s.limit-used, (s.room()-used)/2), 0) // the room is what the files have left
+// Free returns how many more bytes the files may take, once the revocable ones have given way.
+func (s *Space) Free() int64 { return s.freeAfter(s.revocable.Load()) }
+
+// Unused returns how many more bytes the files may take beside all present ones.
+func (s *Space) Unused() int64 { return s.freeAfter(0) }
+
+func (s *Space) freeAfter(freed int64) int64 {
+	used := max(s.used.Load()-freed, 0)
+	// The room is what the files have left.
+	return max(min(s.limit-used, (s.room()-used)/2+freed/2), 0)
+}
+
+// makeRoom closes revocable files until some bytes are unused, and reports whether they are.
+func (s *Space) makeRoom(bytes int64) bool {
+	for s.Unused() < bytes {
+		f := s.oldestRevocable()
+		if f == nil {
+			return s.Unused() >= bytes // the last one may have been closed just now
+		}
+		f.close()
+	}
+	return true
+}
+
+// oldestRevocable returns nil if there is none. The oldest file is the likeliest to be abandoned.
+func (s *Space) oldestRevocable() (oldest *file) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for f := range s.files {
+		if f.revocable && (oldest == nil || f.number < oldest.number) {
+			oldest = f
+		}
+	}
+	return oldest
 }
 
 // Wipe closes all files. From then on, each sorter that was made before the call returns ErrWiped.
@@ -92,13 +125,15 @@ func (s *Space) takeFiles() map[*file]struct{} {
 func (s *Space) Wipes() uint64 { return s.wipes.Load() }
 
 // open makes a file for a sorter that has begun after so many wipes.
-func (s *Space) open(wipes uint64) (*file, error) {
+func (s *Space) open(wipes uint64, revocable bool) (*file, error) {
 	created, err := s.create()
 	if err != nil {
 		return nil, err
 	}
-	f := &file{space: s, open: created}
+	f := &file{space: s, open: created, revocable: revocable}
 	s.mu.Lock()
+	s.opened++
+	f.number = s.opened
 	s.files[f] = struct{}{}
 	s.mu.Unlock()
 	if s.wipes.Load() != wipes {
@@ -110,16 +145,18 @@ func (s *Space) open(wipes uint64) (*file, error) {
 
 // file is a File that counts toward its space.
 type file struct {
-	space *Space
+	space     *Space
+	revocable bool
+	number    uint64 // in the order of opening
 
-	mu   sync.Mutex // held during I/O, for which only the file's other users and a wipe can wait
+	mu   sync.Mutex // held during I/O, for which only the file's other users, a wipe and a revocation can wait
 	open File       // nil: closed
 	size int64
 }
 
 // append returns the offset of the bytes.
 func (f *file) append(b []byte) (offset int64, err error) {
-	if f.space.Free() < int64(len(b)) {
+	if !f.findRoom(int64(len(b))) {
 		return 0, ErrNoSpace
 	}
 	f.mu.Lock()
@@ -130,8 +167,24 @@ func (f *file) append(b []byte) (offset int64, err error) {
 	offset = f.size
 	n, err := f.open.Write(b)
 	f.size += int64(n)
-	f.space.used.Add(int64(n))
+	f.count(int64(n))
 	return offset, err
+}
+
+// findRoom reports whether the file may grow. A revocable file displaces no other.
+func (f *file) findRoom(bytes int64) bool {
+	if f.revocable {
+		return f.space.Unused() >= bytes
+	}
+	return f.space.makeRoom(bytes)
+}
+
+// count adds to the space's totals.
+func (f *file) count(bytes int64) {
+	f.space.used.Add(bytes)
+	if f.revocable {
+		f.space.revocable.Add(bytes)
+	}
 }
 
 // read returns a piece, whose checksum it has verified.
@@ -171,6 +224,6 @@ func (f *file) closeFile() {
 	if f.open != nil {
 		_ = f.open.Close() // nothing in it is needed any more
 		f.open = nil
-		f.space.used.Add(-f.size)
+		f.count(-f.size)
 	}
 }
