@@ -72,8 +72,8 @@ type ChangesPage struct {
 	// Standing are the stalled ranges, each with the replicas that have not responded. Their watermark
 	// is still the request's After, so the caller must leave them out of the slice's further pages.
 	Standing map[token.RangeID][]ring.NodeID
-	// Deleted is a time of this process after which no deletion in the ranges was acknowledged, up to the
-	// request, at a level that overlaps with the request's. It says nothing of Standing ranges.
+	// Deleted is a time of this process after which no deletion in the ranges and the prefix was acknowledged,
+	// up to the request, at a level that overlaps with the request's. It says nothing of Standing ranges.
 	Deleted time.Time
 }
 

@@ -109,7 +109,7 @@ func (n *Node) openHTTP(cfg httpapi.Config) (*httpapi.API, error) {
 		Queries: &query.Engine{
 			Coordinator: n.coordinator, View: n.catalog.View, Panics: n.panics,
 			Permits: n.replica.QueryPermits(), MemoryBudget: n.cfg.Storage.MemoryBudget, MaxSeries: cfg.MaxSeries,
-			ReadAhead: query.NewReadAhead(n.sortSpace, n.log), WindowBytes: n.engine.Estimator.WindowBytes,
+			ReadAhead: query.NewReadAhead(n.sortSpace, n.wall.Now, n.log), WindowBytes: n.engine.Estimator.WindowBytes,
 		},
 		Running: &n.Reporter.Running, Unready: n.Readiness.Unready, Rejects: n.rejects, Rejections: n.Reporter,
 		Cluster: func() client.Cluster {

@@ -9,6 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/peer/round"
 	"github.com/dunlindb/dunlin/internal/process/extsort"
+	"github.com/dunlindb/dunlin/internal/query/recheck"
 )
 
 const (
@@ -25,6 +26,9 @@ type batch struct {
 	after   []byte // exclusive
 	end     []byte // exclusive; nil: the end of the read
 	made    time.Time
+	origin  recheck.Origin
+	// servedBefore is what the read had been served when the batch was made, in bytes.
+	servedBefore int64
 }
 
 func (b *batch) endsBefore(key []byte) bool { return b.end != nil && b.compare(key, b.end) >= 0 }
@@ -39,8 +43,8 @@ func (b *batch) cutAt(key []byte) {
 // errNotInBatch says that a batch cannot tell all of a page, or whether another one follows.
 var errNotInBatch = errors.New("the page is not in the batch")
 
-// page returns the matches of a page, and whether more follow.
-func (b *batch) page(q *LogsRequest) (matches []round.Event, more bool, err error) {
+// page returns the matches of a page, and whether more follow. It leaves out what has expired by now.
+func (b *batch) page(q *LogsRequest, now time.Time) (matches []round.Event, more bool, err error) {
 	after := q.After.key()
 	if time.Since(b.made) > batchLife || b.compare(after, b.after) < 0 {
 		return nil, false, errNotInBatch
@@ -56,6 +60,9 @@ func (b *batch) page(q *LogsRequest) (matches []round.Event, more bool, err erro
 			break
 		}
 		e := EventOf(r)
+		if recheck.Expired(e.Expiry, now) {
+			continue
+		}
 		size += e.Bytes()
 		if len(matches) == q.limit() || (len(matches) > 0 && size > q.maxBytes()) {
 			return matches, true, nil
@@ -97,7 +104,7 @@ func newBatchSink(q *LogsRequest, space *extsort.Space, planned int64) *batchSin
 	compare := KeyOrder(q.Backward)
 	return &batchSink{
 		page: newBest(q), planned: planned, began: time.Now(), patience: q.timeout() / timeoutShares,
-		batch: &batch{sorter: space.NewSorter(sortMemory, compare), compare: compare, after: q.After.key()},
+		batch: &batch{sorter: space.NewRevocableSorter(sortMemory, compare), compare: compare, after: q.After.key()},
 	}
 }
 
@@ -199,10 +206,12 @@ func (s *batchSink) bytes() int {
 func (e *Engine) scanBatch(ctx context.Context, q *LogsRequest, read *pagedRead, planned int64) (matches []round.Event, more bool, err error) {
 	sink := newBatchSink(q, e.ReadAhead.space, planned)
 	defer sink.giveUp()
+	sink.batch.origin, sink.batch.servedBefore = e.checker().Begin(), read.served
 	s, err := e.planLogs(ctx, q, sink)
 	if err != nil {
 		return nil, false, err
 	}
+	s.request.Expiries = true // the batch needs them, even if the caller does not
 	spans := q.spansOf(widthOfPages(q.After.Width, planned/read.pageBytes))
 	for i, span := range spans {
 		// The second span may lie in the same packs, and only a much too small batch is worth passing them again.

@@ -42,6 +42,8 @@ type cluster struct {
 	metrics     *prometheus.Registry
 	// before runs ahead of each call to a replica, and may fail it.
 	before func(ctx context.Context, to int, call *round.Call) error
+	// changesFault, if set, fails each question about deletions.
+	changesFault error
 }
 
 type node struct {
@@ -112,6 +114,14 @@ func (c *cluster) Scan(ctx context.Context, to ring.NodeID, q *wire.ScanRequest)
 	return a, a.Verdict.Err()
 }
 
+func (c *cluster) Changes(ctx context.Context, to ring.NodeID, q *wire.ChangesRequest) (wire.ChangesAnswer, error) {
+	if c.changesFault != nil {
+		return wire.ChangesAnswer{}, c.changesFault
+	}
+	a := c.node(to).Changes(ctx, kit.Node(1), q)
+	return a, a.Verdict.Err()
+}
+
 // call passes both messages through their encodings.
 func (c *cluster) call(ctx context.Context, to ring.NodeID, sent *round.Call) (round.Reply, error) {
 	var call round.Call
@@ -149,6 +159,8 @@ func (c *cluster) put(stream string, id event.ID, timestamp int64, data string, 
 	c.write(c.rowKey(stream, id), row.Append(nil), missing...)
 }
 
+const writeTimeout = 5 * time.Second
+
 // flush applies what is queued for some nodes, or for all.
 func (c *cluster) flush(nodes ...*node) {
 	if nodes == nil {
@@ -162,7 +174,7 @@ func (c *cluster) flush(nodes ...*node) {
 				g.Entries = record.AppendEntry(g.Entries, entry[0], entry[1])
 			}
 			heard := make(wire.Verdicts, 1)
-			n.Apply(kit.Node(1), g, time.Now().Add(time.Minute), heard, 0)
+			n.Apply(kit.Node(1), g, time.Now().Add(writeTimeout), heard, 0)
 			if v := <-heard; v.Code != wire.OK {
 				c.t.Errorf("a write has failed: %v", v.Err())
 			}

@@ -8,6 +8,7 @@
 // a task or divides the task, and returns what is left as new tasks.
 //
 // The later pages of a long log query come from sorted batches in temporary files: see readahead.go.
+// Package recheck decides whether a batch may still be served.
 //
 // Invariants:
 //   - Each event lies in exactly one task, and only a complete round adds to the result. So no

@@ -51,7 +51,7 @@ type Position struct {
 	// makes the next page cheaper, so any value is valid.
 	Width time.Duration
 	// Read names the read to which the page belongs, so that the next page may come from its batch; 0: none.
-	// That page may then lack what was written after the read's first page, and have what was deleted.
+	// That page may then lack what was written after the read's first page.
 	Read uint64
 }
 
@@ -80,6 +80,7 @@ func (e *Engine) Logs(ctx context.Context, q *LogsRequest) (page *Page, err erro
 		read := e.ReadAhead.take(q)
 		defer func() { e.ReadAhead.finish(read, page) }()
 		matches, more, err = e.laterPage(ctx, q, read)
+		q.dropUnwantedExpiries(matches)
 	} else {
 		matches, more, err = e.scanPage(ctx, q)
 	}
@@ -93,6 +94,15 @@ func (e *Engine) Logs(ctx context.Context, q *LogsRequest) (page *Page, err erro
 func (e *Engine) readsAhead() bool {
 	view := e.View()
 	return e.ReadAhead != nil && view != nil && view.Features >= schema.FeatureReadAhead
+}
+
+func (q *LogsRequest) dropUnwantedExpiries(matches []round.Event) {
+	if q.Expiries {
+		return
+	}
+	for i := range matches {
+		matches[i].Expiry = 0
+	}
 }
 
 // scanPage returns the matches of a page, and whether more follow.

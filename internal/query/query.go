@@ -9,6 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/round"
 	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/query/recheck"
 	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
@@ -17,6 +18,7 @@ var ErrTooMany = errors.New("the query has examined too many events")
 
 // Coordinator is the part of *coordinator.Coordinator that queries use.
 type Coordinator interface {
+	recheck.Source
 	List(context.Context, *coordinator.ListRequest) (*coordinator.ListResult, error)
 	QueryRound(context.Context, *schema.TableView, quorum.Level, *round.Request) (*round.Result, error)
 	QueryMarks(context.Context, *schema.TableView, quorum.Level, round.Scope) (*round.Marks, error)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/peer/round"
 	"github.com/dunlindb/dunlin/internal/process/extsort"
+	"github.com/dunlindb/dunlin/internal/query/recheck"
 )
 
 // Storage has events by stream, and a page has them by time. So the scan for one page passes all streams,
@@ -18,13 +19,14 @@ import (
 // reads that it serves. From their third page on, a scan also sorts the matches of many further pages
 // into a batch, from which those pages then come (ADR 105).
 //
-// A batch only saves work. Any node can continue at any Position without one.
+// A batch only saves work. Any node can continue at any Position without one, and does so if an event of the
+// batch may have been deleted, or if a tail needs the batch's space.
 const (
 	// batchGrowth is how many times as much as a read has had so far its next batch may have.
 	batchGrowth = 32
-	// batchLife is how long a batch serves pages, and so how stale they can be. An idle read is forgotten after it.
+	// batchLife is how long a batch serves pages, and so for how long they can lack new events. An idle read is forgotten after it.
 	batchLife = time.Minute
-	// A batch is planned for at most this share of the free space. A dense time can make it several times as large.
+	// A batch is planned for at most this share of the unused space. A dense time can make it several times as large.
 	batchesInSpace = 8
 	batchBytesMax  = 512 << 20
 	// batchPagesMin is the smallest batch that is worth its file.
@@ -34,16 +36,17 @@ const (
 
 // ReadAhead has the paged reads that a node is serving. It is safe for concurrent use.
 type ReadAhead struct {
-	space  *extsort.Space
-	logger *slog.Logger
+	space    *extsort.Space
+	physical func() time.Time
+	logger   *slog.Logger
 
 	mu    sync.Mutex // guards reads
 	reads map[readKey]*pagedRead
 }
 
-// NewReadAhead returns a ReadAhead that keeps its batches in a space.
-func NewReadAhead(space *extsort.Space, logger *slog.Logger) *ReadAhead {
-	return &ReadAhead{space: space, logger: logger, reads: map[readKey]*pagedRead{}}
+// NewReadAhead returns a ReadAhead that keeps its batches in a space. physical is the node's wall clock.
+func NewReadAhead(space *extsort.Space, physical func() time.Time, logger *slog.Logger) *ReadAhead {
+	return &ReadAhead{space: space, physical: physical, logger: logger, reads: map[readKey]*pagedRead{}}
 }
 
 // readKey names a read. A client can send any id, so the key also has all that decides the matches.
@@ -60,7 +63,8 @@ type pagedRead struct {
 
 	served    int64 // bytes of the pages so far
 	pageBytes int64 // of the last page
-	// affordable, unless it is 0, is the largest batch that is likely to be scanned in time.
+	// affordable, unless it is 0, is the largest batch that is likely to be scanned in time, and to be
+	// served before a delete outdates it.
 	affordable int64
 	batch      *batch // nil: there is none
 }
@@ -140,11 +144,11 @@ func (r *pagedRead) dropBatch() {
 	}
 }
 
-// batchBytes returns the size for the next batch, given the free space; 0: the page is read alone.
-func (r *pagedRead) batchBytes(free int64, now time.Time) int64 {
+// batchBytes returns the size for the next batch, given the unused space; 0: the page is read alone.
+func (r *pagedRead) batchBytes(unused int64, now time.Time) int64 {
 	// A slow reader gets only what it will read within the batch's life.
 	growth := min(batchGrowth, float64(batchLife)/float64(max(now.Sub(r.began), 1)))
-	size := min(int64(growth*float64(r.served)), free/batchesInSpace, batchBytesMax)
+	size := min(int64(growth*float64(r.served)), unused/batchesInSpace, batchBytesMax)
 	if r.affordable > 0 {
 		size = min(size, r.affordable)
 	}
@@ -156,8 +160,9 @@ func (r *pagedRead) batchBytes(free int64, now time.Time) int64 {
 
 // laterPage returns the matches of a page after the first, and whether more follow.
 func (e *Engine) laterPage(ctx context.Context, q *LogsRequest, read *pagedRead) (matches []round.Event, more bool, err error) {
+	e.dropOutdatedBatch(ctx, q, read)
 	if read.batch != nil {
-		matches, more, err := read.batch.page(q)
+		matches, more, err := read.batch.page(q, e.ReadAhead.physical())
 		if failed, ok := errors.AsType[*fileError](err); ok {
 			e.ReadAhead.report(failed.error)
 		} else if !errors.Is(err, errNotInBatch) {
@@ -165,12 +170,31 @@ func (e *Engine) laterPage(ctx context.Context, q *LogsRequest, read *pagedRead)
 		}
 		read.dropBatch()
 	}
-	size := read.batchBytes(e.ReadAhead.space.Free(), time.Now())
+	size := read.batchBytes(e.ReadAhead.space.Unused(), time.Now())
 	read.affordable = min(2*read.affordable, batchBytesMax) // until the scan finds otherwise
 	if size == 0 {
 		return e.scanPage(ctx, q)
 	}
 	return e.scanBatch(ctx, q, read, size)
+}
+
+func (e *Engine) checker() recheck.Checker {
+	return recheck.Checker{Source: e.Coordinator, View: e.View}
+}
+
+// dropOutdatedBatch drops a read's batch unless replicas at the request's level confirm it.
+func (e *Engine) dropOutdatedBatch(ctx context.Context, q *LogsRequest, read *pagedRead) {
+	if read.batch == nil {
+		return
+	}
+	streams := round.Select(q.Program, q.Readable)
+	answer := e.checker().Ask(ctx, recheck.Scope{Level: q.Level, Ranges: streams.Ranges(), Prefix: streams.CommonPrefix()})
+	if !answer.Outdates(read.batch.origin) {
+		return
+	}
+	// The next batch may be outdated as soon. So under frequent deletes, most pages are read alone.
+	read.affordable = max(read.served-read.batch.servedBefore, read.pageBytes)
+	read.dropBatch()
 }
 
 // report logs the failure of a batch, unless that is nil or no fault.

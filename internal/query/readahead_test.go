@@ -51,10 +51,11 @@ func (f *memoryFile) Close() error { return nil }
 
 // readAhead gives the cluster's coordinator a space, whose files fail while the fault is set.
 func (c *cluster) readAhead(limit int64) (space *extsort.Space, fault *error) {
+	time.Sleep(2 * time.Second) // the start of the replicas counts as a delete
 	fault = new(error)
 	create := func() (extsort.File, error) { return &memoryFile{fault: fault}, nil }
 	space = extsort.NewSpace(create, limit, func() int64 { return math.MaxInt64 })
-	c.ReadAhead = NewReadAhead(space, kit.Logger())
+	c.ReadAhead = NewReadAhead(space, time.Now, kit.Logger())
 	return space, fault
 }
 
@@ -112,6 +113,9 @@ func TestBatchesChangeNoPage(t *testing.T) {
 				"none":         nil,
 				"little space": nil,
 				"erasures":     every(7, func(*LogsRequest) { space.Wipe() }),
+				"failing checks": func(page int, _ *LogsRequest) {
+					c.changesFault = []error{nil, syscall.ECONNRESET}[page/6%2]
+				},
 				"failover":     every(9, func(*LogsRequest) { c.readAhead(1 << 30) }),
 				"wrong widths": every(2, func(q *LogsRequest) { q.After.Width = 1000 * time.Hour }),
 				"a failing disk": func(page int, _ *LogsRequest) {
@@ -128,6 +132,7 @@ func TestBatchesChangeNoPage(t *testing.T) {
 					limit = 120_000
 				}
 				space, fault = c.readAhead(limit)
+				c.changesFault = nil
 				if got := c.pagesOf(q, between); !slices.Equal(got, want) {
 					t.Errorf("%s, with %s: %d pages differ from the %d without batches", name, trouble, len(got), len(want))
 				}
@@ -147,16 +152,17 @@ func every(pages int, do func(*LogsRequest)) func(int, *LogsRequest) {
 	}
 }
 
-// TestLongReadScansFewTimes counts the scans, each of which passes all streams.
+// TestLongReadScansFewTimes counts the scans, each of which passes all streams. Deletes of other streams add none.
 func TestLongReadScansFewTimes(t *testing.T) {
 	inCluster(t, 3, 20_000, func(t *testing.T, c *cluster) {
 		c.fill(300, 3000)
 		space, _ := c.readAhead(1 << 30)
 		for _, backward := range []bool{false, true} {
-			q := *c.logs(everything, 10)
+			q := *c.logs(`{stream=~"s.*"}`, 10)
 			q.Backward = backward
 			scans, rounds := 0, c.rounds()
-			pages := c.pagesOf(q, func(int, *LogsRequest) {
+			pages := c.pagesOf(q, func(page int, _ *LogsRequest) {
+				c.remove(fmt.Sprint("other/", page), idAt(0))
 				if c.rounds() > rounds {
 					scans, rounds = scans+1, c.rounds()
 				}
@@ -190,39 +196,145 @@ func TestBatchServesOnlyItsOwnRead(t *testing.T) {
 	})
 }
 
-// TestDeletedEventsLeaveBatches: at once in a new read or after an erasure's wipe, and else after the batch's life.
-func TestDeletedEventsLeaveBatches(t *testing.T) {
+// remove deletes an event on its replicas, except for those at some positions.
+func (c *cluster) remove(stream string, id event.ID, missing ...int) {
+	deletion := record.Row{Deletion: record.Deletion{Timestamp: 1 << 40, Seconds: time.Now().Unix()}}
+	c.write(c.rowKey(stream, id), deletion.Append(nil), missing...)
+	c.flush()
+}
+
+// beginRead writes 60 events to a stream, and returns a read of them that has a batch.
+func (c *cluster) beginRead(stream string, level quorum.Level) *LogsRequest {
+	c.t.Helper()
+	for n := range 60 {
+		c.put(stream, idAt(n), 1, "1")
+	}
+	c.flush()
+	space, _ := c.readAhead(1 << 30)
+	q := c.logs(`{stream="`+stream+`"}`, 4)
+	q.Level = level
+	for range 3 {
+		q.After = must(c.Logs(c.t.Context(), q)).Next
+	}
+	if space.Used() == 0 {
+		c.t.Fatal("the read has no batch")
+	}
+	return q
+}
+
+// wantRestWithout checks the later pages of beginRead.
+func (c *cluster) wantRestWithout(q *LogsRequest, gone event.ID) {
+	c.t.Helper()
+	rest := c.allPages(q)
+	found := slices.ContainsFunc(rest, func(e Event) bool { return e.ID == gone })
+	if found || len(rest) != 47 {
+		c.t.Errorf("%s at %s: %d events, want 47; the removed one is among them: %t", q.Program.Text(), q.Level, len(rest), found)
+	}
+}
+
+// TestLaterPagesHideWhatTheirLevelHides: each delete reaches only as many replicas as the read's level must notice.
+func TestLaterPagesHideWhatTheirLevelHides(t *testing.T) {
 	inCluster(t, 3, 20_000, func(t *testing.T, c *cluster) {
-		space, _ := c.readAhead(1 << 30)
-		for i, then := range []func(*LogsRequest){
-			func(q *LogsRequest) { q.After.Read = 0 },
-			func(*LogsRequest) { space.Wipe() },
-			func(q *LogsRequest) {
-				for range 3 { // the read is never idle
-					time.Sleep(batchLife / 2)
-					q.After = must(c.Logs(t.Context(), q)).Next
-				}
-			},
+		for level, lacking := range map[quorum.Level][][]int{
+			quorum.One:    {nil},
+			quorum.Quorum: {{0}, {1}, {2}},
+			quorum.All:    {{0, 1}, {0, 2}, {1, 2}},
 		} {
-			stream := fmt.Sprint("case", i)
-			for n := range 60 {
-				c.put(stream, idAt(n), 1, "1")
+			for _, missing := range lacking {
+				stream := fmt.Sprint(level, missing)
+				q := c.beginRead(stream, level)
+				c.remove(stream, idAt(50), missing...)
+				c.wantRestWithout(q, idAt(50))
 			}
-			c.flush()
-			q := c.logs(`{stream="`+stream+`"}`, 4)
-			for range 3 {
-				q.After = must(c.Logs(t.Context(), q)).Next
-			}
-			deletion := record.Row{Deletion: record.Deletion{Timestamp: 2, Seconds: time.Now().Unix()}}
-			c.write(c.rowKey(stream, idAt(50)), deletion.Append(nil))
-			c.flush()
-			if space.Used() == 0 {
-				t.Fatal("the read has no batch")
-			}
-			then(q)
-			if slices.ContainsFunc(c.allPages(q), func(e Event) bool { return e.ID == idAt(50) }) {
-				t.Errorf("case %d: the deleted event is returned", i)
-			}
+		}
+	})
+}
+
+func TestBatchIsNotServedWithoutACheck(t *testing.T) {
+	inCluster(t, 3, 20_000, func(t *testing.T, c *cluster) {
+		q := c.beginRead("s", quorum.Quorum)
+		c.changesFault = syscall.ECONNRESET
+		c.remove("s", idAt(50))
+		c.wantRestWithout(q, idAt(50))
+	})
+}
+
+// TestLaterPagesNoticeASlowDelete: one replica has the delete before the batch is read from the other two. A second
+// replica completes the delete's quorum afterwards, and is down when the next page asks.
+func TestLaterPagesNoticeASlowDelete(t *testing.T) {
+	inCluster(t, 3, 20_000, func(t *testing.T, c *cluster) {
+		early, late := c.nodes[1], c.nodes[2]
+		deletion := record.Row{Deletion: record.Deletion{Timestamp: 2, Seconds: time.Now().Unix()}}
+		entry := [][2][]byte{{c.rowKey("s", idAt(50)), deletion.Append(nil)}}
+		early.pending = entry
+		c.flush()
+		early.dead = true
+		q := c.beginRead("s", quorum.Quorum)
+		late.pending = entry
+		c.flush()
+		early.dead, late.dead = false, true
+		c.wantRestWithout(q, idAt(50))
+	})
+}
+
+// TestExpiredEventsLeaveABatch, which goes on serving the others.
+func TestExpiredEventsLeaveABatch(t *testing.T) {
+	inCluster(t, 3, 20_000, func(t *testing.T, c *cluster) {
+		for n, ttl := range map[int]uint32{50: 10, 51: 3600} {
+			cell := record.Cell{Column: schema.EventsData, Timestamp: 2, TTL: ttl, Expiry: time.Now().Unix() + int64(ttl), Value: []byte("1")}
+			row := record.Row{Liveness: record.Live(2, ttl, cell.Expiry), Cells: []record.Cell{cell}}
+			c.write(c.rowKey("s", idAt(n)), row.Append(nil))
+		}
+		q := c.beginRead("s", quorum.Quorum)
+		rounds := c.rounds()
+		time.Sleep(10 * time.Second)
+		q.Limit = 40
+		events := must(c.Logs(t.Context(), q)).Events
+		if got := events[38]; got.ID != idAt(51) || got.Expiry != 0 || c.rounds() != rounds {
+			t.Errorf("event 49 is followed by %+v, after %v further rounds", got, c.rounds()-rounds)
+		}
+	})
+}
+
+// TestFrequentDeletesWasteFewBatches: the reader deletes an event after each page, which outdates every batch.
+func TestFrequentDeletesWasteFewBatches(t *testing.T) {
+	inCluster(t, 3, 20_000, func(t *testing.T, c *cluster) {
+		c.fill(1, 1000)
+		space, _ := c.readAhead(1 << 30)
+		var written int64
+		pages := c.pagesOf(*c.logs(everything, 10), func(page int, _ *LogsRequest) {
+			written += space.Used()
+			c.remove("s0", idAt(page))
+		})
+		var whole int64
+		for _, e := range c.allPages(c.logs(everything, MaxPageEvents)) {
+			match := round.Event{ID: e.ID, Stream: e.Stream, Type: e.Type, Data: e.Data}
+			whole += int64(len(AppendValue(AppendKey(nil, e.ID, e.Stream), &match)))
+		}
+		if len(pages) != 100 || written > 5*whole {
+			t.Errorf("%d pages with %d bytes have had batches of %d bytes", len(pages), whole, written)
+		}
+	})
+}
+
+// TestBatchGivesWayToOtherFiles, and its read goes on.
+func TestBatchGivesWayToOtherFiles(t *testing.T) {
+	inCluster(t, 3, 20_000, func(t *testing.T, c *cluster) {
+		c.fill(4, 200)
+		const limit = 120_000
+		space, _ := c.readAhead(limit)
+		q := c.logs(everything, 4)
+		for range 3 {
+			q.After = must(c.Logs(t.Context(), q)).Next
+		}
+		if space.Used() == 0 {
+			t.Fatal("the read has no batch")
+		}
+		if _, err := space.NewPile(space.Wipes()).Add(make([]byte, limit)); err != nil {
+			t.Errorf("a file of the whole space: %v", err)
+		}
+		if rest := c.allPages(q); len(rest) != 188 {
+			t.Errorf("%d further events, want 188", len(rest))
 		}
 	})
 }

@@ -51,7 +51,7 @@ type part struct {
 	tooLate   bool            // its ingest time was behind the watermark
 	suspects  []order.Suspect // rows of an ordered group that may be superseded
 	changed   []token.RangeID // whose leaves' records it has changed
-	deleted   []token.RangeID // in which it deletes events
+	deleted   []deletedStream
 }
 
 // Apply stores a group and tells sink, after the sync that makes it durable. It
@@ -270,7 +270,7 @@ func retired(v *schema.View, key []byte) bool {
 func (p *part) Done(err error) {
 	a, m := p.a, p.a.r.metrics
 	a.r.Leaves.ranges.settled(p.changed)
-	a.r.deletions.note(p.deleted, a.r.started)
+	a.r.deletions.note(p.deleted, a.r.started, a.deadline)
 	switch {
 	case err == nil:
 		m.appliedRows.Add(float64(p.rows))

@@ -46,7 +46,7 @@ func (r *Replica) changes(ctx context.Context, from ring.NodeID, q *wire.Changes
 		return verdict
 	}
 	if q.Deletions {
-		a.DeletionAge = r.deletions.age(q.Ranges, r.started)
+		a.DeletionAge = r.deletions.age(q.Ranges, q.Prefix, r.started)
 		return wire.Verdict{}
 	}
 	gaps := r.Quarantine.Reads()

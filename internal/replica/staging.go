@@ -55,6 +55,7 @@ func (s *staging) stageRows(rows iter.Seq[plannedRow]) {
 	repeats := s.mayRepeat
 	for row := range rows {
 		s.noteOrder(row)
+		s.stageDeletion(row.key, row.value) // also of a repeat, which may be acknowledged in place of the first copy
 		// The first copy of the rows was stored whole or not at all. So a new row ends the lookups.
 		repeats = repeats && s.a.r.isRepeat(s.batch, row)
 		if repeats {
@@ -76,7 +77,6 @@ func (s *staging) stageRow(row plannedRow) {
 	}
 	c.leaves.write(b, s.view, key, value, s.a.group.Copy)
 	s.stageName(key)
-	s.stageDeletion(key, value)
 	if space, _ := record.KeySpace(key); space == record.SpacePaxos {
 		r.Proposals.Note(key, value)
 		b.Sync()

@@ -28,7 +28,11 @@ plant 'watermarks: a slow reader skips what the log has dropped' \
 
 plant 'tails: a slow reader gets deleted events from the log' \
   --test ./internal/frontend/httpapi/tail TestASlowReaderGetsNoDeletedEventFromMemory \
-  --edit internal/frontend/httpapi/tail/reader_shared.go 's/if stale || err != nil {/if _ = stale; err != nil {/'
+  --edit internal/frontend/httpapi/tail/reader_shared.go 's/if d.isStale(ctx, b) {/if false {/'
+
+plant 'tails: a slow reader gets expired events from the log' \
+  --test ./internal/frontend/httpapi/tail TestASlowReaderGetsNoExpiredEvent \
+  --edit internal/frontend/httpapi/tail/reader.go 's/if recheck.Expired(l.expiry, now) {/if recheck.Expired(0, now) {/'
 
 plant 'groups: a commit needs no token' \
   --test ./internal/consumers/group TestInvariants \

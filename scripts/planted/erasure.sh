@@ -64,3 +64,7 @@ plant 'archive: an erasure removes old versions of a damaged replacement' \
 plant 'erasure: an accepted log casts no doubt on the deletes' \
   --test ./internal/test/sim TestErasureByAQueryDoubtsAnAcceptedLog \
   --edit internal/node/erasures.go 's/err != nil || len(logs) == 0 {/err != nil || len(logs) >= 0 {/'
+
+plant 'read-ahead: later pages show deleted events' \
+  --test ./internal/test/sim/life TestDeletesBetweenPages \
+  --edit internal/query/readahead.go 's/if !answer.Outdates(read.batch.origin) {/if _ = answer; true {/'

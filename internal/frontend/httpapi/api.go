@@ -160,7 +160,8 @@ func New(cfg Config, env Env) (*API, error) {
 		return nil, fmt.Errorf("httpapi: bulk: %w", err)
 	}
 	a.tails, err = tail.New(cfg.Tail, tail.Env{
-		Source: env.Changes, View: env.View, Self: env.Self, Space: env.SortSpace, Logger: env.Logger, Registerer: env.Registerer, Panics: env.Panics,
+		Source: env.Changes, View: env.View, Physical: env.Physical, Self: env.Self, Space: env.SortSpace,
+		Logger: env.Logger, Registerer: env.Registerer, Panics: env.Panics,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("httpapi: tail: %w", err)

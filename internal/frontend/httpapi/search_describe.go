@@ -7,6 +7,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/describe"
 	engine "github.com/dunlindb/dunlin/internal/query"
+	"github.com/dunlindb/dunlin/internal/query/recheck"
 )
 
 // describe serves the routes for pickers, completion and Logs Drilldown.
@@ -28,6 +29,7 @@ func (s *search) describer(ctx context.Context) *describe.Call {
 	return &describe.Call{
 		Request: s.Request, Route: s.route, Name: s.r.PathValue("name"), Form: s.form, Options: s.options,
 		Lister: s.api.env.Coordinator, Engine: s.api.env.Queries,
+		Checker: recheck.Checker{Source: s.api.env.Changes, View: s.api.env.View},
 		Explain: func(events []engine.Event) []string { return s.warnings(ctx, events, nil) },
 	}
 }

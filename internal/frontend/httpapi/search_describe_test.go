@@ -119,6 +119,7 @@ func TestOnlyExpensiveListsAreCached(t *testing.T) {
 			t.Errorf("%s: %d values, want %d; warnings: %s", what, len(got), want, warnings)
 		}
 	}
+	time.Sleep(time.Second) // a replica's start counts as a delete
 	check("at first", "pod", hour, 40, false)
 	check("at first", "namespace", hour, 2, false)
 	erased := push("new", 1000)

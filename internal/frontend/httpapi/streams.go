@@ -147,7 +147,6 @@ func (a *API) deleteStream(w *answer, r *http.Request) error {
 		return m.DeleteStream(wr, q.stream, before, given)
 	})
 	if attempted { // also a delete that has failed may have been applied
-		a.searches.described.Clear()
 		times := ""
 		if given {
 			times = "before " + client.FormatTime(before)

@@ -74,6 +74,20 @@ func (s Streams) Ranges() (ranges token.Set) {
 	return ranges
 }
 
+// CommonPrefix returns what the names of all streams of the set begin with.
+func (s Streams) CommonPrefix() string {
+	all := slices.Concat(s.Names, s.Prefixes)
+	if len(all) == 0 {
+		return ""
+	}
+	first, last := slices.Min(all), slices.Max(all)
+	n := 0
+	for n < len(first) && first[n] == last[n] {
+		n++
+	}
+	return first[:n]
+}
+
 // In returns the set without the names that lie outside some ranges.
 func (s Streams) In(ranges token.Set) Streams {
 	s.Names = slices.DeleteFunc(slices.Clone(s.Names), func(name string) bool { return !ranges.Has(token.Of([]byte(name)).Range()) })

@@ -44,7 +44,7 @@ type ChangesAnswer struct {
 	Rows   []byte        // entries: key, fragment; in the order of their keys
 	More   bool          // stopped by a limit after the key Last
 	Last   []byte
-	// DeletionAge is for how long no event of the ranges was deleted; 0: the request has not asked.
+	// DeletionAge is for how long no event of the ranges and the prefix was deleted; 0: the request has not asked.
 	DeletionAge time.Duration
 }
 

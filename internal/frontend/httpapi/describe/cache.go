@@ -1,12 +1,17 @@
 package describe
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/peer/round"
+	"github.com/dunlindb/dunlin/internal/query/recheck"
+	"github.com/dunlindb/dunlin/ring/token"
 )
 
 // A response is expensive, and worth its staleness, if it took about a quarter of a second of CPU.
@@ -58,44 +63,47 @@ func (k cacheKey) serves(later cacheKey) bool {
 
 // Cache keeps a node's expensive responses for a short time. The zero value is ready, and safe for concurrent use.
 type Cache struct {
-	mu         sync.Mutex // guards entries and generation
-	entries    []entry    // the oldest first
-	generation uint64     // counts the calls of Clear
+	mu      sync.Mutex // guards entries
+	entries []entry    // the oldest first
 }
 
 type entry struct {
 	cacheKey
+	origin   recheck.Origin
 	response Response
 }
 
-// Clear forgets all responses, and those that are being computed.
-func (c *Cache) Clear() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.entries = nil
-	c.generation++
+// repeated returns the response with a warning that says so.
+func (e entry) repeated() Response {
+	note := fmt.Sprintf("this response is expensive, and is repeated for up to %.0f s: for a new one, send Cache-Control: no-cache", cacheAge.Seconds())
+	return Response{e.response.object, append(slices.Clip(e.response.warnings), note)}
 }
 
-func (c *Cache) get(key cacheKey) (_ Response, generation uint64, found bool) {
+// isOutdated reports whether a cached response may describe events that have been deleted since.
+func (c *Call) isOutdated(ctx context.Context, origin recheck.Origin) bool {
+	scope := recheck.Scope{Level: c.Options.Level, Ranges: token.AllRanges()}
+	if len(c.Programs) == 1 {
+		scope.Prefix = round.Select(c.Programs[0], c.Options.Readable).CommonPrefix()
+	}
+	return c.Checker.Ask(ctx, scope).Outdates(origin)
+}
+
+func (c *Cache) get(key cacheKey) (_ entry, found bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.entries = slices.DeleteFunc(c.entries, func(e entry) bool { return key.asked.Sub(e.asked).Abs() > cacheAge })
 	for _, e := range slices.Backward(c.entries) {
 		if e.serves(key) {
-			note := fmt.Sprintf("this response is expensive, and is repeated for up to %.0f s: for a new one, send Cache-Control: no-cache", cacheAge.Seconds())
-			return Response{e.response.object, append(slices.Clip(e.response.warnings), note)}, c.generation, true
+			return e, true
 		}
 	}
-	return Response{}, c.generation, false
+	return entry{}, false
 }
 
-func (c *Cache) put(key cacheKey, generation uint64, response Response) {
+func (c *Cache) put(newest entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if generation != c.generation {
-		return
-	}
-	c.entries = append(c.entries, entry{key, response})
+	c.entries = append(c.entries, newest)
 	size := 0
 	for i, e := range slices.Backward(c.entries) {
 		size += e.response.Bytes()

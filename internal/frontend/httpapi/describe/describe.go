@@ -21,6 +21,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/query/loki"
+	"github.com/dunlindb/dunlin/internal/query/recheck"
 )
 
 // Lister lists streams: *coordinator.Coordinator.
@@ -42,8 +43,9 @@ type Call struct {
 	Form    url.Values // from which Request was read
 	Options query.Options
 
-	Lister Lister
-	Engine Engine
+	Lister  Lister
+	Engine  Engine
+	Checker recheck.Checker // of cached responses
 	// Explain returns the likely causes of a surprising sample.
 	Explain func([]query.Event) []string
 
@@ -78,10 +80,11 @@ func (r Response) Body() [][]byte {
 // Respond computes the response, or takes an expensive one from the cache. With fresh, it always computes.
 func (c *Call) Respond(ctx context.Context, cache *Cache, now time.Time, fresh bool) (Response, error) {
 	key := c.cacheKey(now)
-	cached, generation, found := cache.get(key)
-	if found && !fresh {
-		return cached, nil
+	cached, found := cache.get(key)
+	if found && !fresh && !c.isOutdated(ctx, cached.origin) {
+		return cached.repeated(), nil
 	}
+	origin := c.Checker.Begin()
 	value, err := c.compute(ctx)
 	if err != nil {
 		return Response{}, err
@@ -92,7 +95,7 @@ func (c *Call) Respond(ctx context.Context, cache *Cache, now time.Time, fresh b
 	}
 	response := Response{object, c.warnings}
 	if c.wasExpensive() && ctx.Err() == nil { // an interrupted program has no valid result
-		cache.put(key, generation, response)
+		cache.put(entry{key, origin, response})
 	}
 	return response, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/query"
+	"github.com/dunlindb/dunlin/internal/query/recheck"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 )
@@ -41,7 +42,7 @@ type batch struct {
 	after   hlc.Timestamp // where the slice begins
 	ranges  token.Set     // that have not stalled on this page or an earlier one of the slice
 	stalled token.Set     // in a sorted slice, those that have
-	readAt  time.Time     // when its reading began
+	origin  recheck.Origin
 	took    time.Duration // to read its slice, if that is sorted
 	wipes   uint64        // of the temporary files by then
 	filed   *filed        // if set, the events are in a file, and not here
@@ -55,11 +56,12 @@ type line struct {
 	previous     hlc.Timestamp // the place of the slice's previous line of this event; 0: none
 	stream, kind string        // those of neighbours share memory
 	eventID      event.ID
-	dataBytes    int // at the end of the text, before "}\n"
+	expiry       int64 // the Unix second at which its TTL ends, or 0
+	dataBytes    int   // at the end of the text, before "}\n"
 }
 
 // lineBytes is what a line takes beside its text and its key.
-const lineBytes = 96
+const lineBytes = 104
 
 func (b *batch) size() int64 {
 	return int64(cap(b.text) + cap(b.keys) + lineBytes*cap(b.lines) + b.storedBytes + 512)
@@ -138,13 +140,13 @@ func (b *batch) add(t *schema.TableView, changed []coordinator.Changed) error {
 
 // push adds a line, whose stream the caller has as a string.
 func (b *batch) push(e *entry, stream string, id token.RangeID) {
-	b.text = event.AppendExpiringLine(b.text, e.stream, e.id, e.expires, e.kind, e.data)
+	b.text = event.AppendExpiringLine(b.text, e.stream, e.id, query.Expires(e.expiry), e.kind, e.data)
 	if !bytes.Equal(dataOf(b.text, len(e.data)), e.data) {
 		b.keepStored(e.data)
 	}
 	l := line{
 		end: len(b.text), keyEnd: len(b.keys), place: e.place, previous: e.previous, eventID: e.id, dataBytes: len(e.data),
-		stream: stream, id: id,
+		stream: stream, id: id, expiry: e.expiry,
 	}
 	if n := len(b.lines); n > 0 && b.lines[n-1].kind == string(e.kind) {
 		l.kind = b.lines[n-1].kind

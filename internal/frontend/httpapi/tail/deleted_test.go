@@ -1,9 +1,12 @@
 package tail
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/dunlindb/dunlin/client"
 )
 
 // trickle writes a slice each second, and all of them fit into the log's memory.
@@ -59,5 +62,56 @@ func TestAReaderThatResumesInTheLogGetsNoDeletedEvent(t *testing.T) {
 		s.remove(all[0])
 		resumed.mustListen(t, n, 5*time.Second)
 		resumed.want(t, all[1:])
+	})
+}
+
+// The reader reaches the last two events of the burst after about 20 s, from memory or from a file.
+func TestASlowReaderGetsNoExpiredEvent(t *testing.T) {
+	for name, later := range map[string]int{"in memory": 0, "in a file": 1000} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSource(t)
+				n, slow := sortingNode(t, s, ample), slowRecorder(Request{}, 100*time.Millisecond)
+				var kept []*written
+				all := burst(t, s, n, func([]*written) {
+					last := s.appendMany(1, 2)
+					s.expireAfter(last[0], 5*time.Second)
+					s.expireAfter(last[1], time.Hour)
+					kept = append(last[1:], s.appendMany(1, later)...)
+				}, slow)
+				slow.want(t, append(all, kept...))
+			})
+		})
+	}
+}
+
+func TestASortedBacklogLosesItsExpiredEvents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSource(t)
+		all := s.backlog(500, 1)
+		s.expireAfter(all[len(all)-1], 10*time.Second)
+		n, r := sortingNode(t, s, ample), newRecorder(Request{ByTime: true}, "start")
+		r.slow = time.Second
+		r.mustListen(t, n, 2*time.Minute)
+		r.want(t, all[:len(all)-1])
+	})
+}
+
+func TestTheNextPageOfASortingLacksADeletedEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSource(t)
+		all := s.backlog(500, 1)
+		n, r := sortingNode(t, s, ample), newRecorder(Request{ByTime: true}, "start")
+		record, deleted := r.onMark, false
+		r.onMark = func(m client.Mark, events []string) bool {
+			if len(events) > 0 && !deleted {
+				deleted = true
+				s.remove(all[len(events)])
+				all = slices.Delete(all, len(events), len(events)+1)
+			}
+			return record(m, events)
+		}
+		r.mustListen(t, n, time.Minute)
+		r.want(t, all)
 	})
 }

@@ -71,6 +71,7 @@ type written struct {
 	places       []hlc.Timestamp
 	key          string
 	rangeID      token.RangeID
+	expiry       int64 // the Unix second; 0: none
 }
 
 // sourceLag is how far marks stay behind.
@@ -110,6 +111,12 @@ func (s *source) remove(w *written) {
 	defer s.mu.Unlock()
 	s.rows = slices.DeleteFunc(s.rows, func(other *written) bool { return other == w })
 	s.deleted = time.Now()
+}
+
+func (s *source) expireAfter(w *written, ttl time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w.expiry = time.Now().Add(ttl).Unix()
 }
 
 // streamOf returns the stream that a position names; empty: none.
@@ -215,7 +222,8 @@ func (s *source) Changes(ctx context.Context, q *coordinator.ChangesRequest) (*c
 	ranges = ranges.Without(away)
 	for _, w := range s.rows[first:] {
 		place := w.lastPlace(to)
-		if place <= q.After || !ranges.Has(w.rangeID) || !isAskedFor(w.stream) {
+		expired := w.expiry != 0 && w.expiry <= time.Now().Unix()
+		if expired || place <= q.After || !ranges.Has(w.rangeID) || !isAskedFor(w.stream) {
 			continue
 		}
 		if n := len(page.Rows); n*rowBytes >= q.MaxBytes || n > 0 && n == q.MaxRows {
@@ -254,7 +262,7 @@ func (s *source) row(w *written, place hlc.Timestamp) coordinator.Changed {
 	}
 	cells = append(cells,
 		record.Cell{Column: schema.EventsType, Value: []byte(w.kind)},
-		record.Cell{Column: schema.EventsData, Value: []byte(`{"of":"` + w.stream + `"}`)})
+		record.Cell{Column: schema.EventsData, Value: []byte(`{"of":"` + w.stream + `"}`), TTL: uint32(min(w.expiry, 1)), Expiry: w.expiry})
 	row := coordinator.Row{Suffix: rows.EventSuffix(s.table(), w.id), Row: record.Row{Cells: cells}}
 	return coordinator.Changed{Partition: []byte(w.stream), Place: place, Key: []byte(w.key), Row: row}
 }

@@ -277,7 +277,7 @@ func (f *follower) publishSorted(ctx context.Context, q *coordinator.ChangesRequ
 		}
 		b.after, b.ranges = q.After, e.ranges
 		b.stalled = e.standing.ranges()
-		b.readAt, b.took = s.began, e.took
+		b.origin, b.took = s.origin, e.took
 		b.first, first = first, false
 		f.publish(b)
 	}
@@ -292,19 +292,19 @@ func (f *follower) publishByKey(ctx context.Context, q *coordinator.ChangesReque
 	after, stands := q.After, standing{}
 	published := false
 	for {
-		began := time.Now()
+		origin := f.t.checker.Begin()
 		page, b, err := f.t.read(ctx, q)
 		if err != nil {
 			return after, stands, err
 		}
 		// A reader that is a few pages behind must still find them in the log.
 		fitting := max(f.t.cfg.PageBytes, int(f.t.keptBytes()/8))
-		q.MaxBytes = min(f.t.nextPageBytes(q.MaxBytes, page, time.Since(began)), fitting)
+		q.MaxBytes = min(f.t.nextPageBytes(q.MaxBytes, page, time.Since(origin.At)), fitting)
 		maps.Copy(stands, page.Standing)
 		q.Ranges = q.Ranges.Without(standing(page.Standing).ranges())
 		ended := page.Next == nil || q.Ranges.Empty()
 		b.after, b.ranges = after, q.Ranges
-		b.first, b.readAt = !published, began
+		b.first, b.origin = !published, origin
 		b.last = ended && page.Mark > after && !q.Ranges.Empty()
 		if b.last {
 			for id := range b.ranges.All() {

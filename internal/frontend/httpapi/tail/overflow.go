@@ -64,7 +64,7 @@ func (f *follower) trim() {
 	for len(f.kept) > 0 && (f.filed > 0 || isFull()) {
 		oldest := f.kept[0]
 		switch {
-		case oldest.number < f.needed(), f.filed > 0 && time.Since(oldest.readAt) > liveMax:
+		case oldest.number < f.needed(), f.filed > 0 && time.Since(oldest.origin.At) > liveMax:
 			f.dropOldest()
 		case !isFull():
 			return
@@ -157,6 +157,7 @@ func (b *batch) appendRest(dst []byte) []byte {
 		dst = append(dst, l.eventID[:]...)
 		dst = binary.BigEndian.AppendUint64(dst, uint64(l.place))
 		dst = binary.AppendUvarint(dst, uint64(l.previous))
+		dst = binary.AppendUvarint(dst, uint64(l.expiry))
 		dst = binary.BigEndian.AppendUint16(dst, uint16(l.id))
 		for _, n := range [...]int{l.end, l.keyEnd, l.dataBytes, len(l.stream), len(l.kind)} {
 			dst = binary.BigEndian.AppendUint32(dst, uint32(n))
@@ -188,6 +189,7 @@ func (b *batch) load() (*batch, error) {
 		l := &whole.lines[i]
 		l.eventID = event.ID(d.Take(len(l.eventID)))
 		l.place, l.previous = hlc.Timestamp(d.Uint64()), hlc.Timestamp(d.Uvarint())
+		l.expiry = int64(d.Uvarint())
 		l.id = token.RangeID(d.Uint16())
 		l.end, l.keyEnd = int(d.Uint32()), int(d.Uint32())
 		l.dataBytes = int(d.Uint32())

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
@@ -98,22 +97,8 @@ func (m *matcher) narrowed(q Request) *Request {
 		q.Stream = []byte(names[0])
 		return &q
 	}
-	q.Prefix = commonPrefix(slices.Concat(names, prefixes))
+	q.Prefix = m.streams.CommonPrefix()
 	return &q
-}
-
-func commonPrefix(texts []string) (prefix string) {
-	for i, text := range texts {
-		if i == 0 {
-			prefix = text
-		}
-		n := 0
-		for n < min(len(prefix), len(text)) && prefix[n] == text[n] {
-			n++
-		}
-		prefix = prefix[:n]
-	}
-	return prefix
 }
 
 // turn is what a matcher has done at a time.

@@ -14,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/process/bounds"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/query/recheck"
 	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring/token"
 )
@@ -158,11 +159,11 @@ type reader struct {
 	done     bool          // the response has Wait, and has had its watermark
 	picked   []int         // the lines of a page that are sent; reused
 
-	heard     time.Time // when the log last had a batch, or checkSilence asked
-	bookmark  bookmark
-	deletions deletions
-	shared    sharedState
-	alone     aloneState
+	heard    time.Time // when the log last had a batch, or checkSilence asked
+	bookmark bookmark
+	answer   recheck.Answer // the last one about the log's batches
+	shared   sharedState
+	alone    aloneState
 }
 
 func (t *Tailer) newReader(w Answer, q *Request, ranges token.Set, c cursor.Cursor, m *matcher) *reader {
@@ -272,6 +273,15 @@ func (d *reader) wants(l *line) bool {
 	return strings.HasPrefix(l.stream, d.q.Prefix)
 }
 
+// askDeletions asks what has been removed of the client's streams in some ranges.
+func (d *reader) askDeletions(ctx context.Context, ranges token.Set) recheck.Answer {
+	scope := recheck.Scope{Level: d.q.Level, Ranges: ranges, Prefix: d.q.Prefix}
+	if d.q.Stream != nil {
+		scope.Prefix = string(d.q.Stream)
+	}
+	return d.t.checker.Ask(ctx, scope)
+}
+
 // deliver sends the events of a page that the client wants and lacks, of some ranges. Each of these
 // ranges must have all its events of the slice's earlier pages. The cursor moves to the last event sent.
 //
@@ -279,8 +289,13 @@ func (d *reader) wants(l *line) bool {
 // may know a better cursor for that one. If the response has Wait, the first watermark ends it.
 func (d *reader) deliver(ctx context.Context, b *batch, ranges token.Set) error {
 	d.picked = d.picked[:0]
+	now := d.t.env.Physical()
 	for i := range b.lines {
-		if l := &b.lines[i]; ranges.Has(l.id) && d.wants(l) && l.place > d.cursor.Of(l.id) && l.previous <= d.resumedAt {
+		l := &b.lines[i]
+		if recheck.Expired(l.expiry, now) { // since it was read
+			continue
+		}
+		if ranges.Has(l.id) && d.wants(l) && l.place > d.cursor.Of(l.id) && l.previous <= d.resumedAt {
 			d.picked = append(d.picked, i)
 		}
 	}

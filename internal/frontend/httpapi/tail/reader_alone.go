@@ -30,8 +30,9 @@ type aloneState struct {
 	pageRows int
 	// pageBytes limits the next page; 0: Config.PageBytes does.
 	pageBytes int
-	// patient lets a sorting take longer than Wait. Deletions have undone the last one, and could undo each.
-	patient bool
+	// undone says that a deletion has undone the last sorting, and could undo each. So the next one may take
+	// longer than Wait, and serves for a while without a check.
+	undone bool
 	// unsortedUntil is when the reader tries again to sort by ingest time.
 	unsortedUntil time.Time
 }

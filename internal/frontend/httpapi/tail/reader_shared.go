@@ -55,10 +55,9 @@ func (d *reader) take(ctx context.Context, b *batch) error {
 // deliverLogged is deliver for a batch of the log. If the batch is stale or its file is gone, the reader has
 // fallen off the log.
 func (d *reader) deliverLogged(ctx context.Context, b *batch) error {
-	stale, err := d.isStale(ctx, b)
-	if stale || err != nil {
+	if d.isStale(ctx, b) {
 		d.shared.ranges = token.Set{}
-		return err
+		return ctx.Err()
 	}
 	if b.filed != nil {
 		d.out.reserved = int(b.filed.memory) + 2*b.filed.rest.Size
@@ -66,10 +65,12 @@ func (d *reader) deliverLogged(ctx context.Context, b *batch) error {
 		if err := d.out.hold(ctx, 0); err != nil {
 			return err
 		}
-		if b, err = b.load(); err != nil {
+		loaded, err := b.load()
+		if err != nil {
 			d.shared.ranges = token.Set{}
 			return nil
 		}
+		b = loaded
 	}
 	return d.deliver(ctx, b, d.shared.ranges)
 }
@@ -88,36 +89,18 @@ func (d *reader) checkSilence(ctx context.Context) error {
 	return nil
 }
 
-// deletions is what a reader knows of the deletes in its ranges.
-type deletions struct {
-	asked  time.Time
-	latest time.Time // none was later, up to asked
-}
-
 // isStale reports whether a batch of the log may have an event that was deleted since it was read. A reader
-// asks as often as in a sorting of its own, so one that keeps up never does.
-func (d *reader) isStale(ctx context.Context, b *batch) (bool, error) {
+// asks when it resumes, and then while it lags by checkInterval. So one that keeps up never does.
+func (d *reader) isStale(ctx context.Context, b *batch) bool {
 	if len(b.lines) == 0 && b.filed == nil {
-		return false, nil
+		return false
 	}
-	known := &d.deletions
-	resumes := known.asked.IsZero() && b.readAt.Before(d.started)
-	if resumes || min(time.Since(b.readAt), time.Since(known.asked)) >= checkInterval(b.took) {
-		now := time.Now()
-		*known = deletions{asked: now, latest: now} // unless a quorum of each range knows better
-		if !d.t.sorts() {
-			return true, nil
-		}
-		q := coordinator.ChangesRequest{Ranges: d.ranges, Level: d.q.Level, Timeout: sliceTimeout, Deletions: true}
-		page, epoch, err := d.t.fetch(ctx, &q)
-		if err != nil {
-			return false, err
-		}
-		if len(page.Standing) == 0 && epoch == b.epoch && q.Table.Floor == b.table.Floor {
-			known.latest = page.Deleted
-		}
+	resumes := d.answer.Asked.IsZero() && b.origin.At.Before(d.started)
+	unchecked := min(time.Since(b.origin.At), time.Since(d.answer.Asked))
+	if resumes || unchecked >= checkInterval(b.took) {
+		d.answer = d.askDeletions(ctx, d.ranges)
 	}
-	return known.latest.After(b.readAt.Add(-deletionMargin)), nil
+	return d.answer.Outdates(b.origin)
 }
 
 // breaksOrder reports whether a batch's events of some ranges could come before earlier events of the

@@ -23,11 +23,9 @@ const (
 	// liveMax is how far behind a reader may be to get its events in the order of writing. A worker that
 	// takes over from a dead one is within that.
 	liveMax = time.Minute
-	// A reader asks for deletions when it resumes in a sorting or the log, and then every checkMin. If sorting took
-	// long it asks less often, so that frequent deletions do not leave it sorting all the time.
+	// A reader of the log asks for deletions every checkMin, and so does one whose last sorting a deletion has
+	// undone. If sorting took long it asks less often, so that frequent deletions do not leave it sorting all the time.
 	checkMin, checkFactor = 5 * time.Second, 4
-	// deletionMargin allows for clocks that run at different rates.
-	deletionMargin = time.Second
 )
 
 func checkInterval(sorting time.Duration) time.Duration { return max(checkMin, checkFactor*sorting) }
@@ -129,7 +127,6 @@ func (r *sortedRead) run(ctx context.Context, table *schema.TableView, to hlc.Ti
 	}()
 	if !isNew {
 		if current, err := r.isCurrent(ctx); !current {
-			r.alone.patient = true
 			return err
 		}
 	}
@@ -181,18 +178,16 @@ func (s *sorting) covers(q *coordinator.ChangesRequest, after []byte) bool {
 // isCurrent reports whether the sorting has no event that was deleted since. If it may have, it is withdrawn.
 // An erasure relies on this: it makes workers resume, so that they no longer get its events.
 func (r *sortedRead) isCurrent(ctx context.Context) (bool, error) {
-	q := r.s.first
-	q.Ranges, q.From = r.span.Ranges.And(r.s.extent.Load().ranges), nil
-	q.Deletions = true
-	page, _, err := r.t.fetch(ctx, &q)
+	answer := r.askDeletions(ctx, r.span.Ranges.And(r.s.extent.Load().ranges))
 	switch {
-	case err != nil:
-		return false, err
-	case len(page.Standing) > 0 && r.s.whole:
-		r.stall(r.span.Ranges, page.Standing)
+	case ctx.Err() != nil:
+		return false, ctx.Err()
+	case len(answer.Standing) > 0 && r.s.whole:
+		r.stall(r.span.Ranges, answer.Standing)
 		return false, nil
-	case len(page.Standing) > 0, q.Table.Floor != r.s.table.Floor, page.Deleted.After(r.s.began.Add(-deletionMargin)):
+	case answer.Outdates(r.s.origin):
 		r.t.sorted.withdraw(r.s)
+		r.alone.undone = true
 		return false, nil
 	}
 	return true, nil
@@ -224,7 +219,7 @@ func (r *sortedRead) gather(ctx context.Context, isNew bool) (ready bool, err er
 		// Not sooner: a node without disk space must still be able to refuse the request.
 		naming := !named && r.s.order == byID && r.q.Wait == 0 && pages*r.t.cfg.PageBytes > 2*r.s.memory
 		named = named || naming
-		overdue := r.q.Wait > 0 && !r.alone.patient && time.Since(r.started) >= max(r.q.Wait, checkMin)
+		overdue := r.q.Wait > 0 && !r.alone.undone && time.Since(r.started) >= max(r.q.Wait, checkMin)
 		if naming || overdue || r.isMarkDue() {
 			if err := r.mark(ctx); err != nil {
 				return false, err
@@ -252,7 +247,7 @@ func (r *sortedRead) await(ctx context.Context, page *coordinator.ChangesPage) (
 	return false, nil
 }
 
-// send delivers the sorting's events after the span's position.
+// send delivers the sorting's events after the span's position, and asks for deletions between its pages.
 func (r *sortedRead) send(ctx context.Context) error {
 	e := r.s.extent.Load()
 	ranges := r.span.Ranges.And(e.ranges)
@@ -260,7 +255,11 @@ func (r *sortedRead) send(ctx context.Context) error {
 	r.closed = max(r.closed, e.to)
 	r.resumedAt = r.span.At
 	r.out.reserved = r.t.cfg.PageBytes + r.s.sorter.MergeBytes()
-	checked := time.Now()
+	checksFrom := time.Now()
+	if r.alone.undone {
+		checksFrom = checksFrom.Add(checkInterval(e.took))
+		r.alone.undone = false
+	}
 	for b, err := range r.s.pages(r.after) {
 		if err != nil {
 			return err
@@ -278,11 +277,13 @@ func (r *sortedRead) send(ctx context.Context) error {
 		if err := r.endPage(ctx, true); err != nil || r.done || r.t.stopping.Err() != nil {
 			return err
 		}
-		if !b.last && time.Since(checked) >= checkInterval(e.took) {
+		if !b.last && !time.Now().Before(checksFrom) {
+			asked := time.Now()
 			if current, err := r.isCurrent(ctx); !current {
 				return err
 			}
-			checked = time.Now()
+			// Replicas in another datacenter must not set the pace of a fast client.
+			checksFrom = time.Now().Add(checkFactor * time.Since(asked))
 		}
 	}
 	return nil

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"iter"
-	"time"
 
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
@@ -21,13 +20,14 @@ import (
 type entry struct {
 	stream, kind, data []byte
 	id                 event.ID
-	expires            time.Time
+	expiry             int64         // see line
 	place, previous    hlc.Timestamp // see line
 }
 
 func entryOf(t *schema.TableView, c *coordinator.Changed) (e entry, err error) {
 	row := &c.Row.Row
-	e = entry{stream: c.Partition, kind: rows.Cell(row, schema.EventsType), data: rows.Cell(row, schema.EventsData), expires: rows.Expires(row), place: c.Place}
+	e = entry{stream: c.Partition, kind: rows.Cell(row, schema.EventsType), data: rows.Cell(row, schema.EventsData), place: c.Place}
+	e.expiry = max(rows.Expires(row).Unix(), 0)
 	e.id, err = rows.EventID(t, c.Row.Suffix)
 	return e, err
 }
@@ -37,7 +37,7 @@ func (e *entry) append(dst []byte) []byte {
 	dst = append(dst, e.id[:]...)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(e.place))
 	dst = binary.AppendUvarint(dst, uint64(e.previous))
-	dst = binary.AppendUvarint(dst, uint64(max(e.expires.Unix(), 0)))
+	dst = binary.AppendUvarint(dst, uint64(e.expiry))
 	return append(wire.AppendBytes(dst, e.kind), e.data...)
 }
 
@@ -47,9 +47,7 @@ func decodeEntry(r extsort.Record, streamAt int) (e entry) {
 	e.stream, e.id = r.Key[streamAt:], event.ID(d.Take(len(e.id)))
 	e.place = hlc.Timestamp(d.Uint64())
 	e.previous = hlc.Timestamp(d.Uvarint())
-	if expires := d.Uvarint(); expires > 0 {
-		e.expires = time.Unix(int64(expires), 0)
-	}
+	e.expiry = int64(d.Uvarint())
 	e.kind = d.Bytes()
 	e.data = d.Rest()
 	return e
@@ -87,7 +85,6 @@ func (s *sorting) pages(after []byte) iter.Seq2[*batch, error] {
 type sortedPage struct {
 	*batch
 	idAt, streamAt int // in a sort key
-	now            time.Time
 	streams        map[string]*pageStream
 	lastKey        []byte // by id
 }
@@ -106,7 +103,7 @@ func (s *sorting) newPage(mark hlc.Timestamp) *sortedPage {
 	size := min(all, int64(s.t.cfg.PageBytes)*17/16)
 	b := &batch{order: s.order, table: s.table, mark: mark, epoch: s.epoch}
 	b.text, b.lines = make([]byte, 0, size), make([]line, 0, int64(s.records)*size/max(all, 1))
-	p := &sortedPage{batch: b, now: s.t.env.Source.Clock().Time(), streams: map[string]*pageStream{}}
+	p := &sortedPage{batch: b, streams: map[string]*pageStream{}}
 	if s.order == byIngest {
 		p.idAt = len(ingestKey(nil, 0))
 	}
@@ -115,9 +112,6 @@ func (s *sorting) newPage(mark hlc.Timestamp) *sortedPage {
 }
 
 func (p *sortedPage) add(e *entry, key []byte) {
-	if !e.expires.IsZero() && !p.now.Before(e.expires) { // since it was read
-		return
-	}
 	stream := p.streams[string(e.stream)]
 	if stream == nil {
 		stream = &pageStream{name: string(e.stream), id: token.Of(e.stream).Range()}

@@ -17,6 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/extsort"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/query/recheck"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 
@@ -65,7 +66,7 @@ type sorting struct {
 	first  coordinator.ChangesRequest // of its first page
 	from   []byte                     // the sort key after which it begins; nil: at the slice's start
 	memory int
-	began  time.Time
+	origin recheck.Origin
 	extent atomic.Pointer[extent]
 
 	// Until the extent is complete, only one goroutine at a time may use these.
@@ -86,7 +87,7 @@ func (t *Tailer) sorts() bool {
 
 // newSorting must be followed by close. A request by id must have its To.
 func (t *Tailer) newSorting(spec sortSpec, table *schema.TableView, q *coordinator.ChangesRequest, from []byte, memory int) *sorting {
-	s := &sorting{sortSpec: spec, t: t, table: table, first: *q, from: from, memory: memory, began: time.Now()}
+	s := &sorting{sortSpec: spec, t: t, table: table, first: *q, from: from, memory: memory, origin: t.checker.Begin()}
 	s.restart(&extent{ranges: q.Ranges, to: q.To, pageBytes: q.MaxBytes})
 	return s
 }

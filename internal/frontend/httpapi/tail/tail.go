@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"runtime"
 	"sync"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/process/extsort"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/query/recheck"
 	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
@@ -35,10 +37,12 @@ var ErrNoTime error = &problem.UnavailableError{
 	Detail: "this node distrusts its clock, or its peers refuse it: use another node, and run dunlin doctor",
 }
 
-// Env is what readers use of the node around them. Every field but Self, Space and Panics is needed.
+// Env is what readers use of the node around them. Every field but Physical, Self, Space and Panics is needed.
 type Env struct {
-	Source     Source
-	View       func() *schema.View
+	Source Source
+	View   func() *schema.View
+	// Physical is the wall clock, by which TTLs end. Nil: the system's.
+	Physical   func() time.Time
 	Self       ring.NodeID // local levels count the replicas of its datacenter
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
@@ -58,7 +62,8 @@ type Tailer struct {
 	queryReaders *bounds.Bound // of the readers, those with a query
 	turns        *bounds.Turns // for their pipelines
 
-	sorted sortCache
+	sorted  sortCache
+	checker recheck.Checker // of sortings and logs
 
 	stopping context.Context // until Stop
 	stop     context.CancelFunc
@@ -79,8 +84,12 @@ func New(cfg Config, env Env) (*Tailer, error) {
 	if env.Space == nil {
 		env.Space = extsort.TempSpace()
 	}
+	if env.Physical == nil {
+		env.Physical = time.Now
+	}
 	t := &Tailer{
-		cfg: cfg, env: env, followers: map[quorum.Level]*follower{},
+		checker: recheck.Checker{Source: env.Source, View: env.View},
+		cfg:     cfg, env: env, followers: map[quorum.Level]*follower{},
 		readers: bounds.NewPlaces("readers that follow events", int64(cfg.Readers), bounds.Patience),
 
 		queryReaders: bounds.NewPlaces("tails with a query", queryReadersMax, bounds.Patience),

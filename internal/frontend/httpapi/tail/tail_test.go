@@ -91,7 +91,7 @@ func TestWatermarkFollowsEventsOfAnEarlierPage(t *testing.T) {
 			{number: 1, first: true, ranges: all, after: begin, mark: begin + 2, text: text, lines: []line{{end: len(text), place: begin + 1}}},
 			{number: 2, last: true, ranges: all, after: begin, mark: begin + 2},
 		} {
-			b.readAt = time.Now()
+			b.origin = n.checker.Begin()
 			if err := d.take(t.Context(), b); err != nil {
 				t.Fatal(err)
 			}

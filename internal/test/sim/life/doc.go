@@ -36,6 +36,7 @@
 //     handlers have one part (ledger.go);
 //   - a dead letter is stored twice, or is no copy of an event that has failed (deadletters.go);
 //   - a query differs from a plain evaluation of the model, or shows what its user may not read;
+//   - a later page of a query shows an event that was deleted after the first page (pages.go);
 //   - a search of sealed rows (journal.go) misses an event because a synopsis is damaged or absent;
 //   - a pushed line is stored twice, changed or out of order (push.go), or a selector, a listing or a
 //     tail shows it to another tenant (labelled.go, listings.go, tails_query.go);
