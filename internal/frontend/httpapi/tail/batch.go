@@ -83,7 +83,7 @@ func (b *batch) event(i int) query.Event {
 	if !differs {
 		data = dataOf(b.text[:l.end], l.dataBytes)
 	}
-	return query.Event{ID: l.eventID, Stream: []byte(l.stream), Type: []byte(l.kind), Data: data}
+	return query.Event{ID: l.eventID, Stream: []byte(l.stream), Type: []byte(l.kind), Data: data, Expiry: l.expiry}
 }
 
 // dataOf returns the data of the line that ends a text.

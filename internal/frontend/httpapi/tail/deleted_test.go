@@ -2,6 +2,7 @@ package tail
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -113,5 +114,18 @@ func TestTheNextPageOfASortingLacksADeletedEvent(t *testing.T) {
 		}
 		r.mustListen(t, n, time.Minute)
 		r.want(t, all)
+	})
+}
+
+func TestATailWithAQueryTellsExpiries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSource(t)
+		s.expireAfter(s.appendMany(1, 1)[0], time.Hour)
+		r := newRecorder(Request{Query: &Query{}}, "start")
+		r.logql = `{stream=~".+"}`
+		r.mustListen(t, sortingNode(t, s, ample), 5*time.Second)
+		if !strings.HasPrefix(r.expires, "2000-01-01T01:00:00") {
+			t.Errorf("%d events came, and the last expires at %q", len(r.came), r.expires)
+		}
 	})
 }

@@ -284,13 +284,14 @@ func newNode(tb testing.TB, s *source, change func(*Config)) (*Tailer, *promethe
 
 // listener is a client that follows events, from node to node.
 type listener struct {
-	q      Request
-	logql  string         // if set, the request's Query gets this program
-	after  string         // the last mark's
-	events map[string]int // by id, that came before a mark
-	open   []string       // that came since
-	marks  []client.Mark
-	slow   time.Duration // that a write waits for it
+	q       Request
+	logql   string         // if set, the request's Query gets this program
+	after   string         // the last mark's
+	events  map[string]int // by id, that came before a mark
+	open    []string       // that came since
+	marks   []client.Mark
+	expires string        // of the last event
+	slow    time.Duration // that a write waits for it
 	// onMark, if set, sees each watermark with the events before it, and reports whether the client hangs up.
 	onMark func(m client.Mark, events []string) (hangUp bool)
 
@@ -335,7 +336,7 @@ func (l *listener) line(text []byte) (hangUp bool) {
 		}
 	}
 	var x struct {
-		ID string
+		ID, Expires string
 		client.Mark
 	}
 	if err := json.Unmarshal(text, &x); err != nil {
@@ -343,6 +344,7 @@ func (l *listener) line(text []byte) (hangUp bool) {
 	}
 	if x.ID != "" {
 		l.open = append(l.open, x.ID)
+		l.expires = x.Expires
 		return false
 	}
 	hangUp = l.onMark != nil && l.onMark(x.Mark, l.open)
