@@ -39,16 +39,18 @@ func (c *coalescer) take(all []*Write) []*Write {
 // the processor once, and then sends all that have joined it. So a write waits for nothing but a
 // processor, and an idle node sends at once.
 func (c *Coordinator) deliver(w *Write) {
-	if c.packer.isDense(w) {
+	if d := w.packed; d != nil {
+		w.packed = nil
+		d.load()
+		d.send()
+		return
+	}
+	if w.travelsAlone() {
 		c.sendBatch([]*Write{w})
 		return
 	}
 	if w.mayGather() {
 		c.deliverScattered(w)
-		return
-	}
-	if len(w.added) >= c.cfg.GroupBytes { // others would not fit in
-		c.sendBatch([]*Write{w})
 		return
 	}
 	if !c.coalescer.join(w) {
@@ -60,6 +62,11 @@ func (c *Coordinator) deliver(w *Write) {
 	for rest := all; len(rest) > 0; {
 		rest = c.sendBatch(rest)
 	}
+}
+
+// travelsAlone reports whether a write shares no delivery: it fills a block, or leaves no room for others.
+func (w *Write) travelsAlone() bool {
+	return w.c.packer.isDense(w) || (len(w.added) >= w.c.cfg.GroupBytes && !w.mayGather())
 }
 
 // sendBatch sends the first of some writes with those of the same terms, up to
@@ -80,7 +87,7 @@ func (d *delivery) sendSome(writes []*Write, limit int) (rest []*Write) {
 		bytes += len(w.added)
 		d.writes = append(d.writes, w)
 	}
-	d.c.metrics.deliveries.Inc()
+	d.pack()
 	d.load()
 	d.send()
 	return rest

@@ -33,9 +33,10 @@ type delivery struct {
 	ttlClock        hlc.Timestamp // see wire.Group
 	scattered       bool          // it holds a permit of Coordinator.scattered during stage 1
 
-	writes  []*Write // until they are sent
-	order   []rowRef // the rows as the groups have them
-	entries []byte   // of the rows, in that order
+	writes  []*Write   // until they are sent
+	order   []rowRef   // the rows as the groups have them
+	entries []byte     // of the rows, in that order
+	blocks  blockQueue // of those entries, until the groups have them
 	groups  []group
 	of      []*Write // the groups' writes
 	codes   []int16  // the groups' replicas' outcomes
@@ -104,21 +105,11 @@ func (d *delivery) release() {
 	d.c.deliveries.Put(d)
 }
 
-// load sorts the writes' rows by routing key and storage key, and cuts them into groups.
-func (d *delivery) load() {
-	first := d.writes[0]
-	d.start, d.deadline = first.start, first.deadline
-	d.born = first.born
+// pack sorts the writes' rows by routing key and storage key, and builds their blocks.
+func (d *delivery) pack() {
 	d.open.bytes, d.open.writes = 0, len(d.writes)
 	sorted := true
 	for _, w := range d.writes {
-		if w.start.Before(d.start) {
-			d.start = w.start
-		}
-		if w.deadline.After(d.deadline) {
-			d.deadline = w.deadline
-		}
-		d.born = min(d.born, w.born)
 		d.open.bytes += int64(len(w.added))
 		d.order = d.c.buffers.order.Grow(d.order, len(w.rows))
 		for i := range w.rows {
@@ -127,7 +118,6 @@ func (d *delivery) load() {
 			d.order = append(d.order, p)
 		}
 	}
-	d.ttlClock = d.slowestTTLClock()
 	switch {
 	case d.terms.whole && d.open.bytes > int64(d.c.cfg.GroupBytes): // else all rows with one routing key fit in a group
 		d.cutMutations()
@@ -135,10 +125,29 @@ func (d *delivery) load() {
 		sortRows(d.order)
 	}
 	d.copyEntries()
-	var blocks blockQueue
 	if slices.ContainsFunc(d.writes, d.c.packer.accepts) {
-		blocks = d.c.packer.build(d.terms.view, d.entries)
+		d.blocks = d.c.packer.build(d.terms.view, d.entries)
 	}
+}
+
+// load takes the writes' times, and cuts the packed rows into groups.
+func (d *delivery) load() {
+	d.c.metrics.deliveries.Inc()
+	first := d.writes[0]
+	d.start, d.deadline = first.start, first.deadline
+	d.born = first.born
+	for _, w := range d.writes[1:] {
+		if w.start.Before(d.start) {
+			d.start = w.start
+		}
+		if w.deadline.After(d.deadline) {
+			d.deadline = w.deadline
+		}
+		d.born = min(d.born, w.born)
+	}
+	d.ttlClock = d.slowestTTLClock()
+	blocks := d.blocks
+	d.blocks = blockQueue{}
 	if len(d.groups) == 0 {
 		d.cutRows(&blocks)
 	}
@@ -184,7 +193,8 @@ func (d *delivery) slowestTTLClock() hlc.Timestamp {
 	}
 	slowest := hlc.Timestamp(math.MaxInt64)
 	for _, w := range d.writes {
-		slowest = min(slowest, w.ttlStart+hlc.Timestamp(time.Since(w.start).Microseconds()))
+		age := w.waited + time.Since(w.start)
+		slowest = min(slowest, w.ttlStart+hlc.Timestamp(age.Microseconds()))
 	}
 	return slowest
 }

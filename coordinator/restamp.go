@@ -177,6 +177,7 @@ func (w *Write) writeAbove(ctx context.Context, numbers []int, newer hlc.Timesta
 		}
 	}
 	w.takeResults(result, numbers)
+	w.place = again.place
 	return nil
 }
 

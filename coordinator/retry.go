@@ -105,6 +105,7 @@ func (w *Write) another(view *schema.View) *Write {
 	again.timestamp, again.born = w.timestamp, w.born
 	again.place, again.ttlStart = w.place, w.ttlStart
 	again.start, again.deadline = w.start, w.deadline
+	again.waited = w.waited
 	return again
 }
 
@@ -154,19 +155,21 @@ func (w *Write) takeResults(result *Result, numbers []int) {
 // tail watermark has probably passed the first one.
 const placeAfter = hlc.Timestamp(100 * time.Millisecond / time.Microsecond)
 
-func (w *Write) isPlaceOld() bool { return w.c.env.Clock.Last()-w.place > placeAfter }
+func (c *Coordinator) isPlaceOld(place hlc.Timestamp) bool {
+	return c.env.Clock.Last()-place > placeAfter
+}
 
-// RefreshPlace gives a write that has taken long to build the new ingest time that Commit would give it.
-// It is for a caller that begins its next write before that Commit, and it does not wait. After an
-// error, the write must not be committed.
-func (w *Write) RefreshPlace() error {
-	if !w.isPlaceOld() {
-		return nil
+// isPlaceUsable reports whether the write may be sent with the ingest time that it has.
+func (w *Write) isPlaceUsable() bool { return w.place > w.session && !w.c.isPlaceOld(w.place) }
+
+// renewPlace replaces an ingest time that is not usable. After Follow, it takes the earliest one that is:
+// the current time would pass the next writes of the sequence, and each would have to move in turn.
+func (w *Write) renewPlace(ctx context.Context) error {
+	earliest := max(w.place, w.session+1)
+	if w.c.isPlaceOld(earliest) {
+		return w.placeAnew(ctx)
 	}
-	if now, err := w.c.env.Clock.Now(); err == nil { // else Commit waits for the clock
-		return w.placeAt(now)
-	}
-	return nil
+	return w.placeAt(earliest)
 }
 
 // placeAnew gives all appends the current time as their ingest time. Their timestamps stay, so
@@ -207,6 +210,7 @@ func (w *Write) placeAt(place hlc.Timestamp) error {
 		r.key = [2]int{r.key[0] + at, r.key[1] + at}
 	}
 	w.place, w.added = place, added
+	w.packed = nil // it is left to the garbage collector
 	return nil
 }
 

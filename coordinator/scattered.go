@@ -14,7 +14,7 @@ import (
 const (
 	scatteredNodes = 8 // a scattered write goes to more
 	// scatteredPermits is how many scattered deliveries are in flight before further writes wait,
-	// and share the next. One bulk request has no more in flight, so it never waits for itself.
+	// and share the next.
 	scatteredPermits = 4
 	// scatteredWait limits that wait, or a hung replica would hold up writes that do not need it.
 	scatteredWait = 50 * time.Millisecond

@@ -80,6 +80,7 @@ type Write struct {
 	internal        bool            // it is part of another write, which counts in the metrics
 	task            string          // see conc.Task
 	start, deadline time.Time
+	waited          time.Duration // before start, for an earlier write (Follow)
 
 	rows   []row
 	added  []byte            // the rows' entries
@@ -88,6 +89,7 @@ type Write struct {
 
 	tallies []tableTally // scratch space of observeTables
 
+	packed    *delivery     // from Pack, until it is sent or its rows change
 	earlier   *Write        // in Coordinator.coalescer
 	delivery  *delivery     // what takes the rows to their replicas
 	groups    []*group      // of the delivery, that have rows of this write
@@ -207,6 +209,7 @@ func (c *Coordinator) takeWrite() *Write {
 	w.ordered, w.clientStamped = false, false
 	w.logged, w.callerGone = false, nil
 	w.task = ""
+	w.waited = 0
 	return w
 }
 
@@ -338,10 +341,10 @@ func (c *Coordinator) Commit(ctx context.Context, w *Write) (*Result, error) {
 func (w *Write) admit(ctx context.Context) (err error) {
 	admitted := int64(len(w.added))
 	w.queued, err = w.c.admission.AwaitWrite(ctx, admitted, w.start, w.deadline)
-	if err != nil || !w.isPlaceOld() {
+	if err != nil || w.isPlaceUsable() {
 		return err
 	}
-	if err := w.whileAdmitted(admitted, func() error { return w.placeAnew(ctx) }); err != nil {
+	if err := w.whileAdmitted(admitted, func() error { return w.renewPlace(ctx) }); err != nil {
 		return err
 	}
 	w.c.admission.ResizeWrite(admitted, int64(len(w.added)))
@@ -434,5 +437,6 @@ func (w *Write) recycle() {
 	w.terms, w.session = terms{}, 0
 	w.tries = 0
 	w.sizes = nil
+	w.packed = nil
 	w.c.writes.Put(w)
 }

@@ -89,8 +89,9 @@ func TestLargeBatchesShareALimit(t *testing.T) {
 		t.Errorf("half of the largest batch counts as %v bytes", used)
 	}
 	send(1200)
-	for range 3 {
-		<-entered
+	<-entered
+	for f.metric("dunlin_httpapi_bulk_batches_in_flight") < 4 { // the other two wait for the first
+		time.Sleep(time.Millisecond)
 	}
 	close(leave)
 	requests.Wait()

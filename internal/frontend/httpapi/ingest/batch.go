@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/process/conc"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
 )
 
@@ -101,25 +102,15 @@ func (b *bulk) send() {
 	if b.open == nil {
 		return
 	}
-	b.refreshPlace()
 	b.startAnswering()
-	if x := b.enqueueOpen(); x != nil {
-		b.commits.Go(func() { b.commit(x) })
-	}
-}
-
-// refreshPlace keeps the next batch from overtaking, in tails, one that has long been open. The commit
-// would give that one a new ingest time only after the next batch has got its own.
-func (b *bulk) refreshPlace() {
-	w := b.open.write
-	if w == nil {
+	x := b.enqueueOpen()
+	if x == nil {
 		return
 	}
-	if err := w.RefreshPlace(); err != nil {
-		b.abandonOpen(err)
-		return
-	}
-	b.request.Options.Session = w.Place() // the next batch is later, also if the client gave the timestamp
+	// The next batch then begins with a later ingest time, also if the client's session is ahead.
+	b.request.Options.Session = x.write.Place()
+	earlier, own := b.sequence.next()
+	b.commits.Go(func() { own <- b.commit(x, earlier) })
 }
 
 // enqueueOpen ends the open batch, and returns it if it needs a commit.
@@ -151,14 +142,19 @@ const (
 	pauseMax = time.Second
 )
 
-// commit writes a batch. While it waits for room the body is not read on.
-func (b *bulk) commit(x *batch) {
+// commit writes a batch after an earlier one, and returns its final ingest time. While it waits for room
+// the body is not read on.
+func (b *bulk) commit(x *batch, earlier turn) hlc.Timestamp {
 	defer func() { x.done <- struct{}{} }()
 	defer b.request.Holder.Wait()
+	first := x.write.Place()
 	x.err = b.g.env.Panics.Do(panics.Ingest, func() (err error) {
+		b.sequence.await(x.write, earlier)
 		x.outcome, err = rows.Commit(b.ctx, b.g.env.Coordinator, x.write, b.request.Options.Timeout, b.g.metrics.pauses.Inc)
 		return err
 	})
+	b.sequence.moved.Store(x.write.Place() != first)
+	return x.write.Place()
 }
 
 // abandonOpen fails the open batch, whose write may have half a row.

@@ -21,7 +21,7 @@ import (
 // bulk is one NDJSON body on its way in:
 //
 //	read ──batches, in order──→ answer
-//	  └─→ commit (one goroutine a batch)
+//	  └─→ commit (one goroutine a batch, in order: sequence.go)
 //
 // read cuts chunks into lines and adds their rows to the open batch, which is sent
 // when it is full, or when no more input comes (grow.go). A batch takes
@@ -64,6 +64,7 @@ type bulk struct {
 	queue    chan *batch    // that were sent, in the order of their lines
 	pipeline chan struct{}  // a place for each batch
 	commits  sync.WaitGroup // answerAll waits for each of them too
+	sequence sequence
 	trouble  trouble
 	growth   growth
 
@@ -118,7 +119,7 @@ func (b *bulk) conclude(stopped error) {
 	close(b.queue)
 	b.request.Holder.Wait() // what is left to do is the commits' and the client's
 	if last != nil {
-		b.commit(last)
+		b.commit(last, b.sequence.last)
 	}
 	unanswered := b.awaitAnswers()
 	stopped = cmp.Or(unanswered, stopped)

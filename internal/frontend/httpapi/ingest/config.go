@@ -41,7 +41,7 @@ func DefaultConfig() Config {
 		BatchLines:    512,
 		BatchBytes:    128 << 10,
 		Linger:        time.Millisecond,
-		Pipeline:      4,
+		Pipeline:      3,
 		Batches:       128,
 		Errors:        100,
 		BadLines:      10_000,

@@ -1,9 +1,10 @@
 // Package ingest is the bulk-ingest pipeline. It streams a request body of any length, such as
-// NDJSON, into batches of events, and keeps several batches in flight, with backpressure.
+// NDJSON, into batches of events, and reads the next batches while one is written, with backpressure.
 //
 // Invariants:
 //   - Memory is constant: one chunk of the body, one line that spans chunks, and a
 //     bounded number of batches, of a request and of all requests.
+//   - A request's batches are written one after the other, so tails keep their order.
 //   - Lines are answered in their order, each when its level is reached or missed. A
 //     bad line fails alone.
 //   - Success is reported only for a body that was read to its end, and only if each
