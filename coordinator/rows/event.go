@@ -40,6 +40,14 @@ func (e *TooLargeError) Error() string {
 	return "the " + e.Field + " is larger than " + strconv.Itoa(e.Limit) + " bytes"
 }
 
+// TimeError marks the error of an event whose time cannot be read, or cannot be right.
+type TimeError struct{ Err error }
+
+func (e *TimeError) Error() string { return e.Err.Error() }
+
+// Unwrap is what is wrong with the time.
+func (e *TimeError) Unwrap() error { return e.Err }
+
 // Identify checks what an event says of itself and returns its id, made if the
 // event brings none. now is the present time.
 func (l *Limits) Identify(ev *event.Event, now time.Time, ids *event.IDs) (event.ID, error) {
@@ -85,8 +93,8 @@ func (l *Limits) checkAhead(id event.ID, now time.Time) error {
 	if l.Node != nil && l.Node.Clock() == 0 {
 		return &coordinator.SkewedError{Err: errDistrustedClock}
 	}
-	return &event.FieldError{Field: "time", Reason: fmt.Sprintf("is %s in the future: the limit is %s (events.max_future)",
-		units.FormatDuration(ahead.Round(time.Millisecond)), units.FormatDuration(l.MaxFuture))}
+	return &TimeError{&event.FieldError{Field: "time", Reason: fmt.Sprintf("is %s in the future: the limit is %s (events.max_future)",
+		units.FormatDuration(ahead.Round(time.Millisecond)), units.FormatDuration(l.MaxFuture))}}
 }
 
 // CheckRow checks an event that comes as a row of its table.

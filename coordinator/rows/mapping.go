@@ -114,7 +114,7 @@ func (m *Mapping) readFields(ev *event.Event) (err error) {
 	}
 	if at := next(m.fields.Time); at != nil {
 		if err := m.setTime(ev, at); err != nil {
-			return err
+			return &TimeError{err}
 		}
 	}
 	if typ := next(m.fields.Type); typ != nil {

@@ -61,13 +61,17 @@ plant 'log files: equal lines of one file become one event' \
   --test ./cmd/dunlin/internal/eventfile TestAKeyedAppendOfAnyBeginningRepeatsItsIDs \
   --edit cmd/dunlin/internal/eventfile/logtimes.go 's/uint32(s.line), first.hash/0, first.hash/'
 
-plant 'push: lines that are lost are acknowledged' \
-  --test ./internal/frontend/httpapi/push TestLostLinesAreNotAcknowledged \
-  --edit internal/frontend/httpapi/push/response.go 's/case result.NotKept > 0:/case result.NotKept < 0:/'
+plant 'ingest: a record without room is acknowledged' \
+  --test ./internal/frontend/httpapi TestEachUserHasRoomForRefusals \
+  --edit internal/frontend/httpapi/ingest/refuse.go 's/^\t\tb.g.metrics.notKept.Inc()/\t\tl.why, l.err = l.err, nil\n\t\treturn nil/'
+
+plant 'ingest: a batch overtakes one that has stalled' \
+  --test ./internal/test/sim TestARequestKeepsItsOrder \
+  --edit internal/frontend/httpapi/ingest/sequence.go 's/if earlier == nil {/if true {/'
 
 plant 'ingest: a damaged body counts as read' \
   --test ./internal/frontend/httpapi TestNoSuccessForWhatIsLost \
-  --edit internal/frontend/httpapi/ingest/bulk.go 's/^\tb.refuseRest(stopped)/&\n\tif errors.As(stopped, new(*problem.DamagedError)) {\n\t\tstopped = nil\n\t}/'
+  --edit internal/frontend/httpapi/ingest/shipment.go 's/^\tcase isDamaged:/&\n\t\tstopped = nil/'
 
 plant 'life and push: a retry is stored twice' \
   --life 2 'has the id|twice' \

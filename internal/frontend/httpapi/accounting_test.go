@@ -176,7 +176,7 @@ func (s *shipment) find(f *front, since time.Time) (stored, refused string, foun
 func understandSummary(w *httptest.ResponseRecorder) outcome {
 	var r ingest.Result
 	_ = json.Unmarshal(w.Body.Bytes(), &r) // a problem counts nothing
-	return outcome{w.Code == http.StatusOK, counts{r.Accepted, r.Refused - r.NotKept, r.Cut}}
+	return outcome{w.Code == http.StatusOK, counts{r.Accepted, r.Refused, r.Cut}}
 }
 
 // understandLines reads the form whose status is always 200, and whose lines tell.
@@ -200,7 +200,7 @@ func understandCloudEvents(w *httptest.ResponseRecorder) outcome {
 		n, _ := strconv.Atoi(w.Header().Get(name)) // 0 if it is not there
 		return n
 	}
-	return outcome{true, counts{count("Dunlin-Accepted"), count("Dunlin-Refused") - count("Dunlin-Not-Kept"), count("Dunlin-Cut")}}
+	return outcome{true, counts{count("Dunlin-Accepted"), count("Dunlin-Refused"), count("Dunlin-Cut")}}
 }
 
 var cutInMessage = regexp.MustCompile(`(\d+) of them truncated`)
@@ -228,19 +228,6 @@ func understandLogs(w *httptest.ResponseRecorder) outcome {
 		out.cut, _ = strconv.Atoi(match[1])
 	}
 	return out
-}
-
-// TestRefusalsBeyondTheDailyLimit are counted as not kept.
-func TestRefusalsBeyondTheDailyLimit(t *testing.T) {
-	f := newAPIOn(t, newNullStore(t), newFakeStore(t), nil)
-	line := `{"t":"noon","x":"` + strings.Repeat("x", 1_000_000) + `"}` + "\n"
-	const lines = 106 // of which 104 fit into 100 MiB
-	w := httptest.NewRecorder()
-	f.api.ServeHTTP(w, httptest.NewRequest("POST", "http://localhost/v1/ingest?stream=s&time=t", &generator{n: lines, line: []byte(line)}))
-	var result ingest.Result
-	if err := json.Unmarshal(w.Body.Bytes(), &result); err != nil || w.Code != 200 || result.Refused != lines || result.NotKept != 2 {
-		t.Errorf("%d: %d refused, %d not kept (%v)", w.Code, result.Refused, result.NotKept, err)
-	}
 }
 
 func pick[T any](random *rand.Rand, from ...T) T { return from[random.IntN(len(from))] }

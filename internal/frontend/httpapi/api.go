@@ -39,7 +39,7 @@ type Env struct {
 	Self        ring.NodeID // for what watermarks say of local levels
 	Erasure     Erasure
 	Logins      *login.Logins
-	// SortSpace has the temporary files of tails. Nil: the system's directory has them.
+	// SortSpace has the temporary files of tails and of shippers' requests. Nil: the system's directory has them.
 	SortSpace *extsort.Space
 	// Prefixes serves /v1/prefix.
 	Prefixes PrefixErasure
@@ -154,7 +154,7 @@ func New(cfg Config, env Env) (*API, error) {
 	}
 	a.bulk, err = ingest.New(cfg.Bulk, a.limits, ingest.Env{
 		Coordinator: env.Coordinator, Physical: env.Physical, IDs: env.IDs, Memory: a.memory, Logger: env.Logger, Registerer: env.Registerer,
-		Panics: env.Panics,
+		Space: env.SortSpace, Panics: env.Panics,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("httpapi: bulk: %w", err)

@@ -62,11 +62,11 @@ func (a *API) postStreamEvents(w *answer, r *http.Request) error {
 		return err
 	}
 	mayDouble := lines.Identify(&ev, 1, body)
-	if mayDouble && key != "" {
-		w.warn(keyNeedsTime)
-	}
 	id, err := a.limits.Identify(&ev, a.env.Physical(), a.env.IDs)
 	if err != nil {
+		return err
+	}
+	if err := keyError(r, keyNeedsTime); err != nil && !rows.ChoosesID(&ev) {
 		return err
 	}
 	if ev.InRepeatedHour {

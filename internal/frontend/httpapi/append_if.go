@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
@@ -69,9 +68,8 @@ func (a *API) appendIf(w *answer, r *http.Request, media string) (err error) {
 	if c.inRepeatedHour {
 		w.warn(repeatedHourWarning)
 	}
-	if c.key != "" && slices.ContainsFunc(c.events, func(e newEvent) bool { return e.id == event.ID{} }) {
-		c.dropKeyedIDs() // a repeated request is recognised only by the ids of all its events
-		w.warn(keyNeedsTime)
+	if err := c.checkKey(w, r); err != nil {
+		return err
 	}
 	if c.table, err = rows.Table(a.env.View(), schema.EventsTable); err != nil {
 		return err
@@ -113,7 +111,10 @@ func (c *conditionalAppend) store(w *answer, r *http.Request) (decision, *client
 	}
 	// "If-Match: *" names no id to rise above.
 	if c.precondition.holds(o.version) && c.dropKeyedIDs() {
-		w.warn(keyNeedsLaterTime)
+		if c.holdsAfterwards() {
+			return o, nil, keyError(r, keyNeedsLaterTime)
+		}
+		w.warn(keyOnCondition)
 		return c.store(w, r)
 	}
 	return o, nil, c.refusal(w, o.version)

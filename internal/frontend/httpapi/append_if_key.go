@@ -1,10 +1,30 @@
 package httpapi
 
 import (
+	"net/http"
+	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
 )
+
+// checkKey refuses an Idempotency-Key if a retry would store the events again. A retry is recognised only by
+// the ids of all its events. Otherwise it still fails, unless the condition holds again and the ids rise again.
+func (c *conditionalAppend) checkKey(w *answer, r *http.Request) error {
+	lacksID := func(e newEvent) bool { return e.id == event.ID{} }
+	hasFixedID := func(e newEvent) bool { return e.given != nil || (c.key != "" && !lacksID(e)) }
+	if c.holdsAfterwards() && !slices.ContainsFunc(c.events, hasFixedID) {
+		return keyError(r, keyNeedsTime)
+	}
+	if c.key != "" && slices.ContainsFunc(c.events, lacksID) {
+		c.dropKeyedIDs()
+		w.warn(keyOnCondition)
+	}
+	return nil
+}
+
+// holdsAfterwards reports whether the condition holds for a last event that it does not name, as "If-Match: *" does.
+func (c *conditionalAppend) holdsAfterwards() bool { return c.precondition.holds("an id that is new") }
 
 // deriveKeyedID gives the next event an id from the request's key, if it has one. The id is among the lowest of its
 // instant, unlike those of rows.Lines, so that a later append at the same time can still follow it.

@@ -39,7 +39,7 @@ func (a *API) ingest(w *answer, r *http.Request) error {
 	if err := q.followTimes(); err != nil {
 		return err
 	}
-	form, err := answerForm(&q, r.Header)
+	form, err := answerForm(&q)
 	if err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func (a *API) ingest(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	bulk := ingest.Request{Stream: q.stream, Lines: lines, Form: form, Acks: q.query["ack"] == "each", Times: q.times}
+	bulk := ingest.Request{Stream: q.stream, Lines: lines, Form: form, Times: q.times}
 	w.applyIdempotencyKey(&q, r, &bulk, keyNeedsTime)
 	return a.serveText(w, r, &q, unfoldFree, bulk)
 }
@@ -139,20 +139,19 @@ func (a *API) checkLevel(l quorum.Level) error {
 	return err
 }
 
-// answerForm reads which form a request wants.
-func answerForm(q *request, h http.Header) (ingest.Form, error) {
+// answerForm reads which form a request wants. Accept has no say: a response of lines has the status 200
+// even if they all fail, and HTTP libraries send that header for programs that only check the status.
+func answerForm(q *request) (ingest.Form, error) {
 	ack, given := q.query["ack"]
 	switch {
 	case ack == "each":
 		return ingest.Lines, nil
 	case given && ack != "errors":
 		return 0, problem.BadInput("ack", "is "+problem.Quoted(ack)+": use errors or each, or omit it")
-	case q.receipt && (given || !accepts(h, ingest.MediaType)):
-		return 0, problem.BadInput("receipt", "needs one response line for each input line: send Accept: "+ingest.MediaType+", and omit ack")
+	case q.receipt:
+		return 0, problem.BadInput("receipt", "needs one response line for each input line: add ack=each")
 	case given:
 		return ingest.Errors, nil
-	case accepts(h, ingest.MediaType):
-		return ingest.Lines, nil
 	}
 	return ingest.Summary, nil
 }

@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -49,7 +50,7 @@ func TestBulkForms(t *testing.T) {
 	if fmt.Sprint(lines) != "[4 5 7]" {
 		t.Errorf("errors of lines %v", lines)
 	}
-	r := f.do("POST /v1/events", body, ndjson, acceptNDJSON)
+	r := f.do("POST /v1/events?ack=each", body, ndjson)
 	f.want(r, 200)
 	var got []string
 	for line := range strings.Lines(r.body) {
@@ -84,6 +85,17 @@ func TestBulkForms(t *testing.T) {
 	}
 	if got := f.metric("dunlin_httpapi_bulk_lines_total", "stored"); got != 9 {
 		t.Errorf("%v lines counted as stored", got)
+	}
+}
+
+// HTTP libraries send Accept for programs that look only at the status.
+func TestAcceptTurnsNoFailureIntoASuccess(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	for _, accept := range []string{acceptNDJSON, "Accept: application/json, application/x-ndjson"} {
+		if v := f.want(f.do(postToS, `{"payload":1}`, ndjson, accept), 422); v["failed"] != 1.0 {
+			t.Errorf("%s: %v", accept, v)
+		}
+		f.want(f.do(postToS+"?receipt=1", `{"data":1}`, ndjson, accept), 400)
 	}
 }
 
@@ -177,14 +189,13 @@ func TestBulkBatchesWhatIsThere(t *testing.T) {
 func TestBulkAnswersAtOnce(t *testing.T) {
 	store := newFakeStore(t)
 	f := start(t, store, nil)
-	for _, query := range []string{"", "?ack=errors"} {
+	for _, query := range []string{"?ack=each", "?ack=errors"} {
 		body, send := io.Pipe()
 		req, err := http.NewRequest("POST", f.url+"/v1/streams/s/events"+query, body)
 		if err != nil {
 			t.Fatal(err)
 		}
 		req.Header.Set("Content-Type", ingest.MediaType)
-		req.Header.Set("Accept", ingest.MediaType)
 		go fmt.Fprint(send, `{"data":0}`+"\n")
 		resp, err := f.client.Do(req)
 		if err != nil {
@@ -196,7 +207,7 @@ func TestBulkAnswersAtOnce(t *testing.T) {
 				fmt.Fprintf(send, `{"data":%d}`+"\n", i)
 			}
 			want := fmt.Sprintf(`{"line":%d,`, i+1)
-			if query != "" {
+			if query == "?ack=errors" {
 				want = fmt.Sprintf(`{"through":%d}`, i+1)
 			}
 			if !answers.Scan() || !strings.HasPrefix(answers.Text(), want) {
@@ -215,6 +226,9 @@ func TestBulkWaitsWhileOverloaded(t *testing.T) {
 	release := store.congest(t)
 	f := start(t, store, nil)
 	sent := &countingReader{r: strings.NewReader(strings.Repeat(`{"data":"`+strings.Repeat("x", 1000)+`"}`+"\n", 20_000)), calm: make(chan struct{})}
+	var other sync.WaitGroup // its write takes the room
+	other.Go(func() { f.do("POST /v1/streams/other/events", `{"data":1}`, ndjson) })
+	defer other.Wait()
 	done := make(chan *http.Response, 1)
 	go func() {
 		resp, err := f.client.Post(f.url+"/v1/streams/s/events", ingest.MediaType, sent)
@@ -253,7 +267,7 @@ func TestBulkSummaryGivesUp(t *testing.T) {
 	if err := json.NewDecoder(resp.Body).Decode(&v); err != nil {
 		t.Fatal(err)
 	}
-	if resp.StatusCode != 503 || v.Error == nil || v.Error.Status != 503 || v.Failed < 8*512 || v.Failed > 16*512 || len(v.Errors) != 100 {
+	if resp.StatusCode != 503 || v.Error == nil || v.Error.Status != 503 || v.Failed < 6*512 || v.Failed > 12*512 || len(v.Errors) != 100 {
 		t.Errorf("%d: %d failed, %d errors, %+v", resp.StatusCode, v.Failed, len(v.Errors), v.Error)
 	}
 }
@@ -481,7 +495,7 @@ func TestBulkOverHTTP2(t *testing.T) {
 	protocols := new(http.Protocols)
 	protocols.SetUnencryptedHTTP2(true)
 	f.client = f.newClient(&http.Transport{Protocols: protocols})
-	r := f.do("POST /v1/streams/s/events", strings.Repeat(`{"data":1}`+"\n", 3000), ndjson, acceptNDJSON)
+	r := f.do("POST /v1/streams/s/events?ack=each", strings.Repeat(`{"data":1}`+"\n", 3000), ndjson)
 	f.want(r, 200)
 	if r.Proto != "HTTP/2.0" || strings.Count(r.body, `"status":"ok"`) != 3000 {
 		t.Errorf("%s, %d answers", r.Proto, strings.Count(r.body, "\n"))
@@ -492,12 +506,11 @@ func TestBulkOverHTTP2(t *testing.T) {
 func TestStopEndsOpenBulkRequests(t *testing.T) {
 	f := start(t, newFakeStore(t), func(c *Config) { c.Bulk.DropTimeout = 10 * time.Millisecond })
 	body, send := io.Pipe()
-	req, err := http.NewRequest("POST", f.url+"/v1/streams/s/events", body)
+	req, err := http.NewRequest("POST", f.url+"/v1/streams/s/events?ack=each", body)
 	if err != nil {
 		t.Fatal(err)
 	}
 	req.Header.Set("Content-Type", ingest.MediaType)
-	req.Header.Set("Accept", ingest.MediaType)
 	go fmt.Fprint(send, `{"data":0}`+"\n")
 	resp, err := f.client.Do(req)
 	if err != nil {

@@ -45,6 +45,7 @@ func (a *API) postCloudEvents(w *answer, r *http.Request) error {
 	}
 	bulk := q.shipped(w, r)
 	bulk.Mapping = rows.NewMapping(fields)
+	bulk.Unrepeatable = keyError(r, keyOnCloudEvents)
 	bulk.Tell = func(result *ingest.Result) (int, string, []byte) {
 		setCounts(w.Header(), result)
 		return http.StatusNoContent, "", nil
@@ -74,7 +75,7 @@ func setCounts(h http.Header, result *ingest.Result) {
 		n    int
 	}{
 		{"Dunlin-Accepted", result.Accepted}, {"Dunlin-Refused", result.Refused}, {"Dunlin-Cut", result.Cut},
-		{"Dunlin-Not-Kept", result.NotKept}, {"Dunlin-Repaired", result.Repaired},
+		{"Dunlin-Repaired", result.Repaired},
 		{"Dunlin-Time-Missing", result.TimeMissing}, {"Dunlin-Type-Missing", result.TypeMissing}, {"Dunlin-May-Double", result.MayDouble},
 	} {
 		if count.n > 0 {

@@ -284,8 +284,8 @@ func TestSilentBulkRequestsKeepNobodyOut(t *testing.T) {
 func TestClientsThatDoNotReadSlowNobodyDown(t *testing.T) {
 	inCrowd(t, func(c *Config) { c.Bulk.Batches = 20 }, func(t *testing.T, f *front, l *pipeListener) {
 		lines := strings.Repeat("x\n", 5000)
-		crowd(t, l, 10, fmt.Sprintf("POST /v1/streams/s/events HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/x-ndjson\r\n"+
-			"Accept: application/x-ndjson\r\nContent-Length: %d\r\n\r\n%s", len(lines), lines))
+		crowd(t, l, 10, fmt.Sprintf("POST /v1/streams/s/events?ack=each HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/x-ndjson\r\n"+
+			"Content-Length: %d\r\n\r\n%s", len(lines), lines))
 		served(t, f, "POST /v1/streams/s/events", `{"data":1}`, 200, ndjson)
 	})
 }
@@ -359,14 +359,14 @@ func TestTheRestOfABodyIsNoRequest(t *testing.T) {
 		{"not gzip", "Content-Encoding: gzip\r\nContent-Length: 100000\r\n", "this is not gzip at all"},
 		{"not chunked", "Transfer-Encoding: chunked\r\n", "b\r\n{\"data\":1}\n\r\nnonsense\r\n" + smuggled},
 	} {
-		for _, form := range []string{"", "Accept: application/x-ndjson\r\n"} {
+		for _, form := range []string{"", "?ack=each"} {
 			inBubble(t, func(t *testing.T, f *front, l *pipeListener) {
 				conn, err := l.dial(t.Context(), "", "")
 				if err != nil {
 					t.Fatal(err)
 				}
 				go func() {
-					fmt.Fprintf(conn, "POST /v1/streams/s/events HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/x-ndjson\r\n%s%s\r\n%s", form, c.headers, c.body)
+					fmt.Fprintf(conn, "POST /v1/streams/s/events%s HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/x-ndjson\r\n%s\r\n%s", form, c.headers, c.body)
 					time.Sleep(5 * time.Second)
 					io.WriteString(conn, smuggled)
 				}()

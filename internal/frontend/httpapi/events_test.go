@@ -287,7 +287,7 @@ func TestReceipts(t *testing.T) {
 	if r := f.do(fmt.Sprintf("GET /v1/streams/s/events/%s?receipt=1", v["id"]), ""); r.Header.Get(headerReceipt) == "" {
 		t.Error("no receipt for one event")
 	}
-	r := f.do("POST /v1/streams/s/events?receipt=1", `{"data":1}`, "Content-Type: application/x-ndjson", "Accept: application/x-ndjson")
+	r := f.do("POST /v1/streams/s/events?receipt=1&ack=each", `{"data":1}`, "Content-Type: application/x-ndjson")
 	if !strings.Contains(r.body, `"receipt":{"catalog_version":1`) {
 		t.Errorf("%s", r.body)
 	}

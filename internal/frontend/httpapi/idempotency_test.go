@@ -110,22 +110,27 @@ func TestAnIdempotencyKeyOnAConditionalAppend(t *testing.T) {
 	f.wantEvents(3)
 }
 
-// Without the header, one node takes any number of conditional appends at one time.
-func TestAnIdempotencyKeyRefusesNoConditionalAppend(t *testing.T) {
+// "If-Match: *" holds for a retry too, so only an id that derives from the key can stop that.
+func TestAnIdempotencyKeyWithAWildcardStoresNothingTwice(t *testing.T) {
 	f := start(t, newFakeStore(t), nil)
-	condition, warned := ifAbsent, 0
+	f.want(f.do(postToS, `{"time":1773467999,"data":0}`, jsonType), 201)
+	stored, refused := 1, 0
 	for i := range 10 {
-		body := fmt.Sprintf(`{"time":1773468000,"data":%d}`, i)
-		r := f.do(postToS, body, jsonType, keyed(fmt.Sprint(i)), condition)
-		if f.want(r, 201)["warnings"] != nil {
-			warned++
-		} else {
-			f.want(f.do(postToS, body, jsonType, keyed(fmt.Sprint(i)), condition), 200)
+		send := func() reply {
+			return f.do(postToS, fmt.Sprintf(`{"time":1773468000,"data":%d}`, i), jsonType, keyed(fmt.Sprint(i)), "If-Match: *")
 		}
-		condition = "If-Match: *"
+		r := send()
+		if r.StatusCode == 400 && strings.Contains(r.body, keyNeedsLaterTime) {
+			refused++
+			continue
+		}
+		f.want(r, 201)
+		f.want(send(), 200)
+		stored++
 	}
-	if got := numbers(f.read("streams/s/events")); got != "0,1,2,3,4,5,6,7,8,9" || warned == 0 {
-		t.Errorf("%d warnings, and the events %s", warned, got)
+	f.wantEvents(stored)
+	if stored == 1 || refused == 0 {
+		t.Errorf("%d are stored and %d refused: both should happen", stored-1, refused)
 	}
 }
 
@@ -160,42 +165,73 @@ func TestAnIdempotencyKeyAtTheTimeOfTheLastEvent(t *testing.T) {
 	}
 }
 
-func TestAnIdempotencyKeyWithoutEffectGetsAWarning(t *testing.T) {
-	const mixed = timedEvent + "\n" + timelessEvent + "\n" + timelessEvent
+func TestAnIdempotencyKeyIsRefusedWhereARetryWouldStoreADuplicate(t *testing.T) {
+	const timelessLog = `{"body":{"stringValue":"a"}}`
 	f := start(t, newFakeStore(t), nil)
+	f.want(f.do(postToS, timedEvent, jsonType), 201)
 	for _, c := range []struct {
-		request, body, warning string
-		headers                []string
+		request, body string
+		status        int
+		reason        string
+		headers       []string
 	}{
-		{postToS, timelessEvent, keyNeedsTime, []string{jsonType}},
-		{postToS + "?receipt=1", timelessEvent, keyNeedsTime, []string{jsonType}},
-		{postToS, mixed, keyNeedsTime, []string{linesType}},
-		{postToS + "?ack=each", mixed, keyNeedsTime, []string{linesType}},
-		{postToS + "?ack=errors", mixed, keyNeedsTime, []string{linesType}},
-		{postToS, timelessEvent, keyNeedsTime, []string{jsonType, "If-Match: *"}},
-		{"POST /v1/ingest?stream=s", timedEvent, keyNeedsTimeField, nil},
-		{postToS, timedEvent, keyIsEmpty, []string{jsonType, keyed("")}},
-		{postToS + "?ack=each", mixed, keyIsEmpty, []string{linesType, keyed(`""`)}},
-		{postToS + "?key=line", timedEvent, keyBesideKey, []string{jsonType}},
-		{"POST /v1/ingest?stream=s&time=time&key=data", timedEvent, keyBesideKey, nil},
-		{"PUT /v1/kv/b/k", "v", keyOnOtherWrites, nil},
-		{"DELETE /v1/streams/s", "", keyOnOtherWrites, nil},
+		{postToS, timelessEvent, 400, keyNeedsTime, []string{jsonType}},
+		{postToS + "?key=line", timelessEvent, 400, keyNeedsTime, []string{jsonType}},
+		{postToS, timelessEvent, 400, keyNeedsTime, []string{jsonType, "If-Match: *"}},
+		{postToS, timedEvent, 400, keyNeedsValue, []string{jsonType, keyed("")}},
+		{postToS, timedEvent, 400, keyNeedsValue, []string{jsonType, keyed(""), "If-Match: *"}},
+		{postToS, timelessEvent, 422, keyNeedsTime, []string{linesType}},
+		{postToS + "?ack=errors", timelessEvent, 200, keyNeedsTime, []string{linesType}},
+		{"POST /v1/ingest?stream=s", timedEvent, 503, keyNeedsTimeField, nil},
+		{"POST /v1/ingest?stream=s&time=time&key=host", timedEvent, 503, keyNeedsKeyFields, nil},
+		{postToS, tourCloud, 503, keyOnCloudEvents, []string{"Content-Type: " + typeCloudEvent}},
+		{"POST " + logsPath, logsJSON("s", timelessLog), 503, keyOnLogs, []string{jsonType}},
+		{"POST " + logsPath, logsJSON("s", timelessLog, timelessLog), 503, keyOnLogs, []string{jsonType}},
+		{"POST " + lokiLogsPath, logsJSON("s", timelessLog), 503, keyOnLogs, []string{jsonType}},
 	} {
 		r := f.do(c.request, c.body, append([]string{keyed("secret")}, c.headers...)...)
-		if r.StatusCode/100 != 2 || strings.Count(r.body, c.warning) != 1 || strings.Count(r.body, keyIgnored) != 1 {
+		if r.StatusCode != c.status || !strings.Contains(r.body, c.reason) || strings.Contains(r.body, "secret") {
 			t.Errorf("%s %v: %d %s", c.request, c.headers, r.StatusCode, r.body)
 		}
 	}
-	// The bodies of these are other protocols'.
-	for _, c := range []struct{ request, body, media, warning string }{
-		{postToS, tourCloud, typeCloudEvent, keyOnCloudEvents},
-		{"POST " + logsPath, logsJSON("s", logAt(0, "a")), typeJSON, keyOnLogs},
-		{"POST " + pushPath, lokiPushes[""], typeJSON, keyOnLogs},
+	f.wantEvents(1)
+	if stored := f.metric("dunlin_httpapi_bulk_lines_total", "stored"); stored > 0 || len(f.refusals()) > 0 {
+		t.Errorf("%v lines are stored, and %d set aside", stored, len(f.refusals()))
+	}
+
+	for range 2 { // a line without a time fails alone
+		f.want(f.do(postToS, timelessEvent+"\n"+timedEvent, linesType, keyed("k")), 422)
+	}
+	f.wantEvents(2)
+}
+
+func TestAnIdempotencyKeyIsAcceptedWhereARetryStoresNoDuplicate(t *testing.T) {
+	const timedCloud = `{"specversion":"1.0","id":"1","source":"s","type":"t","time":"2026-03-14T06:00:00Z"}`
+	for _, c := range []struct {
+		request, body, warning string
+		events                 int
+		headers                []string
+	}{
+		{postToS, timelessEvent, keyOnCondition, 1, []string{jsonType, ifAbsent}},
+		{postToS, `{"time":1773468000,"key":"k","data":1}`, keyIsEmpty, 1, []string{jsonType, keyed("")}},
+		{postToS + "?key=line", timedEvent, keyBesideKey, 1, []string{jsonType}},
+		{"POST /v1/ingest?stream=s&time=time&key=data", timedEvent, keyBesideKey, 1, nil},
+		{postToS, timedCloud, "", 1, []string{"Content-Type: " + typeCloudEvent}},
+		{"POST " + logsPath, logsJSON("s", logAt(0, "a")), "", 1, []string{jsonType}},
+		{"POST " + logsPath, logsJSON("s", logAt(0, "a"), logAt(0, "a")), "", 2, []string{jsonType}},
+		{"POST " + pushPath, lokiPushes[""], "", 0, []string{jsonType}},
+		{"PUT /v1/kv/b/k", "v", keyOnOtherWrites, 0, nil},
+		{"DELETE /v1/streams/s", "", keyOnOtherWrites, 0, nil},
 	} {
-		r := f.do(c.request, c.body, "Content-Type: "+c.media, keyed("secret"))
-		if r.StatusCode/100 != 2 || r.Header.Get(headerWarnings) != `["`+c.warning+`"]` {
-			t.Errorf("%s: %d %v", c.request, r.StatusCode, r.Header)
+		f := start(t, newFakeStore(t), nil)
+		headers := append([]string{keyed("secret")}, c.headers...)
+		r := f.do(c.request, c.body, headers...)
+		warnings := r.Header.Get(headerWarnings)
+		if r.StatusCode/100 != 2 || !strings.Contains(r.body, c.warning) || (warnings == "") != (c.warning == "") {
+			t.Errorf("%s %v: %d %s %s", c.request, c.headers, r.StatusCode, warnings, r.body)
 		}
+		f.do(c.request, c.body, headers...)
+		f.wantEvents(c.events)
 	}
 }
 

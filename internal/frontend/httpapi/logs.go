@@ -70,6 +70,10 @@ func (a *API) postLogs(w *answer, r *http.Request) error {
 	} else {
 		bulk.Lines = request.Lines(bulk.Sender)
 	}
+	bulk.Unrepeatable = keyError(r, keyOnLogs)
+	if !asLoki && bulk.Lines == nil { // only the key can tell a repeated lone record from an equal one
+		w.applyIdempotencyKey(&q, r, &bulk, keyOnLogs)
+	}
 	bulk.Tell = func(result *ingest.Result) (int, string, []byte) {
 		return http.StatusOK, media, otlp.Response(isJSON, result)
 	}

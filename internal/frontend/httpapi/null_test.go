@@ -71,7 +71,7 @@ func (a *nullAnswer) Write(p []byte) (int, error) { a.bytes += len(p); return le
 func (a *nullAnswer) Flush()                      {}
 
 // benchmarkBulk measures the path of bulk per event, without connections and replicas.
-func benchmarkBulk(b *testing.B, query, accept string, streams int) {
+func benchmarkBulk(b *testing.B, query string, streams int) {
 	null := newNullStore(b)
 	f := newAPIOn(b, null, newFakeStore(b), nil)
 	const lines = 10_000
@@ -97,7 +97,6 @@ func benchmarkBulk(b *testing.B, query, accept string, streams int) {
 			b.Fatal(err)
 		}
 		req.Header.Set("Content-Type", ingest.MediaType)
-		req.Header.Set("Accept", accept)
 		w := &nullAnswer{header: http.Header{}}
 		f.api.ServeHTTP(w, req)
 		if w.status != 200 {
@@ -110,9 +109,9 @@ func benchmarkBulk(b *testing.B, query, accept string, streams int) {
 	}
 }
 
-func BenchmarkBulkSummary(b *testing.B) { benchmarkBulk(b, "", "", 26) }
-func BenchmarkBulkErrors(b *testing.B)  { benchmarkBulk(b, "?ack=errors", "", 26) }
-func BenchmarkBulkLines(b *testing.B)   { benchmarkBulk(b, "", ingest.MediaType, 26) }
+func BenchmarkBulkSummary(b *testing.B) { benchmarkBulk(b, "", 26) }
+func BenchmarkBulkErrors(b *testing.B)  { benchmarkBulk(b, "?ack=errors", 26) }
+func BenchmarkBulkLines(b *testing.B)   { benchmarkBulk(b, "?ack=each", 26) }
 
 // BenchmarkSingle measures one event a request, again without a connection.
 func BenchmarkSingle(b *testing.B) {

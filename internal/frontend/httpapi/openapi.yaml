@@ -681,16 +681,15 @@ paths:
         stored as it arrives, as fast as replicas accept it. An invalid line fails alone, but after 10,000 in a row the rest is not read.
         Bodies may be compressed (`Content-Encoding: gzip` or `zstd`). Beyond 1 MiB, the compression ratio may be at most 200.
 
-        The response has one of four forms:
+        The response has one of three forms. `Accept` selects none:
 
         - By default, one summary at the end. The status is 200 only if **all** lines are stored; 422 if some lines are invalid and the rest
           are stored; 503, 429 or 504 if any line can be retried; 400 if the body was truncated.
-        - With `Accept: application/x-ndjson`, status 200 and one response line for each input line, in order.
-        - With `ack=each`, the same, and a stored line also has `timestamp`, `acks` and `replicas`, like the response to a single append.
+        - With `ack=each`, status 200 and one response line for each input line, in order. A stored line has `timestamp`, `acks` and `replicas`, like the response to a single append.
         - With `ack=errors`, status 200, one line for each error, and `{"through":N}` every 1,000 lines or every second. It means that every
           line up to N has been stored or reported as an error. It also has `"rate_limited":true` after each second that the user's write rate limit has cost.
 
-        With the last three forms, the client must read the response while it sends; it is disconnected if it does not read for 10 s.
+        With `ack`, the client must read the response while it sends; it is disconnected if it does not read for 10 s.
         When the node is at its request limit, it may end an idle request with 429. The lines read until then are stored.
       parameters:
         - {$ref: "#/components/parameters/w"}
@@ -800,8 +799,10 @@ paths:
         and `NaN` and infinities become strings. Such events are stored, and counted in `repaired`.
 
         - 200: the whole body was read, and every object was stored or refused. Refused records are kept with the reason in the stream `dunlin/refused`
-          for a week: up to 8 KiB of each malformed or oversized record, and 100 MiB per node per day. `cut` and `not_kept` count records beyond these limits.
-        - 503: send the whole request again. A wrong parameter also returns 503, and `detail` names it; `receipt=1` returns 400. With `key`, a retry stores no duplicates.
+          for a week: a JSON object within `limits.event_bytes` whole, and the first 8 KiB of anything else. `cut` counts the truncated ones.
+        - 503: send the whole request again; none of its records is in `dunlin/refused`. With `key`, a retry stores no duplicates. These also return 503,
+          and `detail` says why: a wrong parameter (but `receipt=1` returns 400), several records of which each lacks a usable time, and a refused
+          record of a user who has added 100 MiB to `dunlin/refused` through this node today.
         - 400: the compressed body is corrupt, so a retry would fail too. Events before the damage are stored and counted.
 
         A response has less than 4 KB with its headers, so `errors` lists only the first few. The counts are complete.
@@ -811,7 +812,7 @@ paths:
       parameters:
         - {name: stream, in: query, description: "the stream to append to; with `stream_field`, the default for events without that field", schema: {$ref: "#/components/schemas/Name"}}
         - {name: stream_field, in: query, description: the field that names the stream, schema: {type: string}}
-        - {name: time, in: query, description: "the field that holds the event time; events without it get their arrival time, and are counted in `time_missing`", schema: {type: string}}
+        - {name: time, in: query, description: "the field that holds the event time; events without it get their arrival time, and are counted in `time_missing`. A request with several records gets 503 if none has a usable time", schema: {type: string}}
         - {$ref: "#/components/parameters/time_format"}
         - {$ref: "#/components/parameters/tz"}
         - {$ref: "#/components/parameters/year"}
@@ -866,7 +867,7 @@ paths:
         JSON or protobuf is detected from the content. Record fields that cannot be decoded are kept in `data.unreadable`. A record whose
         time is invalid, or is recent only in a unit other than nanoseconds, is refused. So is a body with content but no records.
 
-        `partial_success` counts the refused records, which go to `dunlin/refused`. Its message also counts those that were repaired, truncated or not kept.
+        `partial_success` counts the refused records, which go to `dunlin/refused`. Its message also counts those that were repaired or truncated.
         400 means that the request cannot be decoded or has `receipt=1`, and 413 that it is too large; nothing is stored in either case. Every other error is 503: retry.
       parameters:
         - {$ref: "#/components/parameters/time_format"}
@@ -958,10 +959,10 @@ paths:
           description: Some lines are refused and kept in `dunlin/refused`, and the others are stored.
           content: {application/json: {schema: {$ref: "#/components/schemas/Summary"}}}
         "400":
-          description: The request cannot be decoded, and nothing is stored. Or the valid lines are stored, but `dunlin/refused` has no room for the others.
+          description: The request cannot be decoded, and nothing is stored.
           content: {text/plain: {schema: {type: string}}}
         "413": {description: "The request is too large, or has labels of over 2 KiB that, counted for each line, exceed 45 times its size. Nothing is stored.", content: {text/plain: {schema: {type: string}}}}
-        "503": {description: "Any other error, also during an upgrade from 0.4: send the request again.", headers: {Retry-After: {$ref: "#/components/headers/retryAfter"}}, content: {text/plain: {schema: {type: string}}}}
+        "503": {description: "Any other error, also if none of several lines has a usable time, or `dunlin/refused` has no room: send the request again.", headers: {Retry-After: {$ref: "#/components/headers/retryAfter"}}, content: {text/plain: {schema: {type: string}}}}
   /v1/streams/{stream}/tail:
     parameters: [{$ref: "#/components/parameters/stream"}]
     get:
@@ -1766,9 +1767,11 @@ components:
         A request that is repeated unchanged, by the same user and with the same value, is stored once, **if its events have a `time`**.
         Events without `id` and `key` get an id derived from their time, line number and text, the user and this value. No node stores the value,
         so it never expires. Do not use a value twice: if two such requests begin with the same line, their equal lines are stored once.
-        Requests whose events have the same time have no defined order. Records that `/v1/ingest` refuses are kept in `dunlin/refused` once for each try.
-        With `If-Match: *`, the times must be after that of the stream's last event, or a retry may be stored again. Where the header has no effect, the response has `warnings`:
-        for an event without a time, beside the `key` parameter, and for CloudEvents.
+        Requests whose events have the same time have no defined order. Records that `/v1/ingest` refuses are kept in `dunlin/refused` once for each successful try.
+
+        **An event that a retry would store again is refused**: one with neither an id nor a time, and with `If-Match: *` one whose time is not after that
+        of the stream's last event. A single append gets 400, a line of a bulk request fails alone, and a shipper's whole request gets 503.
+        Where the header has no effect and a retry stores no duplicate, as beside the `key` parameter, the response has `warnings`.
       schema: {type: string}
     time_format:
       name: time_format
@@ -2207,7 +2210,7 @@ components:
           properties:
             id: {type: string, format: uuid, description: "of the event, or of the last event of a conditional append"}
             time: {type: string, format: date-time}
-            may_double: {type: boolean, description: "with `key=line` or `Idempotency-Key`: the event has no time, so a retry stores it again"}
+            may_double: {type: boolean, description: "with `key=line`: the event has no time, so a retry stores it again"}
     Warnings: {type: array, items: {type: string}, description: "for people: what in the request has no effect, or the likely causes of a surprising result"}
     Mark:
       type: object
@@ -2299,12 +2302,11 @@ components:
         failed: {type: integer}
         refused: {type: integer, description: "for `/v1/ingest`: invalid records, which go to the stream `dunlin/refused`"}
         cut: {type: integer, description: "refused records that were truncated to 8 KiB in `dunlin/refused`"}
-        not_kept: {type: integer, description: "refused records that are not in `dunlin/refused`, because it reached its daily limit"}
         repaired: {type: integer, description: "accepted events that had an invalid byte, a raw control character or NaN"}
         time_missing: {type: integer, description: "accepted events that lacked the field named in `time`, and got their arrival time"}
         type_missing: {type: integer, description: "accepted events that lacked the field named in `type`, and have no type"}
         warnings: {$ref: "#/components/schemas/Warnings"}
-        may_double: {type: integer, description: "with `key` or `Idempotency-Key`: events that have no time, and are stored again if the request is repeated"}
+        may_double: {type: integer, description: "with `key`: events that have no time, and are stored again if the request is repeated"}
         errors:
           type: array
           maxItems: 100
@@ -2325,7 +2327,7 @@ components:
         line: {type: integer, description: "of the request, from 1"}
         id: {type: string, format: uuid}
         status: {type: string, enum: [ok]}
-        timestamp: {type: integer, description: "with `ack=each`, as are `acks` and `replicas`"}
+        timestamp: {type: integer}
         acks: {type: integer}
         replicas: {type: integer}
         superseded: {type: integer, description: "the same as the Dunlin-Superseded header, for this event"}
@@ -2550,7 +2552,6 @@ components:
         Dunlin-Accepted: {schema: {type: integer}}
         Dunlin-Refused: {schema: {type: integer}}
         Dunlin-Cut: {schema: {type: integer}}
-        Dunlin-Not-Kept: {schema: {type: integer}}
         Dunlin-Repaired: {schema: {type: integer}}
         Dunlin-Time-Missing: {schema: {type: integer}}
         Dunlin-Type-Missing: {schema: {type: integer}}

@@ -38,6 +38,7 @@ func (a *API) postPush(w *answer, r *http.Request) error {
 		return err
 	}
 	blameMissingTenant(&bulk, options)
+	bulk.Unrepeatable = keyError(r, keyOnLogs)
 	if strings.EqualFold(r.Header.Get("Content-Encoding"), "snappy") {
 		r.Header.Del("Content-Encoding") // push.Decode finds the block, which other senders do not declare
 	}

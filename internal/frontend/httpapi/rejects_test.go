@@ -29,7 +29,9 @@ func (f *front) recordRejections() *rejects.Recorder {
 	return recorder
 }
 
-const pushInSeconds = `{"streams":[{"stream":{"app":"cart"},"values":[["1767323045","a"],["1767323046","b"]]}]}`
+// pushInSeconds has a sound line too, or its times would be a wrong setting.
+const pushInSeconds = `{"streams":[{"stream":{"app":"cart"},"values":[["1767323045","a"],["1767323046","b"]]},` +
+	`{"stream":{"app":"sound"},"values":[["946684800000000000","c"]]}]}`
 
 func TestEarlyRefusalsAreCountedUnderTheirRoutes(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *front, l *pipeListener) {

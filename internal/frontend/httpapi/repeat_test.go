@@ -105,7 +105,7 @@ func TestLinesWithoutTimeMayDouble(t *testing.T) {
 	if got := post("key=line&ack=errors"); !strings.Contains(got, `{"through":4,"may_double":2}`) {
 		t.Errorf("errors: %s", got)
 	}
-	if got := post("key=line", "Accept: application/x-ndjson"); strings.Count(got, `"may_double":true`) != 2 {
+	if got := post("key=line&ack=each"); strings.Count(got, `"may_double":true`) != 2 {
 		t.Errorf("lines: %s", got)
 	}
 	if got := post(""); strings.Contains(got, "may_double") {
@@ -128,19 +128,19 @@ func TestBulkKeepsASessionsOrder(t *testing.T) {
 	f := start(t, store, nil)
 	const id = "b282c080-e787-11f0-8080-808080808080"
 	body := `{"id":"` + id + `","data":"zzz"}` + "\n" + strings.Repeat(`{"data":0}`+"\n", 1100) + `{"id":"` + id + `","data":"aaa"}` + "\n"
-	for _, accept := range []string{"application/json", "application/x-ndjson"} {
+	for _, query := range []string{"", "?ack=each"} {
 		ahead := store.Clock() + 3_000_000
-		r := f.do("POST /v1/streams/s/events", body, ndjson, "Accept: "+accept, fmt.Sprintf("Dunlin-Clock: %d", ahead))
+		r := f.do("POST /v1/streams/s/events"+query, body, ndjson, fmt.Sprintf("Dunlin-Clock: %d", ahead))
 		f.want(r, 200)
 		told := r.Header.Get(headerClock)
 		if trailer := r.Trailer.Get(headerClock); trailer != "" {
 			told = trailer
 		}
 		if told <= fmt.Sprint(int64(ahead)+1) {
-			t.Errorf("%s: the session was at %d and is told %s: what it writes next would be older", accept, ahead, told)
+			t.Errorf("%s: the session was at %d and is told %s: what it writes next would be older", query, ahead, told)
 		}
 		if got := f.do("GET /v1/streams/s/events/"+id, "").body; !strings.Contains(got, "aaa") {
-			t.Errorf("%s: the last line is not the last write: %s", accept, got)
+			t.Errorf("%s: the last line is not the last write: %s", query, got)
 		}
 	}
 }

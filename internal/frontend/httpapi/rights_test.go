@@ -190,7 +190,7 @@ func TestOpenRequestsLoseTheirRights(t *testing.T) {
 			login = f.users.Add(user, "append s", "read s")
 		}
 		rest, send := io.Pipe()
-		answers := bufio.NewReader(f.begin("POST /v1/streams/s/events", login, io.MultiReader(strings.NewReader("{\"data\":\"before\"}\n"), rest)).Body)
+		answers := bufio.NewReader(f.begin("POST /v1/streams/s/events?ack=each", login, io.MultiReader(strings.NewReader("{\"data\":\"before\"}\n"), rest)).Body)
 		if line, _ := answers.ReadString('\n'); !strings.Contains(line, `"ok"`) {
 			t.Fatal(line)
 		}

@@ -89,6 +89,7 @@ func (a *API) postIngest(w *answer, r *http.Request) error {
 		return err
 	}
 	bulk.Mapping = rows.NewMapping(fields)
+	bulk.TimeField = fields.Time
 	bulk.Array = q.query["records"]
 	bulk.SuggestArray = true
 	if fields.Time == "" && (q.query["time_format"] != "" || q.query["tz"] != "") {
@@ -97,7 +98,11 @@ func (a *API) postIngest(w *answer, r *http.Request) error {
 	if fields.Time == "" && q.query["year"] != "" {
 		bulk.Warnings = append(bulk.Warnings, "year has no effect without time=FIELD: the events have their arrival time")
 	}
-	w.applyIdempotencyKey(&q, r, &bulk, keyNeedsTimeField)
+	reason := keyNeedsTimeField
+	if len(fields.Key) > 0 {
+		reason = keyNeedsKeyFields
+	}
+	w.applyIdempotencyKey(&q, r, &bulk, reason)
 	return a.serveText(w, r, &q, unfoldShipped, bulk)
 }
 

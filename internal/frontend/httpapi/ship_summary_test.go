@@ -11,6 +11,7 @@ import (
 // TestResponsesFitAShippersBuffer, which has 4,096 bytes in Fluent Bit.
 func TestResponsesFitAShippersBuffer(t *testing.T) {
 	long := strings.Repeat("<", 3000) // JSON has six bytes for each
+	usable := `{"at":1767323045,"` + long + `":1767323045}`
 	for name, c := range map[string]struct {
 		query, record   string
 		status, refused int
@@ -18,10 +19,11 @@ func TestResponsesFitAShippersBuffer(t *testing.T) {
 		"bad times":         {"time=at", `{"at":"30/Dec"}`, 200, 200},
 		"long bad times":    {"time=at", `{"at":"` + long + `"}`, 200, 200},
 		"long field name":   {"time=" + url.QueryEscape(long), `{"` + long + `":"30/Dec"}`, 200, 200},
+		"only bad times":    {"time=t", `{"t":"` + long + `"}`, 503, 0},
 		"unknown parameter": {url.QueryEscape(long) + "=1", `{}`, 503, 0},
 	} {
 		f := start(t, newFakeStore(t), nil)
-		response := f.do("POST /v1/ingest?stream=app&"+c.query, strings.Repeat(c.record+"\n", 200))
+		response := f.do("POST /v1/ingest?stream=app&"+c.query, usable+strings.Repeat(c.record+"\n", 200))
 		head, err := httputil.DumpResponse(response.Response, false)
 		if size := len(head) + len(response.body); err != nil || size > 3500 { // a proxy may add headers
 			t.Errorf("%s: %d bytes, %v", name, size, err)
@@ -74,11 +76,11 @@ func TestRecordsWithoutEffectIsNamed(t *testing.T) {
 }
 
 func TestSummaryNamesMissingFields(t *testing.T) {
-	const body = `{"level":"warn","items":[{"n":1}]}{"level":null}{"lvl":"info"}`
+	const body = `{"level":"warn","items":[{"n":1}]}{"level":null}{"lvl":"info","at":1767323045}`
 	for query, want := range map[string]string{
 		"":                "map[accepted:3 errors:[] failed:0]",
 		"type=level":      "map[accepted:3 errors:[] failed:0 type_missing:2]",
-		"time=at":         "map[accepted:3 errors:[] failed:0 time_missing:3]",
+		"time=at":         "map[accepted:3 errors:[] failed:0 time_missing:2]",
 		"tz=Europe/Paris": "warnings:[time_format and tz have no effect",
 		"time_format=ms":  "warnings:[time_format and tz have no effect",
 	} {

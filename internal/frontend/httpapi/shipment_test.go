@@ -120,8 +120,8 @@ func endpoints() []endpoint {
 			stored:  append([]string{"cut", "plain text", "bad time"}, lenient...), refused: []string{"too large"}},
 		{name: "NDJSON", path: "/v1/events", media: ingest.MediaType, records: 3, stored: strict,
 			body: join("", `{"stream":"STREAM","time":%s,"data":%s}`, "\n", "\n"), understand: understandSummary},
-		{name: "NDJSON to a stream, answered by line", path: "/v1/stream/events?stream=STREAM", media: ingest.MediaType, records: 3, stored: strict,
-			headers: []string{acceptNDJSON}, body: join("", own, "\n", ""), understand: understandLines},
+		{name: "NDJSON to a stream, answered by line", path: "/v1/stream/events?stream=STREAM&ack=each", media: ingest.MediaType, records: 3, stored: strict,
+			body: join("", own, "\n", ""), understand: understandLines},
 		{name: "one event", path: "/v1/streams/STREAM/events", media: typeJSON, records: 1, stored: strict, body: join("", own, "", ""), understand: understandSingle},
 		{name: "array to a stream", path: "/v1/streams/STREAM/events", media: ingest.MediaType, records: 3, body: join("[", own, ",", "]"), understand: understandSummary},
 	}
@@ -274,7 +274,12 @@ func packed(coding string, plain []byte) []byte {
 	return out.Bytes()
 }
 
-func (s *shipment) mustSucceed() bool { return !s.damaged && !s.unreadable }
+func (s *shipment) mustSucceed() bool { return !s.damaged && !s.unreadable && !s.hasWrongTimes() }
+
+// hasWrongTimes reports whether the request has several records, and each has a bad time.
+func (s *shipment) hasWrongTimes() bool {
+	return len(s.records) > 1 && !slices.ContainsFunc(s.records, func(r sample) bool { return r.flaw != "bad time" })
+}
 
 func (s *shipment) request() *http.Request {
 	body := io.Reader(bytes.NewReader(s.body))

@@ -68,8 +68,8 @@ func TestClientsThatDoNotReadTheirAnswersAreCutOff(t *testing.T) {
 		}
 		start := time.Now()
 		// A client that sends everything before it reads: it never does.
-		fmt.Fprintf(conn, "POST /v1/streams/s/events HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/x-ndjson\r\n"+
-			"Accept: application/x-ndjson\r\nContent-Length: 1000000000\r\n\r\n")
+		fmt.Fprintf(conn, "POST /v1/streams/s/events?ack=each HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/x-ndjson\r\n"+
+			"Content-Length: 1000000000\r\n\r\n")
 		line := []byte(`{"data":"` + strings.Repeat("x", 1000) + `"}` + "\n")
 		sent := 0
 		for ; sent < 100_000; sent++ {

@@ -39,10 +39,10 @@ type line struct {
 	made   bool // id is there
 	notes  rows.Notes
 	err    error // why it has no row, unless the batch has an error
-	why    error // it is no event; its row says so
-	kept   int   // bytes of that row, which count in refusals
-	cut    bool  // that row has only the beginning of the line
+	why    error // it is no event, and a refusal that says so is held back (shipment.go)
+	cut    bool  // that refusal has only the beginning of the line
 
+	isRefusal      bool // its row is the refusal of an earlier line with this number
 	inRepeatedHour bool // its time is
 }
 
@@ -202,7 +202,7 @@ func (x *batch) fate(l *line) (result *coordinator.GroupResult, err error) {
 		return nil, l.err
 	case x.err != nil:
 		return nil, x.err
-	case l.row == noRow: // it is counted, and not kept
+	case l.row == noRow: // it is refused
 		return nil, nil
 	}
 	result = x.outcome.Row(l.row)

@@ -67,6 +67,7 @@ type bulk struct {
 	sequence sequence
 	trouble  trouble
 	growth   growth
+	shipment shipment
 
 	answered  chan error // has the result of respond; nil until that has a goroutine
 	concluded bool
@@ -103,7 +104,9 @@ func (b *bulk) readAll(body io.Reader) error {
 	if stopped == nil && b.request.Records != nil {
 		stopped = b.readRecords()
 	}
-	b.refuseRest(stopped)
+	if b.request.Refuse {
+		return b.endShipment(stopped)
+	}
 	return stopped
 }
 
@@ -123,6 +126,7 @@ func (b *bulk) conclude(stopped error) {
 	}
 	unanswered := b.awaitAnswers()
 	stopped = cmp.Or(unanswered, stopped)
+	b.settleClaim(stopped)
 	b.err = b.finish(stopped)
 }
 
@@ -158,7 +162,7 @@ func (b *bulk) readRecords() error {
 		}
 		b.g.metrics.bodyBytes.Add(float64(len(r.Text)))
 		b.lines++
-		if err := b.put(r); err != nil {
+		if err := b.put(r, b.lines); err != nil {
 			return err
 		}
 	}
@@ -198,13 +202,19 @@ func (b *bulk) take(r loosejson.Record) error {
 	b.lines++
 	switch {
 	case r.Long:
-		return b.put(Record{Text: r.Text, Size: r.Size, Err: b.tooLarge()})
+		return b.put(Record{Text: r.Text, Size: r.Size, Err: b.tooLarge()}, b.lines)
 	case !blank(r.Text):
-		return b.put(Record{Text: r.Text})
-	case b.held > 0:
+		return b.put(Record{Text: r.Text}, b.lines)
+	}
+	b.giveHeld()
+	return nil
+}
+
+// giveHeld gives back the memory of a line that comes to no batch.
+func (b *bulk) giveHeld() {
+	if b.held > 0 {
 		b.g.env.Memory.Give(b.request.Holder, b.takeHeld())
 	}
-	return nil
 }
 
 // blank reports whether a line has nothing but white space.
@@ -224,9 +234,9 @@ func (b *bulk) takeHeld() int64 {
 	return held
 }
 
-// put adds a record to the open batch. The error ends the request.
-func (b *bulk) put(r Record) error {
-	l := line{number: b.lines, row: noRow, err: r.Err, notes: rows.Notes{Repaired: r.Repaired}}
+// put adds the record of a line to the open batch. The error ends the request.
+func (b *bulk) put(r Record, number int) error {
+	l := line{number: number, row: noRow, err: r.Err, notes: rows.Notes{Repaired: r.Repaired}}
 	var stream []byte
 	if l.err == nil {
 		stream, l.err = b.prepare(r, &l)
@@ -235,9 +245,11 @@ func (b *bulk) put(r Record) error {
 	if stream == nil {
 		stream = b.request.Stream // which its refusal names
 	}
-	err := b.pace(len(r.Text))
-	if err == nil {
-		err = b.request.Allowed(stream)
+	err := b.admit(r, stream, &l)
+	if err == nil && b.shipment.doubtsTimes {
+		if isDone, err := b.judgeTime(r, &l); isDone {
+			return err
+		}
 	}
 	if err == nil && l.err == nil {
 		b.restrict(stream)
@@ -252,27 +264,60 @@ func (b *bulk) put(r Record) error {
 	if l.err == nil {
 		l.err = b.add(stream, &l)
 	}
-	if l.err != nil && b.request.Refuse {
-		b.refuse(r, &l)
+	if b.request.Refuse {
+		return b.putShipped(r, stream, &l)
 	}
-	b.suggestArray(r, &l)
-	b.suggestCharset(r, &l)
-	b.open.lines = append(b.g.lines.Grow(b.open.lines, 1), l)
-	b.open.bytes += max(len(r.Text), l.kept) // the refusal of a short line may repeat long labels
+	b.appendLine(l, stream, len(r.Text))
+	return b.despair(l.err)
+}
+
+// admit decides whether the current event may be written. The error ends the request.
+func (b *bulk) admit(r Record, stream []byte, l *line) error {
+	if err := b.pace(len(r.Text)); err != nil {
+		return err
+	}
+	if err := b.request.Allowed(stream); err != nil {
+		return err
+	}
+	if l.err != nil || b.request.Unrepeatable == nil || rows.ChoosesID(&b.event) {
+		return nil
+	}
+	if b.request.Refuse { // the record is sound, and the sender's settings are not
+		return b.request.Unrepeatable
+	}
+	l.err = b.request.Unrepeatable
+	l.made = false
+	return nil
+}
+
+// putShipped ends put for a shipper.
+func (b *bulk) putShipped(r Record, stream []byte, l *line) (err error) {
+	if l.err != nil {
+		err = b.refuse(r, l)
+	}
+	b.suggestArray(r, l)
+	b.suggestCharset(r, l)
+	b.appendLine(*l, stream, len(r.Text))
+	if err != nil || b.shipment.refused.isEmpty() {
+		return err
+	}
+	return b.addOverdueRefusals()
+}
+
+// appendLine adds a line of so many bytes to the open batch, and sends that if it is full.
+func (b *bulk) appendLine(l line, stream []byte, bytes int) {
+	x := b.open
+	x.lines = append(b.g.lines.Grow(x.lines, 1), l)
+	x.bytes += bytes
 	if b.held > 0 {
-		b.open.held += b.takeHeld()
+		x.held += b.takeHeld()
 	}
-	if !b.open.grown && b.request.Stream == nil {
-		b.open.streams.add(stream)
+	if !x.grown && b.request.Stream == nil {
+		x.streams.add(stream)
 	}
 	if b.isFull() {
 		b.send()
 	}
-	if r.Event != nil && r.Event.HasID {
-		// The entry was well formed, so its refusal says nothing about the request's other streams.
-		return b.despair(nil)
-	}
-	return b.despair(l.err)
 }
 
 // prepare makes a record the current event, with its id, and returns its stream. The error is the line's.
@@ -301,7 +346,7 @@ func (b *bulk) adopt(ev *event.Event, l *line) (err error) {
 	return cmp.Or(b.g.limits.CheckName("stream", ev.Stream), err)
 }
 
-// despair ends a request whose lines are all bad. Events that are older than what is
+// despair ends a request whose lines are all bad, unless it is a shipper's. Events that are older than what is
 // kept are not: newer ones may follow. Neither are those whose time this node cannot check.
 func (b *bulk) despair(err error) error {
 	if err == nil || errors.As(err, new(*coordinator.RetiredError)) || errors.As(err, new(*coordinator.SkewedError)) {

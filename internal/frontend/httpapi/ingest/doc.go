@@ -3,12 +3,13 @@
 //
 // Invariants:
 //   - Memory is constant: one chunk of the body, one line that spans chunks, and a
-//     bounded number of batches, of a request and of all requests.
+//     bounded number of batches, of a request and of all requests. What a shipper's
+//     request holds back goes to temporary files (shipment.go).
 //   - A request's batches are written one after the other, so tails keep their order.
 //   - Lines are answered in their order, each when its level is reached or missed. A
 //     bad line fails alone.
 //   - Success is reported only for a body that was read to its end, and only if each
-//     of its records is stored, or refused and counted.
+//     of its records is stored, in its stream or in RefusedStream.
 //   - What cannot be stored is not read: while this node or replicas have no room,
 //     the body waits.
 //   - A client that asked for answers and does not read them is cut off; until then

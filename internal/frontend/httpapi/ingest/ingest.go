@@ -21,6 +21,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
 	"github.com/dunlindb/dunlin/internal/process/bounds"
+	"github.com/dunlindb/dunlin/internal/process/extsort"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/internal/process/slabs"
@@ -29,7 +30,7 @@ import (
 // MediaType is that of bodies, and of answers with lines.
 const MediaType = "application/x-ndjson"
 
-// Env is what ingest uses of the node around it. Every field but Panics is needed.
+// Env is what ingest uses of the node around it. Every field but Space and Panics is needed.
 type Env struct {
 	Coordinator rows.Coordinator
 	Physical    func() time.Time // the wall clock, for events that name no time
@@ -37,6 +38,8 @@ type Env struct {
 	Memory      *bounds.Bound // bytes, for lines that are longer than a chunk
 	Logger      *slog.Logger
 	Registerer  prometheus.Registerer
+	// Space has the temporary files of shippers' invalid records. Nil: the system's directory has them.
+	Space *extsort.Space
 	// Panics recovers the panics of requests. Nil: they are not recovered.
 	Panics *panics.Guard
 }
@@ -53,7 +56,7 @@ type Ingester struct {
 	stopping        context.Context // until Stop
 	stop            context.CancelFunc
 
-	refusals refusals
+	rooms rooms
 
 	chunks  sync.Pool // of *[]byte of Config.ChunkBytes
 	batches sync.Pool // of *batch
@@ -67,6 +70,9 @@ func New(cfg Config, limits rows.Limits, env Env) (*Ingester, error) {
 	}
 	if env.Coordinator == nil || env.Physical == nil || env.IDs == nil || env.Memory == nil || env.Logger == nil || env.Registerer == nil {
 		return nil, errors.New("ingest: every field of Env is needed")
+	}
+	if env.Space == nil {
+		env.Space = extsort.TempSpace()
 	}
 	g := &Ingester{
 		cfg: cfg, limits: limits, env: env,
@@ -101,7 +107,6 @@ type Request struct {
 	Stream  []byte                   // of all lines; nil: each names its own
 	Lines   *rows.Lines              // makes the ids of events that bring none; nil: each is new
 	Form    Form
-	Acks    bool                // with Lines: a stored line also has its timestamp, acks and replicas
 	Stamped func(hlc.Timestamp) // hears the timestamp of each batch before its lines are answered
 	Holder  *bounds.Holder
 	Usage   *usage.Write // counts and paces the rows; nil: neither
@@ -115,6 +120,8 @@ type Request struct {
 
 	// Mapping reads any JSON as events; nil: each line is one in Dunlin's own form.
 	Mapping *rows.Mapping
+	// TimeField is the field that the sender has named for the time; empty: a record need not have a time.
+	TimeField string
 	// Transcoded, which may be nil, reports whether the body has been converted to UTF-8. Bytes that are
 	// still invalid then count as U+FFFD in every id. It needs Mapping.
 	Transcoded func() bool
@@ -127,8 +134,9 @@ type Request struct {
 	Warnings []string
 	// ClosingWarnings, which may be nil, returns more warnings for the summary, once the body has been read.
 	ClosingWarnings func() []string
-	// MayDoubleWarning is one more warning, if a stored event would be stored again by a retry.
-	MayDoubleWarning string
+	// Unrepeatable, if set, is the error for an event that a retry would store again. It fails the line,
+	// or the whole request of a shipper.
+	Unrepeatable error
 	// Times reads the times of events in Dunlin's own form.
 	Times timeparse.Parser
 	// Records takes the place of the body's lines, for a handler that has decoded the body itself.
@@ -190,10 +198,12 @@ func (g *Ingester) Serve(w http.ResponseWriter, r *http.Request, body io.ReadClo
 		contentLength: r.ContentLength,
 		receiver:      receiver{lent: make(chan struct{}, 1)},
 		growth:        growth{expected: request.LikelyBytes > g.cfg.BatchBytes},
+		shipment:      shipment{claim: claim{user: request.User}, doubtsTimes: request.Refuse},
 
 		pacing:     pacingOf(&request, r.ContentLength),
 		pacedBytes: math.MaxInt64,
 	}
+	defer b.shipment.close()
 	if request.Mapping != nil {
 		b.split = loosejson.Values(g.limits.EventBytes)
 	}

@@ -14,7 +14,7 @@ type metrics struct {
 	bodyBytes               prometheus.Counter
 	pauses                  prometheus.Counter
 	cutOffs                 prometheus.Counter
-	notKept                 prometheus.Counter // of those refused
+	notKept                 prometheus.Counter
 }
 
 func newMetrics(r prometheus.Registerer, g *Ingester) (*metrics, error) {
@@ -32,7 +32,7 @@ func newMetrics(r prometheus.Registerer, g *Ingester) (*metrics, error) {
 		bodyBytes: set.Counter("body_bytes_total", "Bytes of bulk request bodies, after decompression."),
 		pauses:    set.Counter("pauses_total", "Times that reading a bulk request was paused because of overload (backpressure)."),
 		cutOffs:   set.Counter("cut_offs_total", "Bulk requests aborted because the client did not read the response."),
-		notKept:   set.Counter("not_kept_total", "Invalid records from log shippers that were not saved in "+RefusedStream+", because that stream had reached its daily limit."),
+		notKept:   set.Counter("not_kept_total", "Invalid records from log shippers that found no room in "+RefusedStream+", so that their requests got 503."),
 	}
 	metric.Add(set, bounds.Collector("dunlin_httpapi_bulk", g.requests, g.slots, g.growing))
 	set.GaugeFunc("batches_in_flight", "Write batches of bulk requests that are in progress.", func() float64 { return float64(g.slots.Load().Used) })

@@ -2,11 +2,10 @@ package ingest
 
 import (
 	"encoding/base64"
-	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -19,63 +18,62 @@ import (
 // RefusedStream has what shippers sent that is no event, for a week.
 const RefusedStream = rows.RefusedStream
 
-const (
-	refusedFor   = 7 * 24 * time.Hour
-	refusedBytes = 100 << 20 // that a node adds in a day
-)
+const refusedFor = 7 * 24 * time.Hour
 
-// refusals counts what was added to RefusedStream today.
-type refusals struct {
-	mu    sync.Mutex // guards the fields below
-	day   int64
-	bytes int
-}
-
-// allow reports whether so many bytes more may be added. Less than 0 were not added after all.
-func (r *refusals) allow(now time.Time, bytes int) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if day := now.Unix() / (24 * 60 * 60); day != r.day {
-		r.day, r.bytes = day, 0
-	}
-	if r.bytes+bytes > refusedBytes {
-		return false
-	}
-	r.bytes = max(0, r.bytes+bytes)
-	return true
-}
-
-// refuse turns a line that is no event into one that says so. If that cannot be written
-// now, the line has failed, and is sent again.
-func (b *bulk) refuse(r Record, l *line) {
+// refuse takes a line that is no event, and holds back one for RefusedStream that says so. If it cannot,
+// the line has failed, and the error ends the request.
+func (b *bulk) refuse(r Record, l *line) error {
 	p := problem.Of(l.err)
 	if problem.Retriable(&p) {
-		return
+		return nil
 	}
-	l.why = l.err
-	l.err = nil
 	b.tick()
 	if r.Event != nil {
 		r.Text = showEvent(r.Event)
 	}
 	data, cut := b.refusal(p.Detail, r)
-	if !b.g.refusals.allow(b.now, len(data)) {
-		b.g.metrics.notKept.Inc()
-		return
-	}
-	l.kept = len(data)
-	l.cut = cut
-	if !b.openWrite() {
-		return
-	}
 	kind := strings.TrimPrefix(p.Type, problem.TypePrefix)
 	id := b.g.env.IDs.Next(b.now)
-	row, err := b.maker.Append(b.open.write, refusedFor, []byte(RefusedStream), id, []byte(kind), data)
-	if err != nil {
-		l.why, l.err = nil, err // the catalog has gone meanwhile
-		return
+	if err := b.holdRefusal(spooled{number: l.number, id: id, typ: []byte(kind), data: data}, p.Detail); err != nil {
+		b.g.metrics.notKept.Inc()
+		l.err = err
+		return err
 	}
-	l.row, l.id, l.made = row, id, true
+	l.why, l.err = l.err, nil
+	l.id, l.made = id, true
+	l.cut = cut
+	return nil
+}
+
+func (b *bulk) holdRefusal(r spooled, reason string) error {
+	s := &b.shipment
+	if !b.g.rooms.take(&s.claim, b.g.env.Physical(), len(r.data)) {
+		return &problem.NoRoomError{Detail: fmt.Sprintf("record %d is invalid, and this user has filled today's %d MiB of %s on this node: "+
+			"correct the sender, or wait until midnight UTC. The record's error: %s", r.number, refusedBytes>>20, RefusedStream, reason)}
+	}
+	if s.refused.isEmpty() {
+		s.refusedSince = b.arrived
+	}
+	return s.refused.add(b.g.env.Space, r)
+}
+
+// addRefusal adds an event for RefusedStream to the open batch. The error ends the request.
+func (b *bulk) addRefusal(r spooled) error {
+	if b.open == nil {
+		if err := b.openBatch(); err != nil {
+			return err
+		}
+	}
+	l := line{number: r.number, row: noRow, isRefusal: true}
+	if b.openWrite() {
+		row, err := b.maker.Append(b.open.write, refusedFor, []byte(RefusedStream), r.id, r.typ, r.data)
+		if err == nil {
+			l.row = row
+		}
+		l.err = err
+	}
+	b.appendLine(l, []byte(RefusedStream), len(r.data))
+	return nil
 }
 
 // refusal is the data of an event in RefusedStream. What was sent is in event, if it is a JSON
@@ -153,12 +151,8 @@ func trimPartialRune(text []byte) []byte {
 
 // refuseRest leaves a trace of a damaged body in RefusedStream. The request fails all the same,
 // but its sender is about to drop it, and many senders do not log responses.
-func (b *bulk) refuseRest(stopped error) {
-	var damaged *problem.DamagedError
-	if !b.request.Refuse || !errors.As(stopped, &damaged) {
-		return
-	}
+func (b *bulk) refuseRest(damaged *problem.DamagedError) error {
 	rest := b.split.Rest()
 	b.lines++
-	_ = b.put(Record{Text: rest.Text, Size: rest.Size, Err: damaged.Err}) // the damage is the error to report
+	return b.put(Record{Text: rest.Text, Size: rest.Size, Err: damaged.Err}, b.lines)
 }

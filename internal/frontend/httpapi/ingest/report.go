@@ -35,11 +35,9 @@ type lineError struct {
 type Result struct {
 	Accepted int `json:"accepted"`
 	Failed   int `json:"failed"`
-	// Refused are no events. They are in the stream RefusedStream, except for NotKept of them,
-	// since that stream had reached its limit for the day. Of Cut of them it has only the beginning.
+	// Refused are no events. They are in the stream RefusedStream, which has only the beginning of Cut of them.
 	Refused int `json:"refused,omitempty"`
 	Cut     int `json:"cut,omitempty"`
-	NotKept int `json:"not_kept,omitempty"`
 	// Repaired is how many of those accepted had a value that JSON cannot hold as it came.
 	Repaired int `json:"repaired,omitempty"`
 	// TimeMissing is how many of those accepted lack the field that was named for the time,
@@ -75,6 +73,7 @@ type report struct {
 	unsent  []string // warnings that wait for a line of the response
 
 	hadRepeatedHour bool
+	refusalReason   string // of the last line that was refused
 
 	superseded hlc.Timestamp // the greatest coordinator.Result.Superseded so far
 	clock      hlc.Timestamp // the greatest coordinator.Result.Clock so far
@@ -112,25 +111,24 @@ func (r *report) begin(soon bool) {
 
 // take answers the lines of a batch.
 func (r *report) take(x *batch) (stored, refused, failed int) {
-	kept := 0    // of those refused
-	reason := "" // of the last of them
+	invalid, setAside := 0, 0 // shippers' records that are refused, and refusals that are stored
 	for i := range x.lines {
 		l := &x.lines[i]
 		result, err := x.fate(l)
 		if err == nil && l.why != nil {
-			reason = r.lineFailed(l, l.why).Detail
+			r.refusalReason = r.lineFailed(l, l.why).Detail
 			r.summary.countRefused(l)
-			kept++
+			invalid++
 			continue
 		}
-		if l.kept > 0 { // it comes again, perhaps for hours
-			r.g.refusals.allow(r.g.env.Physical(), -l.kept)
+		if err == nil && l.isRefusal {
+			setAside++
+			continue
 		}
 		if err == nil {
 			stored++
 			r.superseded = max(r.superseded, x.outcome.Superseded(l.row))
 			r.clock = max(r.clock, x.outcome.Clock)
-			r.warnIfFirstToDouble(l)
 			r.warnIfFirstInRepeatedHour(l)
 			r.summary.countStored(l)
 			if r.form == Lines {
@@ -145,20 +143,13 @@ func (r *report) take(x *batch) (stored, refused, failed int) {
 			refused++
 		}
 	}
-	if kept > 0 && r.request.Watch != nil {
-		r.request.Watch.Refused(kept, reason)
+	if setAside > 0 && r.request.Watch != nil {
+		r.request.Watch.Refused(setAside, r.refusalReason)
 	}
 	r.through = x.lines[len(x.lines)-1].number
 	r.summary.Accepted += stored
 	r.summary.Failed += refused + failed
-	return stored, refused + kept, failed
-}
-
-func (r *report) warnIfFirstToDouble(l *line) {
-	warning := r.request.MayDoubleWarning
-	if l.notes.MayDouble && r.summary.MayDouble == 0 && warning != "" {
-		r.warn(warning)
-	}
+	return stored, refused + invalid, failed
 }
 
 func (r *report) warnIfFirstInRepeatedHour(l *line) {
@@ -201,10 +192,7 @@ func (s *Result) countStored(l *line) {
 
 func (s *Result) countRefused(l *line) {
 	s.Refused++
-	switch {
-	case l.row == noRow:
-		s.NotKept++
-	case l.cut:
+	if l.cut {
 		s.Cut++
 	}
 }
@@ -212,11 +200,9 @@ func (s *Result) countRefused(l *line) {
 func (r *report) lineStored(x *batch, l *line, result *coordinator.GroupResult) {
 	r.buf = strconv.AppendInt(append(r.buf, `{"line":`...), int64(l.number), 10)
 	r.buf = append(l.id.AppendText(append(r.buf, `,"id":"`...)), `","status":"ok"`...)
-	if r.request.Acks {
-		r.buf = strconv.AppendInt(append(r.buf, `,"timestamp":`...), int64(x.outcome.Timestamp(l.row)), 10)
-		r.buf = strconv.AppendInt(append(r.buf, `,"acks":`...), int64(result.Acks), 10)
-		r.buf = strconv.AppendInt(append(r.buf, `,"replicas":`...), int64(result.Replicas), 10)
-	}
+	r.buf = strconv.AppendInt(append(r.buf, `,"timestamp":`...), int64(x.outcome.Timestamp(l.row)), 10)
+	r.buf = strconv.AppendInt(append(r.buf, `,"acks":`...), int64(result.Acks), 10)
+	r.buf = strconv.AppendInt(append(r.buf, `,"replicas":`...), int64(result.Replicas), 10)
 	r.saySuperseded(x.outcome.Superseded(l.row))
 	if l.notes.MayDouble {
 		r.buf = append(r.buf, `,"may_double":true`...)
@@ -401,8 +387,11 @@ func (r *report) finishSummary(err error) error {
 		if r.retry == nil && r.summary.Failed == 0 {
 			status = problem.ForShipper(err)
 		}
-		if p := r.summary.Error; p != nil && p.Denied() {
+		if p := r.summary.Error; p != nil {
 			p.Status = status
+		}
+		if status == problem.Again { // nothing is set aside
+			r.summary.Refused, r.summary.Cut = 0, 0
 		}
 	}
 	if r.request.Refuse {

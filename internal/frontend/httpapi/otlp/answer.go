@@ -16,14 +16,11 @@ import (
 // success counts the refusals; with none rejected it is a warning, as the protocol has it.
 func Response(json bool, result *ingest.Result) []byte {
 	var says []string
-	if kept := result.Refused - result.NotKept; kept > 0 {
-		says = append(says, fmt.Sprintf("%d refused and stored in the stream %s, with the reasons", kept, ingest.RefusedStream))
+	if result.Refused > 0 {
+		says = append(says, fmt.Sprintf("%d refused and stored in the stream %s, with the reasons", result.Refused, ingest.RefusedStream))
 	}
 	if result.Cut > 0 {
 		says = append(says, fmt.Sprintf("%d of them truncated to 8 KiB", result.Cut))
-	}
-	if result.NotKept > 0 {
-		says = append(says, fmt.Sprintf("%d refused and not kept, because %s has reached its daily limit", result.NotKept, ingest.RefusedStream))
 	}
 	if result.Repaired > 0 {
 		says = append(says, fmt.Sprintf("%d stored with a repaired or unreadable value, such as an invalid byte or NaN", result.Repaired))

@@ -168,7 +168,7 @@ func (c *converter) parseTime(field string, value []byte) (time.Time, error) {
 		}
 	}
 	if err != nil {
-		return time.Time{}, &event.FieldError{Field: field, Reason: err.Error()}
+		return time.Time{}, &rows.TimeError{Err: &event.FieldError{Field: field, Reason: err.Error()}}
 	}
 	return t, nil
 }

@@ -66,6 +66,11 @@ type UnavailableError struct{ Detail string }
 
 func (e *UnavailableError) Error() string { return e.Detail }
 
+// NoRoomError is about a shipper's record that can be neither stored nor set aside now.
+type NoRoomError struct{ Detail string }
+
+func (e *NoRoomError) Error() string { return e.Detail }
+
 // BadLinesError ends a bulk request that has nothing but lines that cannot be read.
 type BadLinesError struct {
 	Count int // in a row

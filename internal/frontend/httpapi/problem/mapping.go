@@ -167,6 +167,8 @@ func clusterProblem(err error) (client.Problem, bool) {
 	switch {
 	case errors.As(err, &full):
 		return later("overloaded", http.StatusTooManyRequests, retrySoon)
+	case errors.As(err, new(*NoRoomError)):
+		return later("overloaded", http.StatusServiceUnavailable, retrySoon)
 	case errors.As(err, &overloaded) && overloaded.Local:
 		return later("overloaded", http.StatusTooManyRequests, overloaded.RetryAfter)
 	case errors.As(err, &overloaded):

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/format/jsontext"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
@@ -31,7 +32,7 @@ type entry struct {
 	line     []byte
 	metadata []labelset.Label
 	severity string // the level of an OTLP record's severity number
-	err      error  // why the entry is refused
+	err      error  // why its time cannot be read
 }
 
 // converter makes records of the entries of one request. Each record is valid until the next.
@@ -223,6 +224,9 @@ func (c *converter) convert(e *entry) ingest.Record {
 		ev.ID = lineID(e.time, c.positions.next(c.stream.hash, e.time), ev.Data)
 		ev.HasID = true
 		ev.HasTime = false // the id has the time
+	}
+	if err != nil {
+		err = &rows.TimeError{Err: err}
 	}
 	return ingest.Record{Text: ev.Data, Event: ev, Err: cmp.Or(c.stream.err, err)}
 }

@@ -184,11 +184,12 @@ func (w *world) mayBeTooOld(d *draft) bool {
 // settle records the status that an event has got, as a request or as a line of one.
 func (w *world) settle(d *draft, status int, p promise, got *response) {
 	refused := status == http.StatusBadRequest || status == http.StatusRequestEntityTooLarge
+	invalid := d.invalid || d.defeatsKeyOf(got.request)
 	switch {
-	case d.invalid && status/100 == 2:
+	case invalid && status/100 == 2:
 		w.violate(BrokenPromise, "the invalid event %s was accepted: %s", d.key, got)
-	case d.invalid && status/100 == 4:
-	case d.invalid:
+	case invalid && status/100 == 4:
+	case invalid:
 		w.explainResponse(got, status)
 	case status/100 == 2:
 		w.stored(d, p, got.began)
@@ -200,6 +201,11 @@ func (w *world) settle(d *draft, status int, p promise, got *response) {
 		w.explainResponse(got, status)
 		w.stored(d, promise{}, got.began)
 	}
+}
+
+// defeatsKeyOf reports whether a request has an Idempotency-Key, and its retry would store the event again.
+func (d *draft) defeatsKeyOf(r *request) bool {
+	return r.header.Get("Idempotency-Key") != "" && !d.invalid && d.id == "" && d.time.IsZero()
 }
 
 // drawEvent draws an event whose id is known; nil: the stream that was drawn has none.
@@ -345,7 +351,9 @@ func (w *world) appendLines() {
 		r.query.Set("sender", "life")
 	}
 	switch form := w.draw.IntN(6); {
-	case form == 0, r.query.Has("receipt"): // a receipt needs this form
+	case r.query.Has("receipt"): // a receipt needs this form
+		r.query.Set("ack", "each")
+	case form == 0: // it selects no form
 		r.header.Set("Accept", "application/x-ndjson")
 	case form <= 2:
 		r.query.Set("ack", oneOf(w.draw, "each", "errors"))
@@ -447,7 +455,7 @@ func (w *world) lineStatuses(got *response, lines int) []int {
 		return slices.Repeat([]int{got.status}, lines)
 	}
 	var results []lineResult
-	switch streamed := r.query.Has("ack") || r.header.Get("Accept") != ""; {
+	switch streamed := r.query.Has("ack"); {
 	case r.leaves && got.status == http.StatusBadRequest: // the body was truncated
 	case streamed && w.expect(got, http.StatusOK):
 		for line := range bytes.Lines(got.body) {

@@ -3,6 +3,7 @@ package life
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -41,6 +42,38 @@ func (w *world) shipped(drafts []*draft, refused int, p promise, got *response) 
 			w.stored(d, p, got.began)
 		}
 	}
+}
+
+// hasWrongTimes checks a request that must store nothing if it has several records, and none with a usable time.
+func (w *world) hasWrongTimes(drafts []*draft, isUsable func(*draft) bool, got *response) bool {
+	if len(drafts) < 2 || slices.ContainsFunc(drafts, isUsable) {
+		return false
+	}
+	w.expect(got, http.StatusServiceUnavailable)
+	w.happened("shipment with wrong times")
+	return true
+}
+
+func isValid(d *draft) bool { return !d.invalid }
+
+func isTimed(d *draft) bool { return !d.invalid && !d.time.IsZero() }
+
+// hasWrongKey checks a request that must end at the first record which its Idempotency-Key cannot protect.
+func (w *world) hasWrongKey(drafts []*draft, got *response) bool {
+	end := slices.IndexFunc(drafts, func(d *draft) bool { return d.defeatsKeyOf(got.request) })
+	if end < 0 {
+		return false
+	}
+	w.age()
+	w.expect(got, http.StatusServiceUnavailable)
+	w.happened("shipment with a wrong key")
+	for _, d := range drafts[:end] {
+		if !d.invalid {
+			d.exact = false
+			w.stored(d, promise{}, got.began)
+		}
+	}
+	return true
 }
 
 func (w *world) shipJSON() {
@@ -84,6 +117,9 @@ func (w *world) shipJSON() {
 	w.withCompression(r)
 	r.leaves = w.chance(15)
 	got := w.send(r)
+	if w.hasWrongKey(drafts, got) || w.hasWrongTimes(drafts, isTimed, got) {
+		return
+	}
 	var summary struct{ Refused int }
 	if got.status == http.StatusOK {
 		w.decode(got, got.body, &summary)
@@ -121,6 +157,9 @@ func (w *world) shipLogs() {
 	}
 	w.withCompression(r)
 	got := w.send(r)
+	if w.hasWrongTimes(drafts, isValid, got) {
+		return
+	}
 	w.shipped(drafts, w.rejectedRecords(got), p, got)
 }
 
@@ -181,6 +220,9 @@ func (w *world) shipCloudEvents() {
 		}
 	}
 	got := w.send(r)
+	if w.hasWrongTimes(drafts, isValid, got) {
+		return
+	}
 	refused, _ := strconv.Atoi(got.header.Get("Dunlin-Refused")) // the header is absent for 0
 	w.shipped(drafts, refused, p, got)
 }
