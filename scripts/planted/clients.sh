@@ -87,7 +87,7 @@ plant 'soak: an unfinished check passes' \
 
 plant 'ingest: large batches need no memory' \
   --test ./internal/frontend/httpapi TestLargeBatchesShareALimit \
-  --edit internal/frontend/httpapi/ingest/grow.go 's/if !b.g.growing.Try(b.request.Holder, cfg.reservationBytes()) {/if false {/'
+  --edit internal/frontend/httpapi/ingest/grow.go 's/if !b.g.growing.Try(b.request.Holder, bytes) {/if false {/'
 
 plant 'ingest: a slow stream waits for a large batch' \
   --test ./internal/frontend/httpapi TestSlowStreamsDoNotGrow \

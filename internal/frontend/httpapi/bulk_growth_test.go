@@ -41,7 +41,7 @@ func (f *fakeStore) batches() []int {
 	return slices.Sorted(slices.Values(f.commits))
 }
 
-func TestBatchesGrowOnlyIfStreamsRepeat(t *testing.T) {
+func TestBatchesGrowMostIfStreamsRepeat(t *testing.T) {
 	for name, c := range map[string]struct {
 		body string
 		want []int
@@ -49,7 +49,7 @@ func TestBatchesGrowOnlyIfStreamsRepeat(t *testing.T) {
 		"a megabyte of ten streams": {interleaved(10, 3000, 310), []int{3000}},
 		"a rest after a batch":      {interleaved(1, 600, 10), []int{600}},
 		"many short lines":          {interleaved(10, 9000, 0), []int{808, 8192}},
-		"scattered":                 {interleaved(1500, 1500, 10), []int{476, 512, 512}},
+		"scattered":                 {interleaved(3000, 3000, 10), []int{440, 512, 2048}},
 	} {
 		f := newAPI(t, newFakeStore(t), unhurried)
 		w := httptest.NewRecorder()

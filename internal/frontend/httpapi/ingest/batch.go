@@ -29,6 +29,7 @@ type batch struct {
 	streams  streamSet // of its lines, until it grows
 	reserved int64     // of Ingester.growing
 	grown    bool
+	factor   int // how many times as large it may become, once it has grown
 }
 
 // line is what became of a line of the body.

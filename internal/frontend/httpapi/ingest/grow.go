@@ -9,11 +9,17 @@ import (
 // has about a hundred of them, so a batch whose streams repeat grows beyond Config.BatchLines and
 // Config.BatchBytes. It needs a reservation of Config.GrowthBytes for that.
 //
+// Each batch of a request costs a round trip and a sync of its own (sequence.go). So after the first, a batch
+// whose streams do not repeat grows a little too, if memory is free.
+//
 // An open batch never waits for a reservation, since its write has a timestamp and a deadline already.
 // A request that expects a large batch waits before it opens that batch.
 
 // reservationPatience limits that wait. While replicas hang, small batches let each client hear of it.
 const reservationPatience = time.Second
+
+// scatteredGrowth is how many times as large such a batch may become. The coordinator still bundles its rows.
+const scatteredGrowth = 4
 
 // growth is what a request has learned about the size of its batches.
 type growth struct {
@@ -48,9 +54,12 @@ func (x *batch) size() int {
 
 // largestBytes limits a batch that has grown. The rows of a body of 1 MiB fit, and its write stays below
 // the size at which the coordinator treats it as bulk data.
-func (c *Config) largestBytes() int {
+func (c *Config) largestBytes() int { return c.grownBytes(c.Growth) }
+
+// grownBytes limits a batch that may become so many times as large.
+func (c *Config) grownBytes(factor int) int {
 	const limit = 1536 << 10
-	return max(c.BatchBytes, min(c.Growth*c.BatchBytes, limit))
+	return max(c.BatchBytes, min(factor*c.BatchBytes, limit))
 }
 
 // reservationBytes is what a batch of the largest size has beyond an ordinary one.
@@ -76,26 +85,35 @@ func (b *bulk) isFull() bool {
 	case int64(x.bytes) >= b.pacedBytes:
 		return true
 	case x.grown:
-		return len(x.lines) >= cfg.Growth*cfg.BatchLines || x.size() >= cfg.largestBytes()
+		return len(x.lines) >= x.factor*cfg.BatchLines || x.size() >= cfg.grownBytes(x.factor)
 	case len(x.lines) < cfg.BatchLines && x.bytes < cfg.BatchBytes:
 		return false
 	}
 	streamsRepeat := 2*max(x.streams.count, 1) <= len(x.lines)
-	b.growth.expected = cfg.Growth > 1 && streamsRepeat && x.write != nil && b.arrived.Sub(b.opened) < cfg.GrowthTime
-	return !b.growth.expected || !b.grow(x)
+	mayGrow := cfg.Growth > 1 && x.write != nil && b.arrived.Sub(b.opened) < cfg.GrowthTime
+	b.growth.expected = mayGrow && streamsRepeat
+	switch {
+	case b.growth.expected:
+		return !b.grow(x, cfg.Growth)
+	case mayGrow && b.sequence.last != nil:
+		return !b.grow(x, min(cfg.Growth, scatteredGrowth))
+	}
+	return true
 }
 
-// grow reports whether a batch has got the memory to grow.
-func (b *bulk) grow(x *batch) bool {
+// grow reports whether a batch has got the memory to become so many times as large.
+func (b *bulk) grow(x *batch, factor int) bool {
 	cfg := &b.g.cfg
 	if x.reserved == 0 {
-		if !b.g.growing.Try(b.request.Holder, cfg.reservationBytes()) {
+		bytes := int64(cfg.grownBytes(factor) - cfg.BatchBytes)
+		if !b.g.growing.Try(b.request.Holder, bytes) {
 			return false
 		}
-		x.reserved = cfg.reservationBytes()
+		x.reserved = bytes
 	}
 	b.growth.impatient = false
 	x.grown = true
+	x.factor = factor
 	return true
 }
 
