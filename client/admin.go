@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client/nodehttp"
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 )
 
 // Admin talks to one node's admin port.
@@ -178,6 +179,7 @@ func (a *Admin) call(ctx context.Context, method, path string, body []byte) (jso
 		return nil, fmt.Errorf("client: %w", err)
 	}
 	req.Header.Set("Content-Type", "application/json")
+	resolver.System.Await(ctx, a.base) // the request has no retry, so its timeout begins afterwards
 	resp, err := a.http.Do(req)
 	if err != nil {
 		return nil, fmt.Errorf("client: %w", err)

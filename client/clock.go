@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/dunlindb/dunlin/client/nodehttp"
 )
 
 // clockFor is how long a node's word on the time is relied on. It is well below the skew
@@ -159,8 +161,21 @@ func (c *Client) timestamp(ctx context.Context, preferred *node) (int64, *node, 
 		if ts, ok := c.clock.stamp(n, time.Now()); ok {
 			return ts, n, nil
 		}
+		c.awaitLookup(ctx, n)
 		if _, err := c.do(ctx, question); err != nil {
 			return 0, nil, err
 		}
 	}
+}
+
+// awaitLookup gives the first lookup of a node's name the time of an ordinary attempt. With a dead
+// name server, it takes longer than askTimeout.
+func (c *Client) awaitLookup(ctx context.Context, n *node) {
+	t, ok := c.cfg.HTTP.Transport.(*nodehttp.Transport)
+	if !ok { // a program's own transport may leave names to a proxy
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
+	defer cancel()
+	t.Resolver.Await(ctx, n.url)
 }

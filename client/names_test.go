@@ -7,11 +7,14 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/dunlindb/dunlin/client/nodehttp"
+	"github.com/dunlindb/dunlin/internal/process/conc"
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 )
 
 const (
@@ -55,16 +58,22 @@ func clientOfName(t *testing.T, cfg Config, faulty http.HandlerFunc, lookups ...
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
-	c.cfg.HTTP.Transport.(*nodehttp.Transport).Lookup = func(context.Context, string) (ips []net.IPAddr, _ error) {
+	setLookup(t, c, func(context.Context, string) (ips []netip.Addr, _ error) {
 		for _, address := range lookups[0] {
-			ips = append(ips, net.IPAddr{IP: net.ParseIP(address)})
+			ips = append(ips, netip.MustParseAddr(address))
 		}
 		if len(lookups) > 1 {
 			lookups = lookups[1:]
 		}
 		return ips, nil
-	}
+	})
 	return c
+}
+
+func setLookup(t *testing.T, c *Client, lookup resolver.LookupFunc) {
+	names := resolver.New(lookup)
+	t.Cleanup(names.Close)
+	c.cfg.HTTP.Transport.(*nodehttp.Transport).Resolver = names
 }
 
 func respondUnavailable(w http.ResponseWriter, _ *http.Request) {
@@ -93,6 +102,18 @@ func TestTheNextAttemptGoesToAnotherAddress(t *testing.T) {
 func TestANameIsResolvedAgainAfterFailures(t *testing.T) {
 	t.Parallel()
 	c := clientOfName(t, Config{}, respondUnavailable, []string{faultyAddress}, []string{healthyAddress})
+	if err := c.Put(t.Context(), "b", "k", Value{}, 0, ""); err != nil {
+		t.Error(err)
+	}
+}
+
+// The system takes that long to leave a dead name server for the next.
+func TestASlowLookupCostsNoAttempt(t *testing.T) {
+	t.Parallel()
+	c := clientOfName(t, Config{Attempts: 1, Timeout: time.Minute}, respondUnavailable, nil)
+	setLookup(t, c, func(ctx context.Context, _ string) ([]netip.Addr, error) {
+		return []netip.Addr{netip.MustParseAddr(healthyAddress)}, conc.Sleep(ctx, askTimeout+time.Second/2)
+	})
 	if err := c.Put(t.Context(), "b", "k", Value{}, 0, ""); err != nil {
 		t.Error(err)
 	}

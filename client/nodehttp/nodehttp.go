@@ -2,7 +2,7 @@
 // it logs in, how large its response may be, and how a refusal is read. Package client and the
 // commands use it.
 //
-// The caller chooses the node and decides on retries. The package starts no goroutine.
+// The caller chooses the node and decides on retries. The only goroutines are those of package resolver.
 package nodehttp
 
 import (

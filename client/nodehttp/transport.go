@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 	"unicode/utf8"
+
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 )
 
 // Transport fails over between the addresses of a name. net/http alone would return to a hung
@@ -18,8 +20,8 @@ import (
 //
 // The caller closes a request body that has no GetBody.
 type Transport struct {
-	// Lookup resolves a name. Tests replace it.
-	Lookup func(ctx context.Context, host string) ([]net.IPAddr, error)
+	// Resolver looks names up. Tests replace it.
+	Resolver *resolver.Cache
 
 	trust  *Trust
 	direct *http.Transport // for hosts that need no lookup here
@@ -38,7 +40,7 @@ func (l Login) Transport() (*Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Transport{Lookup: net.DefaultResolver.LookupIPAddr, trust: trust, direct: trust.Pool("")}, nil
+	return &Transport{Resolver: resolver.System, trust: trust, direct: trust.Pool("")}, nil
 }
 
 // RoundTrip sends a request to the first address that accepts a connection, and to no other.
@@ -58,7 +60,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	var first error
 	for _, address := range addresses {
-		resp, err := n.send(req, address)
+		resp, err := t.send(n, req, address)
 		if op, ok := errors.AsType[*net.OpError](err); !ok || op.Op != "dial" {
 			return resp, err
 		}
@@ -79,9 +81,7 @@ func (t *Transport) resolve(ctx context.Context, host string, queue *addressQueu
 	if !stale {
 		return addresses, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	ips, err := t.Lookup(ctx, host)
+	ips, err := t.Resolver.Lookup(ctx, host)
 	var found []string
 	for _, ip := range ips {
 		found = append(found, ip.String())
@@ -90,7 +90,7 @@ func (t *Transport) resolve(ctx context.Context, host string, queue *addressQueu
 		return addresses, nil
 	}
 	// An error of a dial tells the caller that nothing was sent.
-	return nil, &net.OpError{Op: "dial", Net: "tcp", Err: cmp.Or(err, errors.New(host+" has no address"))}
+	return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
 }
 
 // CloseIdleConnections is called by http.Client.
@@ -102,7 +102,7 @@ func (t *Transport) CloseIdleConnections() {
 }
 
 // send sends a request to one address, and notes if that address fails.
-func (n *name) send(req *http.Request, address string) (*http.Response, error) {
+func (t *Transport) send(n *name, req *http.Request, address string) (*http.Response, error) {
 	out, err := addressed(req, address)
 	if err != nil {
 		return nil, err
@@ -110,6 +110,7 @@ func (n *name) send(req *http.Request, address string) (*http.Response, error) {
 	fail := func() {
 		if !errors.Is(context.Cause(req.Context()), context.Canceled) {
 			n.addresses.fail(address)
+			t.Resolver.Refresh(req.URL.Hostname())
 		}
 	}
 	resp, err := n.pool.RoundTrip(out)

@@ -15,6 +15,8 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 )
 
 const (
@@ -22,6 +24,9 @@ const (
 	// handshakeTimeout ends a handshake with a hung node, which net/http lets outlive its request.
 	handshakeTimeout = 30 * time.Second
 )
+
+// dial connects to a name or an address. Its timeout does not count a lookup.
+var dial = resolver.System.Dialer((&net.Dialer{Timeout: dialTimeout}).DialContext)
 
 // Trust holds the CAs of a login, and follows their file through a rotation.
 type Trust struct {
@@ -57,8 +62,7 @@ func parseRoots(text []byte) *x509.CertPool {
 
 // FixedPool makes a connection pool that keeps the present CAs. Its owner may change any field.
 func (t *Trust) FixedPool() *http.Transport {
-	dialer := &net.Dialer{Timeout: dialTimeout}
-	pool := &http.Transport{DialContext: dialer.DialContext, MaxIdleConnsPerHost: 1024, IdleConnTimeout: 90 * time.Second}
+	pool := &http.Transport{DialContext: dial, MaxIdleConnsPerHost: 1024, IdleConnTimeout: 90 * time.Second}
 	if roots := t.roots.Load(); roots != nil {
 		pool.TLSClientConfig = &tls.Config{RootCAs: roots}
 	}
@@ -108,12 +112,12 @@ func (t *Trust) readFile() *x509.CertPool {
 }
 
 func handshake(ctx context.Context, address, serverName string, roots *x509.CertPool) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
-	defer cancel()
-	plain, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", address)
+	plain, err := dial(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
 	conn := tls.Client(plain, &tls.Config{RootCAs: roots, ServerName: serverName})
 	if err := conn.HandshakeContext(ctx); err != nil {
 		plain.Close()

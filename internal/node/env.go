@@ -19,14 +19,17 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/node/credentials"
 	"github.com/dunlindb/dunlin/internal/peer/transport"
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 	"github.com/dunlindb/dunlin/storage"
 )
 
 // Env is the world around a node: the operating system's in production, the
-// simulator's in tests. Every field but Hostname, Handshake, Slept, Slewed, Yield, Audit, Publish,
+// simulator's in tests. Every field but Lookup, Hostname, Handshake, Slept, Slewed, Yield, Audit, Publish,
 // Founded, SkipDelay, SetCrashOutput and DataConnections is needed.
 type Env struct {
 	Network Network
+	// Lookup asks the name servers; nil: those of the system.
+	Lookup resolver.LookupFunc
 	// Handshake is how nodes prove their keys to each other; nil: by TLS.
 	Handshake func(ed25519.PrivateKey) (transport.Handshake, error)
 	Hostname  string // the machine's own name

@@ -42,6 +42,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/process/extsort"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 	"github.com/dunlindb/dunlin/internal/query/survey"
 	"github.com/dunlindb/dunlin/internal/replica"
 	"github.com/dunlindb/dunlin/ring"
@@ -77,6 +78,7 @@ type Node struct {
 	clock        *hlc.Clock
 	ceiling      *fitness.Ceiling
 	fitness      *fitness.Monitor
+	resolver     *resolver.Cache
 	transport    *transport.Transport
 	peers        *roster.Roster
 	catalog      *catalog.Catalog
@@ -126,6 +128,7 @@ func Open(cfg Config, env Env) (*Node, error) {
 	n.log = slog.New(n.space.Quiet(limitRepeats(env.Logger.Handler())))
 	n.republish = make(chan struct{}, 1)
 	n.panics = panics.New(n.log)
+	n.resolver = resolver.New(env.Lookup)
 	n.figures = newFigures(watch, n.panics)
 	err := errors.Join(env.Registry.Register(n.panics), watch.Export(env.Registry))
 	if err != nil {
@@ -280,7 +283,7 @@ func (n *Node) openTransport(server *server) error {
 		cfg.DataConnections = n.env.DataConnections
 	}
 	n.transport, err = transport.New(cfg, transport.Env{
-		Self: n.catalog.Self(), Listener: listener, Dial: n.env.Network.Dial, Handshake: handshake, Handler: server,
+		Self: n.catalog.Self(), Listener: listener, Dial: n.dial, Handshake: handshake, Handler: server,
 		Member: n.catalog.MemberOf, Admit: server.admit, Transient: transientRefusal, Unavailable: server.unavailable, Screen: server.screen,
 		Hello: server.hello, Clock: n.clock, Machine: n.env.Physical,
 		Wall: n.wall.Now, CatalogVersion: n.catalog.Version, OnPeerVersion: n.catalog.Learner.Learn, Compresses: n.compresses,
@@ -352,6 +355,7 @@ func (n *Node) closeStores() error {
 			errs = append(errs, err)
 		}
 	}
+	n.resolver.Close()
 	n.sortSpace.Wipe()
 	return errors.Join(append(errs, n.engine.Close())...)
 }

@@ -69,6 +69,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	g.start("ca", n.job(job{name: "ca", every: time.Minute, wake: n.republish, step: n.Credentials.PublishCA}))
 	n.fitness.AwaitReserve(ctx)
 	g.start("batch log", n.batches.Run)
+	n.awaitLookups(ctx)
 	g.start("transport", n.transport.Run)
 	if err := n.awaitAdmission(ctx, g); err != nil {
 		return err
@@ -224,7 +225,7 @@ func (c Config) seeds() []string {
 func (n *Node) startGossip(g *group) error {
 	doc := n.catalog.Document()
 	m, err := membership.New(n.cfg.membership(), membership.Env{
-		Self: n.Self(), Cluster: doc.Cluster, Key: doc.GossipKey, Since: doc.Version, Network: n.env.Network,
+		Self: n.Self(), Cluster: doc.Cluster, Key: doc.GossipKey, Since: doc.Version, Network: n.env.Network, Resolver: n.resolver,
 		OnNotice: func(id ring.NodeID, f membership.Notice) {
 			n.catalog.Learner.LearnOf(id, f.Version, f.Hash)
 			n.transport.Heard(id, f.Internode)

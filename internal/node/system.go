@@ -2,8 +2,6 @@ package node
 
 import (
 	"context"
-	"net"
-	"net/netip"
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/system"
@@ -18,12 +16,10 @@ func (n *Node) systemTables(clients func() []system.Client) *system.Tables {
 	return system.New(system.Env{
 		Panics: n.panics,
 		Self:   n.Self(), Started: n.started, CQL: n.cfg.addresses().CQL, Internode: n.cfg.addresses().Internode,
-		Cluster: func() string { return n.catalog.Document().Name },
-		Users:   func() access.Users { return n.catalog.Document().Users },
-		Lookup: func(ctx context.Context, host string) ([]netip.Addr, error) {
-			return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-		},
-		Size: estimator{n.engine, n.Self()}.rangeSize, Clients: clients, Hints: n.Healing.hintQueues, Repair: n.Healing.tableRepairs,
+		Cluster:   func() string { return n.catalog.Document().Name },
+		Users:     func() access.Users { return n.catalog.Document().Users },
+		LastFound: n.resolver.LastFound,
+		Size:      estimator{n.engine, n.Self()}.rangeSize, Clients: clients, Hints: n.Healing.hintQueues, Repair: n.Healing.tableRepairs,
 		IndexProgress: n.replica.Indexes.Progress,
 	})
 }

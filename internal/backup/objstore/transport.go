@@ -17,6 +17,8 @@ import (
 	"time"
 
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 )
 
 // stallTimeout is how long a connection may carry no bytes. Without it, one dead connection would
@@ -28,7 +30,7 @@ func newTransport(caBundle string) (*http.Transport, error) {
 	transport.MaxIdleConnsPerHost = S3Concurrency
 	transport.DisableCompression = true
 	transport.ForceAttemptHTTP2 = false // one stalled stream would hide among the others
-	dial := transport.DialContext
+	dial := resolver.System.Dialer(transport.DialContext)
 	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
 		if err != nil {

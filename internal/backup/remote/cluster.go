@@ -26,6 +26,7 @@ import (
 	"github.com/dunlindb/dunlin/client/nodehttp"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 )
 
 // Config says how to reach a cluster.
@@ -72,6 +73,7 @@ func Connect(ctx context.Context, cfg Config) (*Cluster, error) {
 			return nil, err
 		}
 		cfg.Transport = trust.Pool("")
+		resolver.System.Await(ctx, cfg.URLs...) // greet has a short deadline, and no retry
 	}
 	c := &Cluster{cfg: cfg, http: &http.Client{Transport: cfg.Transport, Timeout: requestTimeout}}
 	var failures []error

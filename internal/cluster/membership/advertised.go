@@ -42,7 +42,7 @@ func (m *Membership) advertisesName() bool {
 // awaitAddress looks the advertised address up until that succeeds. It returns the zero value if ctx ends.
 func (m *Membership) awaitAddress(ctx context.Context) netip.AddrPort {
 	for failures := 0; ctx.Err() == nil; failures++ {
-		found, err := m.resolve(ctx, m.cfg.advertise())
+		found, err := resolve(ctx, m.env.Resolver.Lookup, m.cfg.advertise())
 		if err == nil {
 			m.unresolved.Store(nil)
 			return found[0]
@@ -64,7 +64,7 @@ func (m *Membership) awaitMove(ctx context.Context, current netip.AddrPort) neti
 		return netip.AddrPort{}
 	}
 	for elsewhere := 0; conc.Sleep(ctx, lookupEvery) == nil; {
-		found, err := m.resolve(ctx, m.cfg.advertise())
+		found, err := resolve(ctx, m.env.Resolver.LookupAgain, m.cfg.advertise())
 		if err != nil || slices.Contains(found, current) {
 			elsewhere = 0
 			continue

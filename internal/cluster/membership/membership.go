@@ -18,6 +18,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/conc"
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 )
 
 // Network is how gossip reaches other nodes. Addresses are "host:port".
@@ -54,8 +55,8 @@ type Env struct {
 	Key     []byte         // gossip key of the catalog: 16, 24 or 32 bytes
 	Since   schema.Version // nodes that have this catalog have the key
 	Network Network
-	// Lookup finds the addresses of a host name. If it is nil, the system's resolver does.
-	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
+	// Resolver looks up the addresses that have host names.
+	Resolver *resolver.Cache
 	// OnNotice is called when a node tells a notice other than its last one. It may
 	// be nil.
 	OnNotice   func(uuid.UUID, Notice)
@@ -107,9 +108,6 @@ func New(cfg Config, env Env) (*Membership, error) {
 	t, err := newTransport(cfg, env.Network, keys.auth, metrics, lines)
 	if err != nil {
 		return nil, err
-	}
-	if env.Lookup == nil {
-		env.Lookup = systemLookup
 	}
 	m := &Membership{
 		cfg:       cfg,

@@ -21,6 +21,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/cluster/membership"
 	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/internal/test/sim/network"
 )
@@ -95,8 +96,10 @@ func start(t *testing.T, n *network.Network, i int, o options) *node {
 	if o.name != "" {
 		cfg.Advertise = o.name + ":" + port
 	}
+	names := resolver.New(o.lookup)
+	t.Cleanup(names.Close)
 	m, err := membership.New(cfg, membership.Env{
-		Self: x.id, Cluster: o.cluster, Key: o.key, Network: x.host, Lookup: o.lookup,
+		Self: x.id, Cluster: o.cluster, Key: o.key, Network: x.host, Resolver: names,
 		OnNotice: func(id uuid.UUID, f membership.Notice) {
 			x.mu.Lock()
 			defer x.mu.Unlock()

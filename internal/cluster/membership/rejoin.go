@@ -104,7 +104,10 @@ func (m *Membership) try(ctx context.Context, list *memberlist.Memberlist, peers
 }
 
 func (m *Membership) join(ctx context.Context, list *memberlist.Memberlist, p Peer) error {
-	addrs, err := m.resolve(ctx, p.Address)
+	// A round waits for all its peers. The lookup goes on, and serves a later attempt.
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	addrs, err := resolve(ctx, m.env.Resolver.Lookup, p.Address)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/cluster/membership"
 	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 )
 
 // systemNetwork is the network of the operating system.
@@ -62,7 +63,7 @@ func TestRealSockets(t *testing.T) {
 		cfg.Listen = address
 		heard := membership.Notice{Version: schema.Version{Number: uint64(10 + i)}}
 		m, err := membership.New(cfg, membership.Env{
-			Self: nodeID(i), Cluster: cluster, Key: key, Network: systemNetwork{},
+			Self: nodeID(i), Cluster: cluster, Key: key, Network: systemNetwork{}, Resolver: resolver.System,
 			OnNotice:   func(_ uuid.UUID, f membership.Notice) { met <- int(f.Version.Number) },
 			Logger:     slog.New(slog.DiscardHandler),
 			Registerer: prometheus.NewRegistry(),

@@ -17,6 +17,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/process/bounds"
 	"github.com/dunlindb/dunlin/internal/process/conc"
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 )
 
 const (
@@ -83,9 +84,9 @@ func newTransport(cfg Config, network Network, auth *authenticator, m *metrics, 
 	return made, nil
 }
 
-// resolve turns "host:port" into IP addresses with the port, by DNS if it must;
+// resolve turns "host:port" into IP addresses with the port, by a lookup if it must;
 // IPv4 addresses come first.
-func (m *Membership) resolve(ctx context.Context, address string) ([]netip.AddrPort, error) {
+func resolve(ctx context.Context, lookup resolver.LookupFunc, address string) ([]netip.AddrPort, error) {
 	if addr, err := netip.ParseAddrPort(address); err == nil {
 		return []netip.AddrPort{addr}, nil
 	}
@@ -97,14 +98,9 @@ func (m *Membership) resolve(ctx context.Context, address string) ([]netip.AddrP
 	if err != nil {
 		return nil, fmt.Errorf("address %s: port: %w", address, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	ips, err := m.env.Lookup(ctx, host)
+	ips, err := lookup(ctx, host)
 	if err != nil {
 		return nil, err
-	}
-	if len(ips) == 0 {
-		return nil, fmt.Errorf("address %s: its host has no IP address", address)
 	}
 	var v4, v6 []netip.AddrPort
 	for _, ip := range ips {
@@ -115,10 +111,6 @@ func (m *Membership) resolve(ctx context.Context, address string) ([]netip.AddrP
 		}
 	}
 	return append(v4, v6...), nil
-}
-
-func systemLookup(ctx context.Context, host string) ([]netip.Addr, error) {
-	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 }
 
 // start begins to receive.

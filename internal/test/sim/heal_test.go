@@ -14,6 +14,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/node"
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 
@@ -21,8 +22,9 @@ import (
 // together they hide each other's absence.
 type mechanisms struct {
 	hints, antiEntropy, readRepair bool
-	change                         func(*node.Config) // nil: nothing else
-	seed                           uint64             // 0: 1
+	change                         func(*node.Config)  // nil: nothing else
+	lookup                         resolver.LookupFunc // for nodes that advertise names
+	seed                           uint64              // 0: 1
 }
 
 // outage is a cluster of three in which one node misses writes.
@@ -69,7 +71,9 @@ func newOutageOf(t *testing.T, nodes int, m mechanisms) *outage {
 			m.change(&cfg)
 		}
 		o.registries[e.Index] = e.Registry
-		return node.Open(cfg, nodeEnv(e))
+		env := nodeEnv(e)
+		env.Lookup = m.lookup
+		return node.Open(cfg, env)
 	}
 	o.c = NewCluster(max(m.seed, 1), nodes, 5*time.Second, launch, scenarioLog(t))
 	o.client = newClient(o.c.client(0), o.c.addresses())

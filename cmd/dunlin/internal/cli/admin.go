@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net"
 	"os"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/backup/remote"
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 )
 
 // AdminFlag is --node, --admin and --data-dir: whose admin port a command talks to, and with which key.
@@ -121,10 +123,11 @@ func firstReachable(urls []string) string {
 	if len(urls) == 0 {
 		return ""
 	}
+	dial := resolver.System.Dialer((&net.Dialer{Timeout: probeTimeout}).DialContext)
 	last := len(urls) - 1
 	for _, url := range urls[:last] {
 		_, hostPort, _ := strings.Cut(url, "://")
-		if conn, err := net.DialTimeout("tcp", hostPort, probeTimeout); err == nil {
+		if conn, err := dial(context.Background(), "tcp", hostPort); err == nil {
 			_ = conn.Close() // nothing was sent
 			return url
 		}

@@ -11,6 +11,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 )
 
 // Listener is a kind of port of a node.
@@ -50,8 +52,11 @@ const (
 	responseMax = 1024
 )
 
+var dial = resolver.System.Dialer(new(net.Dialer).DialContext)
+
 // Probe asks what listens at HOST:PORT.
 func Probe(ctx context.Context, address string, expected Listener) Result {
+	resolver.System.Await(ctx, address)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	response := exchange(ctx, address, "GET / HTTP/1.0\r\n\r\n")
@@ -73,7 +78,7 @@ func Probe(ctx context.Context, address string, expected Listener) Result {
 
 // exchange returns the start of the response to a request, if there is any.
 func exchange(ctx context.Context, address, request string) []byte {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	conn, err := dial(ctx, "tcp", address)
 	if err != nil {
 		return nil
 	}
@@ -88,12 +93,15 @@ func exchange(ctx context.Context, address, request string) []byte {
 
 // certificate returns a TLS server's certificate, if there is any.
 func certificate(ctx context.Context, address string) []byte {
-	// No CA has signed an internode certificate, and this connection carries no data.
-	dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}
-	conn, err := dialer.DialContext(ctx, "tcp", address)
+	plain, err := dial(ctx, "tcp", address)
 	if err != nil {
 		return nil
 	}
+	// No CA has signed an internode certificate, and this connection carries no data.
+	conn := tls.Client(plain, &tls.Config{InsecureSkipVerify: true})
 	defer conn.Close()
-	return conn.(*tls.Conn).ConnectionState().PeerCertificates[0].Raw
+	if conn.HandshakeContext(ctx) != nil {
+		return nil
+	}
+	return conn.ConnectionState().PeerCertificates[0].Raw
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/client/nodehttp"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/driver"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 )
 
 const (
@@ -50,6 +51,7 @@ func (n *Nodes) Dial(ctx context.Context) (conn *driver.Conn, failures error) {
 }
 
 func (n *Nodes) dial(ctx context.Context, host, port string) (*driver.Conn, error) {
+	resolver.System.Await(ctx, host)
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	trust, err := nodehttp.Login(n.Login).Trust()

@@ -3,6 +3,7 @@ package topology
 import (
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/cli"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/topology/rollout"
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 )
 
 const rolloutAdvice = `Repair these pods or wait for them, and try again. If the upgrade is their repair, run it with
@@ -20,7 +22,8 @@ ready, upgrade again with --set updateStrategy=RollingUpdate.`
 
 func newCheckRolloutCommand() *cobra.Command {
 	var nodes cli.NodeFlag
-	check := rollout.Check{Client: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}
+	dial := resolver.System.Dialer(new(net.Dialer).DialContext)
+	check := rollout.Check{Client: &http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}}
 	cmd := &cobra.Command{
 		Use:   "check-rollout",
 		Short: "Check that Kubernetes can restart the pods without taking two down",
@@ -57,6 +60,7 @@ is nothing to check. Outside Kubernetes, use "dunlin doctor --safe-to-stop".`,
 
 func runRolloutCheck(cmd *cobra.Command, check *rollout.Check) error {
 	out := cmd.OutOrStdout()
+	resolver.System.Await(cmd.Context(), check.Pods...) // or a pod that is not found yet would count as down
 	obstacles, err := check.Await(cmd.Context())
 	switch {
 	case err != nil:

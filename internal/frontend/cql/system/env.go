@@ -27,8 +27,9 @@ type Env struct {
 	Started time.Time
 	Cluster func() string // its name
 	Users   func() access.Users
-	// Lookup finds the addresses of a host that is advertised by its name.
-	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
+	// LastFound has the addresses of a host that is advertised by its name. The name of a node that is
+	// down may well be gone, and then keeps them.
+	LastFound func(ctx context.Context, host string) []netip.Addr
 	// Size estimates what one range of a table holds.
 	Size func(context.Context, *schema.View, *schema.TableView) (Size, error)
 

@@ -14,6 +14,6 @@ func TestAPanicInALookupLeavesOutItsPeer(t *testing.T) {
 	all[1].CQL = "two:9042"
 	env := testEnv(t)
 	env.Panics = kit.Guard(t, panics.CQL, 1)
-	env.Lookup = func(context.Context, string) ([]netip.Addr, error) { panic("planted") }
+	env.LastFound = func(context.Context, string) []netip.Addr { panic("planted") }
 	same(t, shown(t, New(env), kit.Cluster(t, all, 1).View(), "system.peers_v2", "native_address"), "10.0.0.3")
 }

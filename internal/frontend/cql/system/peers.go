@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -78,23 +77,11 @@ func member(r *ring.Ring, i uint16) ring.Member {
 	return m
 }
 
-// The bounds of looking up host names. Drivers wait two seconds for the list of peers.
+// The bounds of the wait for lookups, which go on afterwards. Drivers wait two seconds for the list of peers.
 const (
 	lookupTimeout = time.Second
 	lookupsMax    = 32 // at a time, for one list
-	lookupKept    = time.Second
 )
-
-// hosts remembers what host names were last found to be.
-type hosts struct {
-	mu    sync.Mutex // guards known
-	known map[string]host
-}
-
-type host struct {
-	addr  netip.Addr
-	asked time.Time
-}
 
 // Locate is where drivers are told that an advertised host:port is: the protocol has no room
 // for names. One that cannot be looked up now is where it was last. If it was never found the
@@ -116,29 +103,9 @@ func split(address string) (host string, port uint16) {
 }
 
 func (t *Tables) lookUp(ctx context.Context, name string) netip.Addr {
-	t.hosts.mu.Lock()
-	h := t.hosts.known[name]
-	t.hosts.mu.Unlock()
-	if time.Since(h.asked) < lookupKept {
-		return h.addr
-	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	found, _ := t.env.Lookup(ctx, name) // the name of a node that is down may well be gone
-
-	t.hosts.mu.Lock()
-	defer t.hosts.mu.Unlock()
-	h = t.hosts.known[name]
-	if addr := choose(found); addr.IsValid() {
-		h.addr = addr
-	}
-	if len(t.hosts.known) > 4*ring.MembersMax {
-		clear(t.hosts.known)
-	}
-	if h.addr.IsValid() {
-		t.hosts.known[name] = host{h.addr, time.Now()}
-	}
-	return h.addr
+	return choose(t.env.LastFound(ctx, name))
 }
 
 // choose takes the lowest address, so that all nodes take the same; IPv4 is lower.

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/cql/parse"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/model/types"
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
@@ -161,21 +163,28 @@ func TestHostNames(t *testing.T) {
 	all[0].Internode, all[1].Internode, all[2].Internode = "one:7481", "two:7491", "three:7501"
 	v := kit.Cluster(t, all, 1).View()
 	synctest.Test(t, func(t *testing.T) {
-		dns := map[string]string{"two": "::1 10.0.0.9 0.0.0.0 ::ffff:10.0.0.2"}
+		var dns atomic.Pointer[map[string]string]
+		dns.Store(&map[string]string{"two": "::1 10.0.0.9 0.0.0.0 ::ffff:10.0.0.2"})
 		env := testEnv(t)
-		env.Lookup = func(ctx context.Context, host string) (found []netip.Addr, _ error) {
-			if dns[host] == "" {
-				<-ctx.Done()
+		names := resolver.New(func(ctx context.Context, host string) (found []netip.Addr, _ error) {
+			record := (*dns.Load())[host]
+			time.Sleep(5 * time.Second) // the first name server is down
+			if record == "" {
 				return nil, errors.New("no answer")
 			}
-			for _, ip := range strings.Fields(dns[host]) {
+			for _, ip := range strings.Fields(record) {
 				found = append(found, netip.MustParseAddr(ip))
 			}
 			return found, nil
-		}
+		})
+		defer names.Close()
+		env.LastFound = names.LastFound
 		tables := New(env)
+		// The first query starts the lookups, which may outlast it.
 		peers := func() []string {
-			time.Sleep(lookupKept)
+			time.Sleep(time.Minute)
+			shown(t, tables, v, "system.peers_v2", "native_address")
+			time.Sleep(time.Minute)
 			return shown(t, tables, v, "system.peers_v2", "native_address", "native_port")
 		}
 		same(t, peers(), "10.0.0.2 9043")
@@ -183,11 +192,13 @@ func TestHostNames(t *testing.T) {
 			t.Errorf("without an address of its own: %v", err)
 		}
 
-		dns = map[string]string{"one": "10.0.0.1", "three": "10.0.0.3"}
+		dns.Store(&map[string]string{"one": "10.0.0.1", "three": "10.0.0.3"})
 		same(t, peers(), "10.0.0.2 9043", "10.0.0.3 9044")
+		tables.Locate(t.Context(), all[0].CQL) // as the job that tells drivers of changes does
+		time.Sleep(time.Minute)
 		same(t, shown(t, tables, v, "system.local", "rpc_address", "broadcast_address"), "10.0.0.1 10.0.0.1")
 
-		dns["two"] = "10.0.0.3"
+		dns.Store(&map[string]string{"two": "10.0.0.3", "three": "10.0.0.3"})
 		same(t, peers(), "10.0.0.3 9043", "10.0.0.3 9044")
 		same(t, shown(t, tables, v, "system.peers", "peer"), "10.0.0.3")
 	})

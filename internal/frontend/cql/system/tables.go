@@ -119,12 +119,11 @@ func declare(text string) (*schema.Table, error) {
 
 // Tables answers for the system tables of one node.
 type Tables struct {
-	env   Env
-	hosts hosts
+	env Env
 }
 
 // New returns the system tables of a node.
-func New(env Env) *Tables { return &Tables{env: env, hosts: hosts{known: map[string]host{}}} }
+func New(env Env) *Tables { return &Tables{env: env} }
 
 // Rows makes the rows of one partition of a system table, or of all if that is nil. They are in
 // any order, and their values in that of the table's columns. Rows may share values.
