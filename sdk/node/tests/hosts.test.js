@@ -9,6 +9,8 @@ import net from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout } from "node:timers";
+import { setTimeout as sleep } from "node:timers/promises";
 import tls from "node:tls";
 import { Scope } from "../dist/core/scope.js";
 import { Exchange } from "../dist/net/exchange.js";
@@ -22,13 +24,13 @@ let lastHost = 0;
 const newHost = () => `${subnet}.${++lastHost}`;
 
 /** Resolves db.test to what an array holds at the time. */
-function resolveTo(t, addresses) {
+function resolveTo(t, addresses, delayMs = 0) {
   const { lookup } = dns;
-  t.mock.method(dns, "lookup", (name, options, done) => {
+  return t.mock.method(dns, "lookup", (name, options, done) => {
     if (name !== "db.test") {
       return lookup(name, options, done);
     }
-    process.nextTick(done, addresses.length === 0 ? new Error("no such name") : null, addresses.map((address) => ({ address, family: 4 })));
+    setTimeout(done, delayMs, addresses.length === 0 ? new Error("no such name") : null, addresses.map((address) => ({ address, family: 4 })));
   });
 }
 
@@ -87,6 +89,29 @@ test("a name is resolved again after a failure, and keeps its addresses if the r
   addresses.push(old);
   await db.append("s", 1);
   assert.equal(calls.length, 2);
+});
+
+test("a lookup that outlasts the limit on a connection costs no attempt, and is not repeated", async (t) => {
+  const host = newHost();
+  await cluster(t, acknowledge, { host, port: 7480 });
+  const { mock } = resolveTo(t, [host], 5000); // the first name server is down
+  await client(t, { nodes: "db.test", attempts: 1 }).append("s", 1);
+  assert.equal(mock.calls.filter((call) => call.arguments[0] === "db.test").length, 1);
+});
+
+test("a failed connection starts a lookup", async (t) => {
+  const [refusing, moved] = range(2).map(newHost);
+  const { calls } = await cluster(t, acknowledge, { host: moved, port: 7480 });
+  const addresses = [refusing];
+  resolveTo(t, addresses, 500);
+  const db = client(t, { nodes: "db.test", attempts: 1 });
+  const refused = assert.rejects(db.get("b", "k"), /ECONNREFUSED/);
+  await sleep(100);
+  addresses.fill(moved);
+  await refused;
+  await sleep(600);
+  await db.append("s", 1);
+  assert.equal(calls.length, 1);
 });
 
 test("a port that serves HTTP is used as given, after one probe without credentials", async (t) => {
@@ -149,8 +174,10 @@ test("a request that waits for a pooled connection gets the new CA too", async (
   const host = newHost();
   await cluster(t, (call) => call.json({}), { host, port: 7480, tls: rotated });
   resolveTo(t, [host]);
-  const [node] = new Host(new URL("https://db.test:7480"), new Trust(readCa(old.file)), () => {}).nodes;
-  t.after(() => node.host.close());
+  const named = new Host(new URL("https://db.test:7480"), new Trust(readCa(old.file)), 60_000, () => {});
+  t.after(() => named.close());
+  await named.prepare(new Scope(), named.nodes[0]);
+  const [node] = named.nodes;
   node.pooled.maxSockets = 1;
   writeFileSync(old.file, rotated.cert);
   const [first, queued] = range(2).map(() => new Exchange(node, node.pooled, { method: "GET", target: "/" }, new Scope()).readAll());

@@ -204,6 +204,8 @@ class Cluster:
         self.hung: set[str] = set()  # nodes that respond to nothing
         self.down: set[str] = set()  # nodes that refuse connections
         self.addresses: dict[str, list[str]] = {}
+        self.lookup_seconds = 0.0
+        self.lookups = 0
         self.clock_faults: deque[httpx.Response] = deque()
         self.requests: list[Seen] = []
         self.events: dict[tuple[str, str], Json] = {}  # in the order of writing
@@ -221,7 +223,14 @@ class Cluster:
         return Connection(self, peer)
 
     async def lookup(self, name: str) -> list[str]:
-        return self.addresses.get(name, [])
+        """An unlisted name is its own address."""
+        self.lookups += 1
+        found = self.addresses.get(name, [name])
+        if self.lookup_seconds:
+            await asyncio.sleep(self.lookup_seconds)
+        if not found:
+            raise OSError("no such name")
+        return found
 
     def data(self, stream: str) -> list[Any]:
         return [event["data"] for event in self.events.values() if event["stream"] == stream]

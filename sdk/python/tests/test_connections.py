@@ -47,6 +47,58 @@ async def test_a_name_is_resolved_again_after_failures(cluster, fault):
     assert cluster.requests[-1].node in ADDRESSES[2:]
 
 
+@pytest.mark.parametrize("options", [{"attempts": 1}, {"timeout": 2}])
+async def test_a_slow_lookup_runs_to_its_end_and_its_one_address_is_kept(cluster, options):
+    cluster.addresses["db"] = ADDRESSES[:1]
+    cluster.lookup_seconds = 5  # the first name server is down
+    async with dunlindb.connect_async("db", **options) as db:
+        await db.append("s", 1)
+        cluster.addresses["db"] = []  # and now the second too
+        for _ in range(10):
+            await asyncio.sleep(10)
+            began = now()
+            await db.append("s", 2)
+            assert now() - began < 0.3
+    assert {request.node for request in cluster.requests} == {ADDRESSES[0]}
+
+
+@pytest.mark.parametrize(("lookup_seconds", "attempts"), [(0.01, 2), (5, 1)])
+async def test_a_failed_connection_starts_a_lookup(cluster, lookup_seconds, attempts):
+    cluster.addresses["db"] = ADDRESSES[:1]
+    cluster.lookup_seconds = lookup_seconds
+    async with dunlindb.connect_async("db", attempts=attempts) as db:
+        await db.append("s", 1)
+        await asyncio.sleep(2)
+        cluster.down = {ADDRESSES[0]}
+        cluster.addresses["db"] = ADDRESSES[1:2]
+        if attempts == 1:
+            with pytest.raises(Unavailable):
+                await db.append("s", 2)
+            await asyncio.sleep(lookup_seconds + 1)
+        await db.append("s", 2)
+    assert (cluster.requests[-1].node, cluster.lookups) == (ADDRESSES[1], 2)
+
+
+async def test_a_name_is_followed_although_its_old_address_responds(cluster):
+    async with dunlindb.connect_async("db") as db:
+        for address in ADDRESSES[:2]:
+            cluster.addresses["db"] = [address]
+            await db.append("s", 1)
+            await asyncio.sleep(31)
+    assert [request.node for request in cluster.requests] == ADDRESSES[:2]
+
+
+async def test_a_name_without_an_address_is_never_dialled(cluster):
+    cluster.addresses["db"] = []
+    async with dunlindb.connect_async("db", attempts=2) as db:
+        with pytest.raises(Unavailable, match=r"cannot connect to .*db.*no such name") as raised:
+            await db.append("s", 1)
+        assert not raised.value.may_be_applied
+        cluster.addresses["db"] = ADDRESSES[:1]
+        await db.append("s", 2)
+    assert [request.node for request in cluster.requests] == ADDRESSES[:1]
+
+
 async def test_a_refusing_address_costs_no_attempt_and_causes_no_doubt(cluster):
     cluster.addresses["localhost"] = ["::1", "127.0.0.1"]
     cluster.down = {"::1"}

@@ -4,10 +4,13 @@ import asyncio
 import contextlib
 import gc
 import socketserver
+import ssl
 import threading
 import time
 
 import pytest
+import trustme
+import uvloop
 from programs import serving
 
 import dunlindb
@@ -19,15 +22,15 @@ CHUNKED = OK + b"Transfer-Encoding: chunked\r\n\r\n"
 
 
 @contextlib.contextmanager
-def gateway(response, *, closes=False, step=1 << 30):
-    """Gives every request the same response, `step` bytes at a time."""
+def gateway(response, *, closes=False, step=1 << 30, tls=False):
+    """Gives every request the same response, `step` bytes at a time. A client needs the server's `url` and `ca`."""
 
     class Handler(socketserver.StreamRequestHandler):
         disable_nagle_algorithm = True
 
         def handle(self):
             server.connections += 1
-            with contextlib.suppress(ConnectionError):
+            with contextlib.suppress(OSError):
                 for line in self.rfile:
                     if line == b"\r\n":
                         for at in range(0, len(response), step):
@@ -37,6 +40,10 @@ def gateway(response, *, closes=False, step=1 << 30):
 
     class Server(socketserver.ThreadingTCPServer):
         def shutdown_request(self, request):
+            if tls:
+                request.settimeout(0.001)  # it sends its close_notify, and does not wait for the client's
+                with contextlib.suppress(OSError):
+                    request.unwrap()
             super().shutdown_request(request)
             self.closed.release()
 
@@ -44,8 +51,30 @@ def gateway(response, *, closes=False, step=1 << 30):
     server.connections = 0
     server.closed = threading.Semaphore(0)
     server.url = f"127.0.0.1:{server.server_address[1]}"
+    server.ca = None
+    if tls:
+        authority, identity = trustme.CA(), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        authority.issue_cert("127.0.0.1").configure_cert(identity)
+        server.socket = identity.wrap_socket(server.socket, server_side=True)
+        server.ca = ssl.create_default_context()
+        authority.configure_trust(server.ca)
     with serving(server):
         yield server
+
+
+@pytest.fixture(params=[asyncio.run, uvloop.run], ids=["asyncio", "uvloop"])
+def run(request):
+    return request.param
+
+
+@pytest.fixture(params=[False, True], ids=["plain", "tls"])
+def tls(request):
+    return request.param
+
+
+async def get(server, times=1, **options):
+    async with dunlindb.connect_async(server.url, ca=server.ca, attempts=1, **options) as db:
+        return [await db.get("b", "k") for _ in range(times)]
 
 
 @pytest.mark.parametrize("step", [1, 1000])
@@ -59,9 +88,9 @@ def gateway(response, *, closes=False, step=1 << 30):
         (b"HTTP/1.0 200 OK\r\netag: \"v\"\r\n\r\nvalue", True, 2),
     ],
 )
-def test_each_framing_gives_the_body(response, closes, connections, step):
-    with gateway(response, closes=closes, step=step) as server, dunlindb.connect(server.url, attempts=1) as db:
-        assert [db.get("b", "k") for _ in range(2)] == [dunlindb.Value(b"value", "", "v")] * 2
+def test_each_framing_gives_the_body(run, tls, response, closes, connections, step):
+    with gateway(response, closes=closes, step=step, tls=tls) as server:
+        assert run(get(server, 2)) == [dunlindb.Value(b"value", "", "v")] * 2
     assert server.connections == connections
 
 
@@ -77,18 +106,24 @@ def test_each_framing_gives_the_body(response, closes, connections, step):
         pytest.param(OK + b"Long: " + b"x" * (2 << 20), "bytes of headers", id="long"),
     ],
 )
-def test_a_broken_response_fails_one_attempt(response, reason):
+def test_a_broken_response_fails_one_attempt(run, tls, response, reason):
     failure = pytest.raises(Unavailable, match=f"no complete response .*{reason}")
-    with gateway(response, closes=True) as server, dunlindb.connect(server.url, attempts=1) as db, failure:
-        db.get("b", "k")
+    with gateway(response, closes=True, tls=tls) as server, failure:
+        run(get(server))
     assert server.connections == 1
 
 
 @pytest.mark.parametrize("response", [b"", WHOLE[:-1]])
-def test_silence_times_out(response):
-    failure = pytest.raises(Unavailable, match="timed out")
-    with gateway(response) as server, dunlindb.connect(server.url, attempts=1, timeout=0.2) as db, failure:
-        db.get("b", "k")
+def test_silence_times_out(run, tls, response):
+    with gateway(response, tls=tls) as server, pytest.raises(Unavailable, match="timed out"):
+        run(get(server, timeout=0.2))
+
+
+def test_a_long_response_is_whole_although_its_connection_closes(run, tls):
+    body = bytes(3_000_000)
+    response = OK + b"Connection: close\r\nContent-Length: %d\r\n\r\n" % len(body) + body
+    with gateway(response, closes=True, tls=tls) as server:
+        assert [len(value.data) for value in run(get(server, 20))] == [len(body)] * 20
 
 
 def test_a_response_without_a_request_is_never_taken_for_the_next():
@@ -96,9 +131,9 @@ def test_a_response_without_a_request_is_never_taken_for_the_next():
         assert [db.get("b", "k").data for _ in range(2)] == [b"value"] * 2
 
 
-def test_a_connection_that_closed_while_the_loop_was_blocked_costs_no_attempt():
+def test_a_connection_that_closed_while_the_loop_was_blocked_costs_no_attempt(run, tls):
     async def get_twice(server):
-        async with dunlindb.connect_async(server.url, attempts=1) as db:
+        async with dunlindb.connect_async(server.url, ca=server.ca, attempts=1) as db:
             for _ in range(2):
                 assert (await db.get("b", "k")).data == b"value"
                 block(server)
@@ -107,15 +142,15 @@ def test_a_connection_that_closed_while_the_loop_was_blocked_costs_no_attempt():
         assert server.closed.acquire(timeout=60)
         time.sleep(2 * _connection._FRESH_SECONDS)
 
-    with gateway(WHOLE, closes=True) as server:
-        asyncio.run(get_twice(server))
+    with gateway(WHOLE, closes=True, tls=tls) as server:
+        run(get_twice(server))
 
 
-def test_an_unread_body_waits_in_the_socket():
+def test_an_unread_body_waits_in_the_socket(run, tls):
     size = 16 << 20
 
     async def read_late(server):
-        connection = _connection.Connection(_node._peer("http://" + server.url, None), None)
+        connection = _connection.Connection(_node._peer("http://" + server.url, None), server.ca)
         await connection.send(_connection.Message("GET", "/", {}, b""), 60)
         await asyncio.sleep(0.3)
         sizes = []
@@ -124,8 +159,8 @@ def test_an_unread_body_waits_in_the_socket():
         connection.close()
         return sizes
 
-    with gateway(OK + b"Content-Length: %d\r\n\r\n" % size + bytes(size)) as server:
-        sizes = asyncio.run(read_late(server))
+    with gateway(OK + b"Content-Length: %d\r\n\r\n" % size + bytes(size), tls=tls) as server:
+        sizes = run(read_late(server))
     assert sum(sizes) == size
     assert max(sizes) <= 1 << 20
 

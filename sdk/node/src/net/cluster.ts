@@ -79,7 +79,7 @@ export class Cluster {
 
   constructor(readonly config: Config) {
     const trust = config.ca && new Trust(config.ca);
-    this.#hosts = config.nodes.map((url) => new Host(url, trust, () => this.#listNodes()));
+    this.#hosts = config.nodes.map((url) => new Host(url, trust, config.timeoutMs, () => this.#listNodes()));
     this.#listNodes();
   }
 

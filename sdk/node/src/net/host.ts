@@ -1,4 +1,7 @@
 // One entry of the option `nodes`, and the nodes that the entry stands for: one for each address of its name.
+//
+// Only addresses are dialled. A lookup runs to its end, and its result is kept until a newer one replaces it: the system
+// needs 5 s to leave a dead name server for the next, and a connection may take only 2 s.
 import dns, { type LookupAddress } from "node:dns";
 import http from "node:http";
 import { isIP, type LookupFunction } from "node:net";
@@ -14,15 +17,14 @@ const pooledSocketsMax = 128;
 const idleMs = 60_000;
 /** Addresses expire without a failure too, because an old address may pass to another server. */
 const addressesValidMs = 30_000;
-/** How long requests wait for the resolver: for a name's first addresses, and while they have older ones. */
-const firstLookupMs = 2000;
+/** How long requests wait for a lookup that is not the first. */
 const laterLookupMs = 250;
 
 export class Node implements Peer {
   hasResponded = false;
   readonly url: URL;
   readonly trust: Trust | undefined;
-  readonly route: { lookup?: LookupFunction; autoSelectFamily?: boolean };
+  readonly route: { lookup: LookupFunction; autoSelectFamily: boolean };
   readonly pooled: http.Agent;
   readonly unpooled: http.Agent;
 
@@ -33,7 +35,7 @@ export class Node implements Peer {
   ) {
     this.url = host.url;
     this.trust = host.trust;
-    this.route = address === undefined ? {} : { lookup: this.#lookup, autoSelectFamily: true };
+    this.route = { lookup: this.#lookup, autoSelectFamily: true };
     const options = { keepAlive: true, timeout: idleMs, ...this.route }; // an agent's idle sockets keep no program alive
     this.pooled = this.#newAgent({ ...options, maxSockets: pooledSocketsMax });
     this.unpooled = this.#newAgent(options);
@@ -49,7 +51,8 @@ export class Node implements Peer {
    */
   readonly #lookup: LookupFunction = (_name, _options, done) => {
     const addresses = [...new Set([this, ...this.host.nodes])].flatMap((node) => node.address ?? []);
-    setImmediate(() => done(null, addresses));
+    const error = addresses.length === 0 ? this.host.lookupError : null;
+    setImmediate(() => done(error, addresses));
   };
 }
 
@@ -62,8 +65,10 @@ export class Host {
   readonly #lifetime = new Scope();
   readonly #news = new Condition();
   #expiresMs = 0;
-  /** Until when requests wait for the lookup in progress. */
-  #lookupDueMs: number | undefined;
+  /** When the lookup in progress began. */
+  #lookupBeganMs: number | undefined;
+  /** What the last lookup has failed with, or null if it has succeeded. Undefined during the first. */
+  #lookupFailure: Error | null | undefined;
   /** The default port that the given port may stand for, until that is known. */
   #doubtfulBase: number | undefined;
   readonly #probing = new Set<Node>();
@@ -71,6 +76,8 @@ export class Host {
   constructor(
     url: URL,
     readonly trust: Trust | undefined,
+    /** How long a request waits for the first lookup. */
+    private readonly timeoutMs: number,
     private readonly onNewNodes: () => void,
   ) {
     this.url = new URL(url);
@@ -81,12 +88,12 @@ export class Host {
 
   /** Resolves the name and probes the port, as far as they need it. It reports whether the node is still one of the name's. */
   async prepare(scope: Scope, node: Node): Promise<boolean> {
-    if (this.#lookupDueMs === undefined && performance.now() >= this.#expiresMs && isIP(this.#name) === 0) {
-      this.#resolve(node.address === undefined ? firstLookupMs : laterLookupMs);
+    if (performance.now() >= this.#expiresMs) {
+      this.#resolve();
     }
-    const waitMs = (this.#lookupDueMs ?? 0) - performance.now();
+    const waitMs = this.#lookupWaitMs();
     if (waitMs > 0) {
-      await this.#news.until(() => this.#lookupDueMs === undefined, scope, waitMs);
+      await this.#news.until(() => this.#lookupBeganMs === undefined, scope, waitMs);
     }
     if (!this.nodes.includes(node)) {
       return false;
@@ -98,13 +105,27 @@ export class Host {
     return true;
   }
 
+  #lookupWaitMs(): number {
+    if (this.#lookupBeganMs === undefined) {
+      return 0;
+    }
+    const isFirst = this.#lookupFailure === undefined;
+    return isFirst ? this.timeoutMs : this.#lookupBeganMs + laterLookupMs - performance.now();
+  }
+
+  /** Why the name has no address. */
+  get lookupError(): Error {
+    return this.#lookupFailure ?? new Error(`the lookup of ${this.#name} timed out`);
+  }
+
   /** No probe has had a result yet, so a request may reach the admin listener. */
   get isPortDoubtful(): boolean {
     return this.#doubtfulBase !== undefined;
   }
 
-  /** Has the name resolved again before the next attempt. */
+  /** Starts a lookup. The next attempt starts another if this one has ended, since the name may move during a pause. */
   failed(): void {
+    this.#resolve();
     this.#expiresMs = 0;
   }
 
@@ -121,16 +142,20 @@ export class Host {
     }
   }
 
-  /** A failed lookup keeps the old addresses. Without any, the request makes its own lookup, and reports the error. */
-  #resolve(waitMs: number): void {
-    this.#lookupDueMs = performance.now() + waitMs;
+  /** Starts a lookup, unless one is in progress. A failed lookup keeps the old addresses. */
+  #resolve(): void {
+    if (this.#lookupBeganMs !== undefined || isIP(this.#name) !== 0 || this.#lifetime.ended) {
+      return;
+    }
+    this.#lookupBeganMs = performance.now();
+    this.#expiresMs = this.#lookupBeganMs + addressesValidMs;
     const hints = process.platform === "win32" ? 0 : dns.ADDRCONFIG; // as node:net does
     dns.lookup(this.#name, { all: true, hints }, (error, addresses) => {
       if (!error && addresses.length > 0) {
         this.#adopt(addresses);
       }
-      this.#lookupDueMs = undefined;
-      this.#expiresMs = performance.now() + addressesValidMs;
+      this.#lookupFailure = error;
+      this.#lookupBeganMs = undefined;
       this.#news.changed();
     });
   }

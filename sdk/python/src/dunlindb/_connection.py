@@ -36,7 +36,7 @@ class NetworkError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Peer:
-    address: str  # or a name
+    address: str
     port: int
     name: str  # that the certificate must have
     host_header: str
@@ -173,7 +173,7 @@ class Connection(asyncio.Protocol):
         part = bytes(incoming.unread)
         incoming.unread.clear()
         if len(part) > _UNREAD_BYTES and not self._failure:
-            self._transports[-1].resume_reading()
+            self._transports[0].resume_reading()
         return part
 
     def is_reusable(self) -> bool:
@@ -269,7 +269,8 @@ class Connection(asyncio.Protocol):
             self._fail(str(error), error)
             return
         if len(self._incoming.unread) > _UNREAD_BYTES:
-            self._transports[-1].pause_reading()
+            # Not the TLS layer: when the connection ends, uvloop discards what that layer holds back.
+            self._transports[0].pause_reading()
         self._wake()
 
     def eof_received(self) -> None:

@@ -54,7 +54,7 @@ def _peer(origin: str, address: str | None) -> Peer:
 
 
 class Node:
-    """`address` is one of several addresses of the URL's host. Without it, each connection looks the host up."""
+    """`address` is one address of the URL's name. It is None if the URL has an address."""
 
     def __init__(self, url: str, trust: Trust, address: str | None = None) -> None:
         self.url = url
@@ -72,7 +72,8 @@ class Node:
         self._closed = False
 
     def __str__(self) -> str:
-        return f"{self.origin} at {self.address}" if self.address else self.origin
+        is_in_url = self.address in (None, urlsplit(self.url).hostname)
+        return self.origin if is_in_url else f"{self.origin} at {self.address}"
 
     def is_silent(self) -> bool:
         """Returns whether the node may hang. This needs no timeout, for which a caller may never wait."""

@@ -118,7 +118,7 @@ class Session:
         self.recent_writes = RecentWrites()
         self.append_only = False  # the user may append, but may not choose timestamps
         self.closed = False
-        self.hosts = {url: Host(url, config.trust) for url in config.urls}
+        self.hosts = {url: Host(url, config.trust, config.timeout) for url in config.urls}
         self._turn = secrets.randbelow(len(self.hosts))
         self._probes: dict[Node, asyncio.Task[None]] = {}
         self._next_rate_report = 0.0
