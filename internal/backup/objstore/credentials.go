@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -24,17 +25,15 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go/logging"
+	"github.com/mattn/go-shellwords"
+
+	"github.com/dunlindb/dunlin/internal/process/resolver"
 )
 
 const howToGiveCredentials = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE"
 
-const (
-	// credentialsTimeout limits one request for credentials. The SDK hides the caller's deadline from it.
-	credentialsTimeout = 10 * time.Second
-	// renewalMargin is how long before their end credentials are renewed. It is short, because within
-	// it the SDK asks the source for every request, and fails the request if the source does.
-	renewalMargin = 10 * time.Second
-)
+// credentialsTimeout limits one request for credentials. The SDK hides the caller's deadline from it.
+const credentialsTimeout = 10 * time.Second
 
 // loadConfig has the SDK read the variables and the profile. It also fetches the credentials once,
 // so that a command without any ends before it has begun.
@@ -49,12 +48,8 @@ func loadConfig(p profile) (aws.Config, error) {
 	if source != "" { // else the SDK would prefer a pod's web identity
 		options = append(options, config.WithSharedConfigProfile(p.name))
 	}
-	if _, err := exec.LookPath("sh"); err != nil && source == "credential_process" { // the SDK needs a shell, and Dunlin's image has none
-		words := strings.Fields(p.settings[source])
-		command := func(ctx context.Context) (*exec.Cmd, error) {
-			return exec.CommandContext(ctx, words[0], words[1:]...), nil
-		}
-		options = append(options, config.WithCredentialsProvider(processcreds.NewProviderCommand(processcreds.NewCommandBuilderFunc(command))))
+	if source == "credential_process" {
+		options = append(options, config.WithCredentialsProvider(processProvider(p.settings[source])))
 	}
 	cfg, err := config.LoadDefaultConfig(ctx, options...)
 	if err != nil {
@@ -77,6 +72,31 @@ func loadConfig(p profile) (aws.Config, error) {
 		return cfg, fmt.Errorf("no S3 credentials from %s in the AWS profile %q: %v", source, p.name, withoutSecrets(err))
 	}
 	return cfg, fmt.Errorf("no S3 credentials: %s (looking for a role failed: %v)", howToGiveCredentials, err)
+}
+
+// processProvider runs a credential_process. Left to itself, the SDK would need a shell, which Dunlin's
+// image lacks, and would drop the first and last quote of `"my program" "my argument"`.
+func processProvider(line string) *processcreds.Provider {
+	if _, err := exec.LookPath("sh"); err == nil {
+		return processcreds.NewProvider(line)
+	}
+	command := func(ctx context.Context) (*exec.Cmd, error) { return commandWithoutShell(ctx, line) }
+	return processcreds.NewProviderCommand(processcreds.NewCommandBuilderFunc(command))
+}
+
+// commandWithoutShell reads quotes and variables as a shell does, and refuses what only a shell can
+// run. Its errors do not quote the line, which may hold a secret.
+func commandWithoutShell(ctx context.Context, line string) (*exec.Cmd, error) {
+	parser := shellwords.Parser{ParseEnv: true, ParseComment: true}
+	variables, words, err := parser.ParseWithEnvs(line)
+	stoppedAtOperator := parser.Position >= 0
+	if err != nil || stoppedAtOperator || len(words) == 0 {
+		return nil, errors.New("there is no shell, so give one program with its arguments, and close all quotes")
+	}
+	command := exec.CommandContext(ctx, words[0], words[1:]...)
+	command.Env = append(os.Environ(), variables...)
+	command.Stderr = os.Stderr
+	return command, nil
 }
 
 // credentialSource names the setting by which the profile gives the credentials; empty: it does not.
@@ -105,6 +125,7 @@ func (p profile) credentialSource() (string, error) {
 func (p profile) loadOptions() []func(*config.LoadOptions) error {
 	client := awshttp.NewBuildableClient().WithTimeout(credentialsTimeout).WithTransportOptions(func(t *http.Transport) {
 		t.Proxy = proxyUnlessMetadata
+		t.DialContext = resolver.System.Dialer(t.DialContext)
 		if p.setting("ca_bundle") != "" { // it may be meant for a private S3 server alone, so the SDK adds it to these
 			t.TLSClientConfig.RootCAs, _ = x509.SystemCertPool() // without them, only the bundle counts
 		}
@@ -126,7 +147,6 @@ func (p profile) loadOptions() []func(*config.LoadOptions) error {
 				o.Client = sts.New(c.Options(), p.chooseSTS)
 			}
 		}),
-		config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = renewalMargin }),
 		config.WithRetryer(func() aws.Retryer { // the long waits are those of s3Store.retry
 			return retry.AddWithMaxBackoffDelay(retry.NewStandard(), defaultPatience.firstPause)
 		}),

@@ -73,16 +73,37 @@ func TestOnlyAProfileWithoutCredentialsUsesTheRole(t *testing.T) {
 }
 
 func TestACredentialProcessNeedsNoShell(t *testing.T) {
-	configure(t, "PATH="+t.TempDir(), `[default]
-credential_process = /bin/echo {"Version":1,"AccessKeyId":"KEY","SecretAccessKey":"s"}`)
-	if got := identity(t); got != "key KEY." {
-		t.Error(got)
+	helper := filepath.Join(t.TempDir(), "my helper")
+	script := `#!/bin/sh
+IFS=/; echo "{\"Version\":1,\"AccessKeyId\":\"$PREFIX$*\",\"SecretAccessKey\":\"s\"}"`
+	succeed(t, os.WriteFile(helper, []byte(script), 0o700))
+	for line, want := range map[string]string{
+		`"HELPER" --role "daily backup"`: "key --role/daily backup.",
+		`'HELPER' 'a  b' '' c\ d`:        "key a  b//c d.",
+		`"HELPER" "$ROLE" '$ROLE'`:       "key night/$ROLE.",
+		`PREFIX=x "HELPER" y`:            "key xy.",
+	} {
+		for _, path := range []string{"/bin", t.TempDir()} {
+			configure(t, "ROLE=night PATH="+path, "[default]\ncredential_process = "+strings.Replace(line, "HELPER", helper, 1))
+			if got := identity(t); got != want {
+				t.Errorf("%s with PATH=%s: %s, want %s", line, path, got, want)
+			}
+		}
 	}
 }
 
-func TestCredentialsAreRenewedBeforeTheyEnd(t *testing.T) {
+func TestACredentialProcessThatNeedsAShellIsRefused(t *testing.T) {
+	for _, line := range []string{`/bin/echo hush | /bin/cat`, `/bin/echo "hush`, `A=hush`} {
+		configure(t, "PATH="+t.TempDir(), "[default]\ncredential_process = "+line)
+		if got := identity(t); !strings.Contains(got, "there is no shell") || strings.Contains(got, "hush") {
+			t.Errorf("%s: %s", line, got)
+		}
+	}
+}
+
+func TestCredentialsAreRenewedMinutesBeforeTheyEnd(t *testing.T) {
 	lives := make(chan time.Duration, 10)
-	lives <- renewalMargin / 2
+	lives <- 4 * time.Minute
 	for range cap(lives) - 1 {
 		lives <- time.Hour
 	}
@@ -94,15 +115,19 @@ func TestCredentialsAreRenewedBeforeTheyEnd(t *testing.T) {
 	}
 }
 
-func TestCredentialsServeUntilShortlyBeforeTheyEnd(t *testing.T) {
-	var issued atomic.Int64
+func TestValidCredentialsOutlastAnOutageOfTheirSource(t *testing.T) {
+	var asked atomic.Int64
 	configure(t, "AWS_CONTAINER_CREDENTIALS_FULL_URI="+issuer(t, func() time.Duration {
-		issued.Add(1)
+		if asked.Add(1) > 1 {
+			panic(http.ErrAbortHandler)
+		}
 		return 4 * time.Minute
 	}), "")
 	store := mustOpen(t, "s3://backups", fakeS3(t, nil))
-	succeed(t, store.Put(t.Context(), "a", nil), store.Put(t.Context(), "b", nil))
-	if issued.Load() != 1 {
-		t.Errorf("the requests have depended on the source, which was asked %d times", issued.Load())
+	succeed(t, store.Put(t.Context(), "a", nil))
+	afterRenewal := asked.Load()
+	succeed(t, store.Put(t.Context(), "b", nil))
+	if afterRenewal < 2 || asked.Load() != afterRenewal {
+		t.Errorf("the source was asked %d times until the first request, and %d times until the second", afterRenewal, asked.Load())
 	}
 }

@@ -90,7 +90,7 @@ func readSections(path string) (map[string]map[string]string, error) {
 	for line := range strings.Lines(string(text)) {
 		trimmed := strings.TrimSpace(comment.ReplaceAllString(line, ""))
 		name := strings.ToLower(settingName.FindString(trimmed))
-		value := strings.Trim(trimmed[len(name):], " \t\"'")
+		value := unquote(strings.TrimSpace(trimmed[len(name):]))
 		name = strings.TrimRight(name, " \t=:")
 		title, _, closed := strings.Cut(strings.TrimPrefix(trimmed, "["), "]")
 		switch indented := line[0] == ' ' || line[0] == '\t'; {
@@ -112,6 +112,16 @@ func readSections(path string) (map[string]map[string]string, error) {
 		}
 	}
 	return sections, nil
+}
+
+// unquote removes quotes that enclose a whole value. Those of a command's words stay.
+func unquote(value string) string {
+	for _, quote := range []string{`"`, `'`} {
+		if parts := strings.Split(value, quote); len(parts) == 3 && parts[0] == "" && parts[2] == "" {
+			return parts[1]
+		}
+	}
+	return value
 }
 
 var (

@@ -24,6 +24,7 @@ var libraryOf = map[string][]string{
 	"github.com/spf13/pflag":                  {"config", "cmd/dunlin"},
 	"github.com/klauspost/compress":           {"internal/frontend/httpapi", "internal/frontend/cql/wire", "client", "internal/input/textfile", "internal/backup/rowchunk", "internal/backup", "storage/internal/runs"},
 	"github.com/aws/aws-sdk-go-v2":            {"internal/backup/objstore"},
+	"github.com/mattn/go-shellwords":          {"internal/backup/objstore"},
 	"github.com/minio/minlz":                  {"internal/peer/transport"},
 	"github.com/aws/smithy-go":                {"internal/backup/objstore"},
 	"github.com/pierrec/lz4/v4":               {"internal/frontend/cql/wire"},
