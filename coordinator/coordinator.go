@@ -201,14 +201,26 @@ func (c *Coordinator) Pace() float64 { return c.pacer.Pace() }
 // KeepPace must be called every Config.Pace.Window. busy says whether data was being moved.
 func (c *Coordinator) KeepPace(busy bool) { c.pacer.Turn(busy) }
 
-// Clock returns the session token for a response: a client that sends it with its
-// next request has that stamped above everything this node has seen. It is 0 on a node that
-// may not stamp writes.
+// Clock returns a timestamp that is not below any that this node has issued or heard of from its peers. It is
+// 0 on a node that may not stamp writes.
 func (c *Coordinator) Clock() hlc.Timestamp {
 	if c.env.View() == nil || c.unfit() != nil {
 		return 0
 	}
 	return c.env.Clock.Last()
+}
+
+// SessionAfter returns the session token for a client that has read or written a timestamp: a request that
+// brings the token is stamped above both that and Clock. Every token comes from here.
+//
+// A timestamp that is too far ahead is left out, because nodes would refuse that request. A node that distrusts
+// its clock cannot tell, and returns 0.
+func (c *Coordinator) SessionAfter(seen hlc.Timestamp) hlc.Timestamp {
+	clock := c.Clock()
+	if clock == 0 || seen <= clock || c.env.Clock.CheckClient(seen) != nil {
+		return clock
+	}
+	return seen
 }
 
 // alive reports whether a member may be asked to write.

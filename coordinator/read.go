@@ -111,13 +111,9 @@ func (c *Coordinator) Read(ctx context.Context, req *ReadRequest) (*ReadResult, 
 
 // result returns the page of a reader that has run.
 func (r *reader) result(withReceipt bool) *ReadResult {
-	result := &ReadResult{Clock: r.c.Clock(), End: r.page.End(), Deleted: r.page.Deleted(), Static: r.page.Static(), reader: r}
+	result := &ReadResult{End: r.page.End(), Deleted: r.page.Deleted(), Static: r.page.Static(), reader: r}
 	result.Rows, result.More = r.page.Rows()
-	// Clients' timestamps do not move the clock, but a write that follows this read must be above
-	// them. One that is too far ahead is left out: it would be refused when the client sends it back.
-	if newest := hlc.Timestamp(r.page.Newest()); r.c.env.Clock.CheckClient(newest) == nil {
-		result.Clock = max(result.Clock, newest)
-	}
+	result.Clock = r.c.SessionAfter(hlc.Timestamp(r.page.Newest()))
 	if withReceipt {
 		result.Receipt = r.receipt()
 		result.Receipt.Repaired = r.repaired

@@ -285,10 +285,7 @@ func (s *snapshot) visible(q *ReadRequest) (visibleRows, error) {
 	if !v.More && !s.coversAll(spans) {
 		v.More, v.short = true, !full()
 	}
-	v.Clock = s.c.Clock()
-	if newest := hlc.Timestamp(v.newest); s.c.env.Clock.CheckClient(newest) == nil {
-		v.Clock = max(v.Clock, newest)
-	}
+	v.Clock = s.c.SessionAfter(hlc.Timestamp(v.newest))
 	return v, nil
 }
 

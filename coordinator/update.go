@@ -99,7 +99,7 @@ func (c *Coordinator) Update(ctx context.Context, req *UpdateRequest) (*UpdateRe
 		return nil, err
 	}
 	return &UpdateResult{
-		Answer: out.answer, Timestamp: out.timestamp, Clock: max(c.Clock(), out.timestamp),
+		Answer: out.answer, Timestamp: out.timestamp, Clock: c.SessionAfter(out.timestamp),
 		Acks: out.commit.Acks, Replicas: out.commit.Replicas, Rows: out.rows, Bytes: out.bytes,
 	}, nil
 }

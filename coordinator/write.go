@@ -402,11 +402,10 @@ func (w *Write) leaveDelivery() staleGroups {
 // answer completes the result, for the client.
 func (w *Write) answer() *Result {
 	w.result.rows, w.result.timestamp = w.rows, w.timestamp
-	w.result.Clock = max(w.c.Clock(), w.timestamp)
+	w.result.Clock = w.c.SessionAfter(w.timestamp)
 	for i := range w.result.groups {
-		// A token that is further ahead would have the client's next request refused.
-		if restamped := w.result.groups[i].restamped; restamped > 0 && w.c.env.Clock.CheckClient(restamped) == nil {
-			w.result.Clock = max(w.result.Clock, restamped)
+		if restamped := w.result.groups[i].restamped; restamped > 0 {
+			w.result.Clock = max(w.result.Clock, w.c.SessionAfter(restamped))
 		}
 	}
 	return &w.result

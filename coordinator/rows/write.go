@@ -19,8 +19,9 @@ type Coordinator interface {
 	Read(ctx context.Context, req *coordinator.ReadRequest) (*coordinator.ReadResult, error)
 	Scan(ctx context.Context, req *coordinator.ScanRequest) (*coordinator.ScanResult, error)
 	List(ctx context.Context, req *coordinator.ListRequest) (*coordinator.ListResult, error)
-	// Clock is the session token for an answer.
+	// Clock is the node's present timestamp, and SessionAfter the session token for a response.
 	Clock() hlc.Timestamp
+	SessionAfter(seen hlc.Timestamp) hlc.Timestamp
 }
 
 // Commit commits a write, and calls paused if that had to wait for admission. The duration is not

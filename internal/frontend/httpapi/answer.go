@@ -154,7 +154,7 @@ func (w *answer) WriteHeader(status int) {
 // session is the clock value for the client's next request; 0 if this node's clock
 // is not to be relied on.
 func (w *answer) session() hlc.Timestamp {
-	return max(w.clock, w.api.env.Coordinator.Clock())
+	return w.api.env.Coordinator.SessionAfter(w.clock)
 }
 
 // seen notes a timestamp that the client's next write must be above.

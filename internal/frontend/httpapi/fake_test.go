@@ -74,6 +74,13 @@ func (f *fakeStore) Clock() hlc.Timestamp {
 	return f.Coordinator.Clock()
 }
 
+func (f *fakeStore) SessionAfter(seen hlc.Timestamp) hlc.Timestamp {
+	if f.unfit.Load() {
+		return 0
+	}
+	return f.Coordinator.SessionAfter(seen)
+}
+
 // newCoordinator makes the coordinator of the first node.
 func newCoordinator(t testing.TB, view func() *schema.View, peers coordinator.Peers, now func() time.Time, tune ...func(*coordinator.Config)) *coordinator.Coordinator {
 	t.Helper()
