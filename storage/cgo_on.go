@@ -10,9 +10,8 @@ package storage
 // Keeps the C heap as small as what is in use: glibc would give every thread a heap
 // of its own, and learn from the first memtable that is freed to keep the next
 // ones. It has to run before there are threads, and so before the memory budget is
-// known. A large node trades memory for less contention: "dunlin serve" starts itself
-// again with MALLOC_ARENA_MAX.
-__attribute__((constructor)) static void dunlin_tune_heap(void) {
+// known. Its priority lets a program's own constructor follow, and allow more heaps.
+__attribute__((constructor(101))) static void dunlin_tune_heap(void) {
 	if (getenv("MALLOC_ARENA_MAX") == NULL) {
 		mallopt(M_ARENA_MAX, 1);
 	}

@@ -35,7 +35,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"runtime"
 	"runtime/debug"
 	"slices"
 	"syscall"
@@ -55,7 +54,6 @@ import (
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/kv"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/serve"
-	"github.com/dunlindb/dunlin/cmd/dunlin/internal/serve/timerslack"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/shell"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/tables"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
@@ -67,18 +65,9 @@ import (
 var version = "dev"
 
 func main() {
-	// A node executes itself again, which it must do from the main thread. Any other thread lacks the
-	// signal for the death of the parent, by which "dunlin dev" leaves no node behind.
-	runtime.LockOSThread()
-	serves := isServe(os.Args[1:])
-	if serves {
-		_ = timerslack.Raise() // the node then only needs more CPU
-	} else {
-		runtime.UnlockOSThread()
-	}
 	build, _ := debug.ReadBuildInfo()
 	version = versionOf(version, build)
-	ctx, stop := signal.NotifyContext(context.Background(), stopSignals(serves)...)
+	ctx, stop := signal.NotifyContext(context.Background(), stopSignals(isServe(os.Args[1:]))...)
 	out := io.Writer(os.Stdout)
 	if cli.OutIsTerminal() {
 		out = text.NewTerminal(out)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/cli"
-	"github.com/dunlindb/dunlin/cmd/dunlin/internal/serve/arenas"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/serve/startup"
 	"github.com/dunlindb/dunlin/config"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
@@ -72,12 +72,6 @@ func serve(cmd *cobra.Command, acceptedLogs []string) error {
 			return cli.Usage(fmt.Errorf("--%s: %w", acceptLogFlag, err))
 		}
 	}
-	if cmd.Context().Err() != nil {
-		return nil // stopped by a signal, which a new process would not know of
-	}
-	if err := arenas.Fit(cfg.Node.Storage.MemoryBudget, cmd.Flag("config").Value.String()); err != nil {
-		cfg.Warnings = append(cfg.Warnings, err.Error())
-	}
 	cfg.Node.Version = cmd.Root().Version
 	if os.Getenv("GOMEMLIMIT") == "" {
 		limitHeap(cfg.Node.HeapLimit())
@@ -96,6 +90,9 @@ func serve(cmd *cobra.Command, acceptedLogs []string) error {
 		env.Logger.Warn(warning)
 	}
 	cfg.LogMemory(env.Logger)
+	if heaps := startup.Finish(); heaps > 1 {
+		env.Logger.Info("the machine is large, so the node uses several C heaps: each may retain memory outside the budget, which MALLOC_ARENA_MAX=1 prevents", "c_heaps", heaps)
+	}
 	followCPUQuota(&env)
 	if env.Audit, err = cfg.Log.Audit(os.Stderr); err != nil {
 		return err

@@ -1,6 +1,0 @@
-//go:build !linux
-
-package timerslack
-
-// Raise does nothing: only Linux has a timer slack.
-func Raise() error { return nil }
