@@ -1,6 +1,8 @@
 package storage
 
 import (
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/dunlindb/dunlin/internal/process/elastic"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
@@ -18,6 +20,16 @@ type Cursor struct {
 // Cursor makes a cursor over the keys from lower (inclusive) to upper (exclusive).
 func (e *Engine) Cursor(lower, upper []byte) (*Cursor, error) {
 	return e.cursor(runs.IterOptions{Lower: lower, Upper: upper})
+}
+
+// AppendsAfter is Cursor for a forward walk through rows of an append-only table. It may skip the fragments
+// that were written at or before a time. With the time 0 it skips nothing, and serves any table.
+func (e *Engine) AppendsAfter(lower, upper []byte, after int64) (*Cursor, error) {
+	options := runs.IterOptions{Lower: lower, Upper: upper, WrittenAfter: after}
+	if after > 0 {
+		options.Filters = append(make([]pebble.BlockPropertyFilter, 0, 2), writtenAfter(after))
+	}
+	return e.cursor(options)
 }
 
 func (e *Engine) cursor(options runs.IterOptions) (*Cursor, error) {

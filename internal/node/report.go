@@ -21,6 +21,7 @@ func (n *Node) newReporter() *report.Reporter {
 		Stored: n.rowBytes, Quarantined: n.Healing.quarantined, Abstains: n.replica.Abstentions.Until, Retention: n.retentionReport,
 		Samples: n.staleness, Traffic: n.metrics.traffic, Groups: n.consumers.Groups, Moved: n.catalog.Moved, Cursor: n.engine.Cursor,
 		Rejects:    n.rejects,
+		Future:     n.replica.Future.Findings,
 		LostWrites: n.admission.LostWrites,
 		Labels:     diskwatch.NewFigure[doctor.Label](n.diskWatch, n.panics),
 		Settings:   n.cfg.sharedSettings(), EventsWindow: n.cfg.EventsWindow,

@@ -145,6 +145,7 @@ func (n *Node) startUpkeep(g *group) {
 	g.start("erasure", n.job(job{name: "erasure", every: time.Minute, wake: n.survey.Wake(), step: n.survey.Step}))
 	g.start("names", n.job(job{name: "names", every: time.Minute, throttle: n.replica.Directory.Pause, step: n.replica.Directory.Tidy}))
 	g.start("indexes", n.job(n.indexJob()))
+	g.start("future timestamps", n.job(job{name: "future timestamps", every: replica.FutureEvery, step: n.watchFuture}))
 }
 
 // startFitness starts the jobs that decide whether this node may coordinate requests.

@@ -241,17 +241,17 @@ func (p *part) mayStage(b *storage.Batch, view *schema.View) bool {
 // check is plan for the part's rows, by the committer's view, which is a newer one.
 func (p *part) check(v *schema.View) wire.Verdict {
 	for row := range p.each {
-		if verdict := p.checkKey(v, row.key); verdict.Code != wire.OK {
+		if verdict := p.a.checkKey(v, row.key); verdict.Code != wire.OK {
 			return verdict
 		}
 	}
 	return p.checkBlocks(v)
 }
 
-func (p *part) checkKey(v *schema.View, key []byte) wire.Verdict {
+func (a *apply) checkKey(v *schema.View, key []byte) wire.Verdict {
 	t, _ := record.KeyToken(key)
 	table, _ := record.KeyTable(key)
-	_, verdict := tableOf(v, table, t.Range(), p.a.group.Version)
+	_, verdict := tableOf(v, table, t.Range(), a.group.Version)
 	return verdict
 }
 

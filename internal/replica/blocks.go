@@ -179,7 +179,7 @@ func (s *staging) noteBlock(block *plannedBlock) {
 // checkBlocks is part.check for the part's blocks.
 func (p *part) checkBlocks(v *schema.View) wire.Verdict {
 	for block := range p.eachBlock {
-		if verdict := p.checkKey(v, block.First); verdict.Code != wire.OK {
+		if verdict := p.a.checkKey(v, block.First); verdict.Code != wire.OK {
 			return verdict
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/internal/replica/order"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
 )
 
@@ -25,22 +26,19 @@ func loadBounds(env *Env, committers []committer) error {
 	if clock := env.Clock; clock != nil {
 		estimate = min(clock.Ceiling(), hlc.FromTime(clock.Wall())) + hlc.Timestamp(clock.MaxSkew().Microseconds())
 	}
-	base, err := order.Load(env.Engine, int64(estimate))
+	bounds, err := order.Load(env.Engine, env.Clock, int64(estimate))
 	if err != nil {
 		return fmt.Errorf("replica: %w", err)
 	}
 	for i := range committers {
-		committers[i].bounds = order.NewBounds(i, len(committers), base)
+		committers[i].bounds = bounds[i]
 	}
 	return nil
 }
 
-// storeBound keeps the stored bound above the rows of a batch. It begins once no rollback is possible: an older
-// release would store rows without raising the bound.
+// storeBound keeps the stored bounds above the rows of a batch.
 func (c *committer) storeBound(b *storage.Batch, v *schema.View) {
-	if v.Features >= schema.FeatureWriteOrder {
-		c.bounds.Store(b)
-	}
+	c.bounds.Store(b, v.Features < schema.FeatureRelease09)
 }
 
 // checkTTLStart refuses a write whose TTL would end early, because its coordinator's clock is behind.
@@ -73,25 +71,77 @@ func (a *apply) acknowledge() {
 	default:
 		go func() {
 			defer r.waiting.Done()
-			a.end(wire.Verdict{Newer: readSuspects(r, suspects, a.group.Version, a.deadline)})
+			a.end(a.checkSuspects(suspects))
 		}()
 	}
 }
 
-// readSuspects names the suspects that are superseded. It reads for half of the remaining time, so that the
-// acknowledgement still arrives.
-func readSuspects(r *Replica, suspects []order.Suspect, version uint64, deadline time.Time) wire.Newer {
-	ctx, cancel := context.WithTimeout(r.ctx, time.Until(deadline)/2)
-	defer cancel()
+// checkSuspects returns the acknowledgement, which names the suspects that are superseded.
+//
+// If it cannot tell, the write does not count on this replica. The code is then Failed, because Overloaded and
+// Expired would say that nothing was stored.
+func (a *apply) checkSuspects(suspects []order.Suspect) wire.Verdict {
+	r, ctx := a.r, a.r.ctx
+	if !a.deadline.IsZero() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, a.deadline)
+		defer cancel()
+	}
 	r.metrics.checkedRows.Add(float64(len(suspects)))
-	return order.Check(suspects, func(q *wire.ReadRequest) (answer wire.ReadAnswer) {
-		q.Version = version
-		err := r.env.Panics.Run(panics.Replica, func() {
-			panics.Recoverable(func() { answer.Verdict = r.read(ctx, ring.NodeID{}, q, &answer) })
+	var newer wire.Newer
+	err := r.env.Panics.Do(panics.Replica, func() error {
+		var gaps storage.Gaps
+		return r.reads.withGaps(&gaps, func() (err error) {
+			newer, err = order.Check(ctx, suspects, suspectStore{r, a.group.Version}, gaps)
+			return err
 		})
-		if err != nil {
-			answer.Verdict = wire.VerdictFor(wire.Failed, err)
-		}
-		return answer
 	})
+	if v := a.checkStillHeld(suspects); v.Code != wire.OK {
+		return v
+	}
+	if err != nil {
+		return wire.Verdict{Code: wire.Failed, Detail: "the replica has stored the write, but cannot read whether it holds a newer one: " + forClient(err)}
+	}
+	return wire.Verdict{Newer: newer}
+}
+
+// checkStillHeld refuses a group if a range has moved away or a table was dropped, and the rows with it, before
+// the suspects were read.
+func (a *apply) checkStillHeld(suspects []order.Suspect) wire.Verdict {
+	view := a.r.View()
+	if view == a.view {
+		return wire.Verdict{}
+	}
+	for _, s := range suspects {
+		if v := a.checkKey(view, s.Key); v.Code != wire.OK {
+			return v
+		}
+	}
+	return wire.Verdict{}
+}
+
+// suspectStore is a replica as an order.Store, for a group with a version of the catalog.
+type suspectStore struct {
+	r       *Replica
+	version uint64
+}
+
+func (s suspectStore) Cursor(lower, upper []byte) (*storage.Cursor, error) {
+	return s.r.engine.Cursor(lower, upper)
+}
+
+func (s suspectStore) Slice(ctx context.Context, q *wire.ReadRequest) (answer wire.ReadAnswer) {
+	q.Version = s.version
+	answer.Verdict = s.r.read(ctx, ring.NodeID{}, q, &answer)
+	return answer
+}
+
+func (s suspectStore) NewestAppend(ctx context.Context, table uint32, partition []byte, after int64) (newest int64, known bool, err error) {
+	t := s.r.View().Table(table)
+	isDamaged := s.r.Quarantine.Has(token.Of(partition).Range()) // only a slice notices a gap
+	if t == nil || !t.AppendOnly || isDamaged {
+		return 0, false, nil
+	}
+	write, err := storage.NewestRequest{Shape: &t.Shape, Partition: partition, After: after}.Run(ctx, s.r.engine)
+	return write.Timestamp, true, err
 }

@@ -116,6 +116,7 @@ type Replica struct {
 	Purger      *Purger
 	Ownership   *Ownership
 	Eraser      *Eraser
+	Future      *FutureWatch
 	Quarantine  *quarantine.Set
 	Directory   *directory.Directory
 	Indexes     *index.Store
@@ -239,6 +240,7 @@ func (r *Replica) connectParts() {
 	r.reads = readGuard{quarantine: r.Quarantine, corrupt: r.metrics.corrupt, logger: r.env.Logger}
 	r.Sums = newSums(&r.env, &r.views, r.Leaves, r.Quarantine)
 	r.Fence = newFence(r.engine, &r.views, r.Leaves, r.metrics.fence)
+	r.Future = &FutureWatch{r: r}
 	r.Watermark = newWatermark(&r.env, r.Leaves)
 	r.Purger = &Purger{engine: r.engine, views: &r.views, shardIDs: &r.shardIDs, metrics: r.metrics}
 	r.Ownership = &Ownership{engine: r.engine, self: r.env.Self, views: &r.views, leaves: r.Leaves, sums: r.Sums, shardIDs: &r.shardIDs}

@@ -93,8 +93,9 @@ func (s *staging) stageRow(row plannedRow) {
 
 // noteOrder raises the bounds of a row, and remembers it if its acknowledgement must wait for a read.
 func (s *staging) noteOrder(row plannedRow) {
-	if bound := s.state.bounds.Note(row.key, row.value); bound > 0 && s.a.group.Ordered {
-		s.suspects = append(s.suspects, order.Suspect{Key: row.key, Fragment: row.value, Bound: bound})
+	doubt := s.state.bounds.Note(row.key, row.value)
+	if doubt != order.NoDoubt && s.a.group.Ordered {
+		s.suspects = append(s.suspects, order.Suspect{Key: row.key, Fragment: row.value, Doubt: doubt})
 	}
 }
 

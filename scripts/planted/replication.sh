@@ -83,7 +83,11 @@ plant "a node raises the client's timestamp" \
 
 plant 'a replica forgets its newest timestamp at a restart' \
   --test ./internal/replica TestNewerRowIsNamedAfterARestart \
-  --edit internal/replica/order.go 's/^\t\tc.bounds.Store(b)$//'
+  --edit internal/replica/order.go 's/^\tc.bounds.Store(b, .*$//'
+
+plant 'a survey forgets the timestamps in the future that it has found' \
+  --test ./internal/replica TestFutureTimestampSlowsNoOtherPartition \
+  --edit internal/replica/order/survey.go 's/if !known && engine.CommitterOf/if false \&\& !known \&\& engine.CommitterOf/'
 
 plant 'a TTL starts by a clock that is behind' \
   --test ./coordinator TestTTLDoesNotStartInThePast \

@@ -52,6 +52,7 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e.checkTolerance()
 	e.checkDisks()
 	e.checkClocks()
+	e.checkFutureTimestamps()
 	e.checkReadiness()
 	e.checkDamage()
 	e.checkVoting()

@@ -273,6 +273,8 @@ func (f fact) applyToNode(s *Snapshot) bool {
 		r.Clock.Lag, r.Clock.LagEndsIn = f.duration(2), f.duration(3)
 	case "lead": // LEAD FENCE-AHEAD
 		r.Clock.Lead, r.Clock.FenceAhead = f.duration(2), f.duration(3)
+	case "future": // AHEAD PARTITIONS NAMES
+		r.Future = &Future{Ahead: f.duration(2), Partitions: f.number(3), Named: strings.Split(f.rest(4), "; ")}
 	case "clock-fault": // REASON
 		r.Clock.Fault = f.rest(2)
 		r.Unready = append(r.Unready, r.Clock.Fault)

@@ -37,6 +37,9 @@ type Report struct {
 	Crash  *Crash  `json:"crash,omitempty"`
 	Panics *Panics `json:"panics,omitempty"`
 
+	// Future is nil if it stores no timestamp in the future.
+	Future *Future `json:"future,omitempty"`
+
 	// LostWrites is nil if it has never lost synced writes.
 	LostWrites *LostWrites `json:"lost_writes,omitempty"`
 

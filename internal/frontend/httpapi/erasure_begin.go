@@ -95,6 +95,6 @@ func (s erasureScope) aheadOfClocks(e *survey.AheadError) error {
 		field, holds = "prefix", fmt.Sprintf("includes the stream %q, which has", e.Partition)
 	}
 	return &problem.ConflictError{Field: field, Reason: fmt.Sprintf(
-		"%s an event that was written at %s, ahead of all clocks. Run dunlin clock. If the clocks are right, delete the stream, "+
-			"and erase it after that time or after tombstone GC", holds, client.FormatTime(hlc.Timestamp(e.Timestamp).Time()))}
+		"%s an event that was written at %s, ahead of all clocks. Run dunlin clock. If the clocks are right, erase it after that time. "+
+			"Or stop its producers, delete it, and erase it once dunlin doctor no longer reports future-timestamps", holds, client.FormatTime(hlc.Timestamp(e.Timestamp).Time()))}
 }

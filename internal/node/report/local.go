@@ -32,6 +32,7 @@ func (r *Reporter) Local() *doctor.Report {
 		Certificate:  r.env.Certificate(),
 		MoveIdle:     r.history.moveIdle(v),
 		EventsWindow: r.env.EventsWindow,
+		Future:       futureReport(r.env.Future(), v, r.env.Now()),
 		Crash:        r.crashReport(),
 		Panics:       r.panicsReport(),
 		Rejections:   r.env.Rejects.Tallies(),

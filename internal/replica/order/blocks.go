@@ -22,7 +22,7 @@ func (b *Bounds) RiskOf(block *storage.Block) Risk {
 	oldest := block.Timestamps.Least
 	_, tombstones := partitionHashes(block.First)
 	deleted := b.newestTombstone >= oldest && b.slots.at(tombstones).bound(tombstones) >= oldest
-	if deleted || b.base >= oldest {
+	if deleted || b.unseen(block.First) >= oldest {
 		return Newer
 	}
 	risk := NoRisk
@@ -40,11 +40,10 @@ func (b *Bounds) RiskOf(block *storage.Block) Risk {
 
 // NoteBlock takes in a block that is being stored, in place of Note for each of its rows.
 func (b *Bounds) NoteBlock(block *storage.Block) {
-	newest := block.Timestamps.Greatest
+	newest := b.admit(block.First, block.Timestamps.Greatest)
 	for hash := range block.KeyHashes {
 		b.slots.at(hash).note(hash, newest)
 	}
 	rows, _ := partitionHashes(block.First)
 	b.slots.at(rows).note(rows, newest)
-	b.newest = max(b.newest, newest)
 }

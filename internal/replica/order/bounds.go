@@ -12,7 +12,7 @@ import (
 const Slots = 1 << 16
 
 // Bounds has upper bounds of the timestamps in one committer's ranges. It belongs to that committer's
-// goroutine, except for Lose.
+// goroutine, except for Lose and Outlook.
 //
 // The slots have three kinds of entries, told apart by their hashes: a row, or a partition's static row; all
 // rows of a partition; and a partition's own and range tombstones.
@@ -22,45 +22,66 @@ type Bounds struct {
 	base int64
 	// newestTombstone bounds all entries of the third kind. It spares most writes a look at their slot.
 	newestTombstone int64
-	newest          int64       // bounds everything
-	head            record.Head // scratch
-	hashes          []uint64    // scratch
+	// newest bounds all of the above, which are the shared bounds.
+	newest int64
+	// sinceSurvey bounds what the shared bounds have taken in since the last survey began.
+	sinceSurvey int64
+	future      future
 
-	key    []byte      // of the stored bound
-	stored int64       // its value
-	lost   atomic.Bool // a batch that may have had the stored bound has failed
+	head   record.Head // scratch
+	hashes []uint64    // scratch
+
+	key      []byte      // of the stored bound
+	stored   int64       // its value
+	obsolete [][]byte    // the keys of committers that an earlier start had
+	lost     atomic.Bool // a batch that may have had a stored bound has failed
+
+	published struct{ newest, futurePartitions atomic.Int64 } // for Outlook
 }
 
-// Suspect is a row or a head of a write that may be superseded. Key and Fragment alias the write.
-type Suspect struct {
-	Key, Fragment []byte
-	// Bound is at least every timestamp that can supersede it.
-	Bound int64
-}
+// Doubt says what a replica may hold that supersedes a fragment.
+type Doubt uint8
 
-// NewBounds makes the bounds of one of several committers, for a store with no timestamp above base.
-func NewBounds(committer, committers int, base int64) *Bounds {
-	return &Bounds{slots: make(slots, max(1, Slots/committers)), base: base, newest: base, key: storedKey(committer)}
-}
+// The doubts, in ascending order.
+const (
+	// NoDoubt: the fragment is above all that is stored.
+	NoDoubt Doubt = iota
+	// MayBeOverwritten: its row may have been written as late or later.
+	MayBeOverwritten
+	// MayBeDeleted: besides, a tombstone of its partition may hide it.
+	MayBeDeleted
+)
 
-// Note takes in a fragment that is being stored. If something stored may supersede the fragment, Note
-// returns a bound of that, and else 0.
-func (b *Bounds) Note(key, fragment []byte) (bound int64) {
-	var timestamp int64
+// Note takes in a fragment that is being stored, and returns what may supersede it.
+func (b *Bounds) Note(key, fragment []byte) Doubt {
 	switch space, _ := record.KeySpace(key); space {
 	case record.SpacePaxos:
-		return 0
+		return NoDoubt
 	case record.SpaceHeads:
-		timestamp, bound = b.noteHead(key, fragment)
-	default:
-		timestamp = record.NewestIn(fragment)
-		bound = b.noteRow(key, timestamp)
+		return b.noteHead(key, fragment)
+	}
+	timestamp := record.NewestIn(fragment)
+	unseen := b.unseen(key)
+	shared := b.admit(key, timestamp)
+	doubt := b.noteRow(key, timestamp, shared)
+	if unseen >= timestamp {
+		return MayBeDeleted
+	}
+	return doubt
+}
+
+// unseen bounds the rows and tombstones of a key's partition that the slots do not have.
+func (b *Bounds) unseen(key []byte) int64 { return max(b.base, b.future.bound(key)) }
+
+// admit takes in a timestamp of a key's partition, and returns what the slots must note for it. That is 0 for
+// a timestamp in the future, which the partition's own bound covers.
+func (b *Bounds) admit(key []byte, timestamp int64) (shared int64) {
+	if timestamp > b.future.begins && b.future.take(key, timestamp) {
+		return 0
 	}
 	b.newest = max(b.newest, timestamp)
-	if bound = max(bound, b.base); bound < timestamp {
-		return 0
-	}
-	return bound
+	b.sinceSurvey = max(b.sinceSurvey, timestamp)
+	return timestamp
 }
 
 // Warm loads the slots that Note will need for some rows into the processor's cache.
@@ -78,51 +99,58 @@ func (b *Bounds) Warm(keys [][]byte) {
 	runtime.KeepAlive(sum)
 }
 
-// noteRow returns the bound of a row, and of the tombstones that may cover it, from before the write.
-func (b *Bounds) noteRow(key []byte, timestamp int64) (bound int64) {
+// noteRow compares a row's timestamp with its slots, and then raises them to the result of admit.
+func (b *Bounds) noteRow(key []byte, timestamp, shared int64) Doubt {
 	hash := uint64(wire.RowIDOf(key))
 	s := b.slots.at(hash)
-	bound = s.bound(hash)
-	s.note(hash, timestamp)
+	bound := s.bound(hash)
+	s.note(hash, shared)
 
 	rows, tombstones := partitionHashes(key)
-	b.slots.at(rows).note(rows, timestamp)
-	if b.newestTombstone >= timestamp {
-		bound = max(bound, b.slots.at(tombstones).bound(tombstones))
+	b.slots.at(rows).note(rows, shared)
+	switch {
+	case b.newestTombstone >= timestamp && b.slots.at(tombstones).bound(tombstones) >= timestamp:
+		return MayBeDeleted
+	case bound >= timestamp:
+		return MayBeOverwritten
 	}
-	return bound
+	return NoDoubt
 }
 
-// noteHead returns the timestamp of a head, and the bound of what it has to win against.
-func (b *Bounds) noteHead(key, fragment []byte) (timestamp, bound int64) {
+// noteHead is Note for a head. Its tombstones have to win against all rows of the partition.
+func (b *Bounds) noteHead(key, fragment []byte) (doubt Doubt) {
 	h := &b.head
 	if record.DecodeHead(fragment, h) != nil {
-		return 0, 0 // no read will use it
+		return NoDoubt // no read will use it
 	}
-	timestamp = h.Newest()
+	timestamp, bound := h.Newest(), b.unseen(key)
+	shared := b.admit(key, timestamp)
 	rows, tombstones := partitionHashes(key)
 	deletes := !h.Deletion.IsZero() || len(h.Ranges) > 0
 	if deletes {
-		bound = b.slots.at(rows).bound(rows)
+		bound = max(bound, b.slots.at(rows).bound(rows))
 	}
 	if !h.Static.IsZero() {
-		bound = max(bound, b.noteRow(key, h.Static.Newest()))
+		static := h.Static.Newest()
+		doubt = b.noteRow(key, static, min(static, shared))
 	}
 	if deletes {
-		b.slots.at(tombstones).note(tombstones, timestamp)
-		b.newestTombstone = max(b.newestTombstone, timestamp)
+		b.slots.at(tombstones).note(tombstones, shared)
+		b.newestTombstone = max(b.newestTombstone, shared)
 	}
 	*h = record.Head{} // it aliases the write
-	return timestamp, bound
+	if bound >= timestamp {
+		return MayBeDeleted
+	}
+	return doubt
 }
 
 // partitionHashes returns the hashes of the two entries of a key's partition.
 func partitionHashes(key []byte) (rows, tombstones uint64) {
 	// Odd multipliers spread the tokens of one committer, which share some of their high bits, over all slots.
 	const rowsFactor, tombstonesFactor = 0x9e3779b97f4a7c15, 0xc2b2ae3d27d4eb4f
-	table, _ := record.KeyTable(key)
-	token, _ := record.KeyToken(key)
-	partition := token.Ordinal() + uint64(table)
+	p := partitionOf(key)
+	partition := p.token.Ordinal() + uint64(p.table)
 	return partition * rowsFactor, partition * tombstonesFactor
 }
 
@@ -130,4 +158,5 @@ func partitionHashes(key []byte) (rows, tombstones uint64) {
 func (b *Bounds) NoteUnseen(timestamp int64) {
 	b.base = max(b.base, timestamp)
 	b.newest = max(b.newest, timestamp)
+	b.sinceSurvey = max(b.sinceSurvey, timestamp)
 }

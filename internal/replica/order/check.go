@@ -1,130 +1,190 @@
 package order
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"slices"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/storage"
 )
 
-// Reader reads a slice of one of this replica's partitions.
-type Reader func(*wire.ReadRequest) wire.ReadAnswer
+// Suspect is a row or a head of a write that may be superseded. Key and Fragment alias the write.
+type Suspect struct {
+	Key, Fragment []byte
+	Doubt         Doubt
+}
 
-var errPartial = errors.New("the deleted part of the partition does not fit into one read")
+// Store is what Check reads of a replica.
+type Store interface {
+	Cursor(lower, upper []byte) (*storage.Cursor, error)
+	// Slice reads a slice of a partition.
+	Slice(context.Context, *wire.ReadRequest) wire.ReadAnswer
+	// NewestAppend returns the greatest timestamp of a partition's rows if that is after a time, and else 0. It
+	// skips older files, which is possible only if the table is append-only: known says whether it is.
+	NewestAppend(ctx context.Context, table uint32, partition []byte, after int64) (newest int64, known bool, err error)
+}
+
+// rowsPerLook is how many rows are read between two looks at the context.
+const rowsPerLook = 64
 
 // Check reads what is stored of the suspects, after they were merged with it, and names those that are
-// superseded. If a read cannot tell, the suspect's bound is named: a needless second round does no harm.
-func Check(suspects []Suspect, read Reader) wire.Newer {
+// superseded. It sorts the suspects.
+//
+// It names only timestamps that it has read, and fails if it cannot read. A bound would not do in their place:
+// that of a repeated write includes the write's own first attempt.
+func Check(ctx context.Context, suspects []Suspect, store Store, gaps storage.Gaps) (_ wire.Newer, err error) {
+	slices.SortFunc(suspects, func(a, b Suspect) int { return bytes.Compare(a.Key, b.Key) })
+	c := checker{store: store, gaps: gaps, first: suspects[0].Key, last: suspects[len(suspects)-1].Key}
+	defer func() { err = errors.Join(err, c.close()) }()
+
 	newer := map[wire.RowID]hlc.Timestamp{}
-	for _, s := range suspects {
-		timestamp, err := superseding(s, read)
-		if err != nil {
-			timestamp = s.Bound
+	for i, s := range suspects {
+		if i%rowsPerLook == 0 && ctx.Err() != nil {
+			return "", ctx.Err()
 		}
-		if id := wire.RowIDOf(s.Key); timestamp > 0 {
+		timestamp, err := c.superseding(ctx, s)
+		if err != nil {
+			return "", err
+		}
+		if timestamp > 0 {
+			id := wire.RowIDOf(s.Key)
 			newer[id] = max(newer[id], hlc.Timestamp(timestamp))
 		}
 	}
-	return wire.NewerOf(newer)
+	return wire.NewerOf(newer), nil
+}
+
+// checker reads the suspects of one write, in the order of their keys. A retried batch consists of nothing but
+// suspects, and a read for each would cost many times the write. So they share two cursors, whatever their
+// partitions.
+type checker struct {
+	store       Store
+	gaps        storage.Gaps
+	first, last []byte // keys
+
+	// walker moves forward through the rows of time windows, and so decodes each pack once.
+	walker  *storage.Cursor
+	walking bool // it stands at a key
+	// finder looks up all other keys, which have Bloom filters.
+	finder *storage.Cursor
+
+	headKey, nextHeadKey []byte
+	head                 record.Head // of headKey
+	written, stored      record.Row
+}
+
+func (c *checker) close() (err error) {
+	for _, cursor := range [...]*storage.Cursor{c.walker, c.finder} {
+		if cursor != nil {
+			err = errors.Join(err, cursor.Close())
+		}
+	}
+	return err
 }
 
 // superseding returns the timestamp that a suspect would have to exceed, or 0 if it has taken effect.
-func superseding(s Suspect, read Reader) (int64, error) {
+func (c *checker) superseding(ctx context.Context, s Suspect) (int64, error) {
 	k, err := record.ParseKey(s.Key)
 	if err != nil {
 		return 0, err
 	}
-	request := &wire.ReadRequest{Table: k.Table, Partition: k.Partition, Tombstones: record.TombstonesInSlice}
 	if k.Space == record.SpaceHeads {
-		return supersedingHead(s.Fragment, request, read)
+		return supersedingHead(ctx, c.store, &k, s.Fragment)
 	}
-	return supersedingRow(s.Fragment, k.Suffix, request, read)
-}
-
-func supersedingRow(fragment, suffix []byte, request *wire.ReadRequest, read Reader) (int64, error) {
-	if len(suffix) > 0 {
-		request.Start, request.End = suffix, append(slices.Clip(suffix), 0)
+	shadow := int64(record.NoShadow)
+	if s.Doubt == MayBeDeleted {
+		if err := c.readHead(&k); err != nil {
+			return 0, err
+		}
+		shadow = c.head.ShadowAt(k.Suffix)
 	}
-	var written, stored record.Row
-	if err := record.DecodeRow(fragment, &written); err != nil {
+	if err := c.readRow(s.Key, &k); err != nil {
 		return 0, err
 	}
-	answer := read(request)
-	head, err := headOf(&answer)
+	if err := record.DecodeRow(s.Fragment, &c.written); err != nil {
+		return 0, err
+	}
+	return c.written.SupersededIn(&c.stored, shadow), nil
+}
+
+// readHead makes c.head that of a key's partition.
+func (c *checker) readHead(k *record.Key) error {
+	shape := record.Shape{Table: k.Table}
+	c.nextHeadKey = shape.AppendHeadKey(c.nextHeadKey[:0], k.Token, k.Partition)
+	if bytes.Equal(c.nextHeadKey, c.headKey) {
+		return nil
+	}
+	c.headKey, c.nextHeadKey = c.nextHeadKey, c.headKey
+	c.head = record.Head{}
+	fragment, err := c.find(c.headKey)
+	if err != nil || fragment == nil {
+		return err
+	}
+	return record.DecodeHead(bytes.Clone(fragment), &c.head) // the head outlives the cursor's next move
+}
+
+// readRow makes c.stored the row of a key.
+func (c *checker) readRow(key []byte, k *record.Key) (err error) {
+	var fragment []byte
+	if k.Space == record.SpaceWindows {
+		fragment, err = c.walkTo(key, key[:len(key)-len(k.Suffix)])
+	} else {
+		fragment, err = c.find(key)
+	}
 	if err != nil {
-		return 0, err
+		return err
 	}
-	err = eachRow(answer.Rows, func(_ []byte, row *record.Row) { stored = *row })
-	return written.SupersededIn(&stored, head.ShadowAt(suffix)), err
+	if fragment == nil { // it lies below the retention cutoff
+		c.stored = record.Row{}
+		return nil
+	}
+	return record.DecodeRow(fragment, &c.stored)
 }
 
-// supersedingHead looks for a newer static row, and for rows that have survived the head's tombstones.
-func supersedingHead(fragment []byte, request *wire.ReadRequest, read Reader) (newest int64, err error) {
-	var written record.Head
-	if err := record.DecodeHead(fragment, &written); err != nil {
-		return 0, err
+// find returns the stored fragment of a key, or nil.
+func (c *checker) find(key []byte) (_ []byte, err error) {
+	if c.gaps.Has(key) {
+		return nil, storage.ErrGap
 	}
-	deletes := true
-	switch ranges := written.Ranges; {
-	case !written.Deletion.IsZero():
-	case len(ranges) > 0:
-		request.End = ranges[len(ranges)-1].End
-		if len(ranges[0].Start) > 0 {
-			request.Start = ranges[0].Start
-		}
-	default:
-		deletes, request.MaxRows = false, 1
-	}
-	answer := read(request)
-	stored, err := headOf(&answer)
-	if err != nil {
-		return 0, err
-	}
-	if !written.Static.IsZero() {
-		newest = written.Static.SupersededIn(&stored.Static, stored.StaticShadow())
-	}
-	if !deletes {
-		return newest, nil
-	}
-	if answer.More {
-		return 0, errPartial
-	}
-	noteSurvivor := func(row *record.Row, shadow int64) {
-		if shadow != record.NoShadow && !row.HiddenBy(shadow) {
-			newest = max(newest, row.Newest())
+	if c.finder == nil {
+		if c.finder, err = c.store.Cursor(key, successor(key)); err != nil {
+			return nil, err
 		}
 	}
-	noteSurvivor(&stored.Static, written.StaticShadow())
-	err = eachRow(answer.Rows, func(suffix []byte, row *record.Row) { noteSurvivor(row, written.ShadowAt(suffix)) })
-	return newest, err
+	if !c.finder.Find(key) {
+		return nil, c.finder.Err()
+	}
+	return c.finder.Value()
 }
 
-func headOf(answer *wire.ReadAnswer) (head record.Head, err error) {
-	if err := answer.Verdict.Err(); err != nil || len(answer.Head) == 0 {
-		return head, err
+// walkTo is find for keys that come in ascending order. prefix is the key's window and partition.
+func (c *checker) walkTo(key, prefix []byte) (_ []byte, err error) {
+	if c.gaps.Has(key) {
+		return nil, storage.ErrGap
 	}
-	err = record.DecodeHead(answer.Head, &head)
-	return head, err
+	if c.walker == nil {
+		if c.walker, err = c.store.Cursor(c.first, successor(c.last)); err != nil {
+			return nil, err
+		}
+	}
+	isBefore := func() bool { return bytes.Compare(c.walker.Key(), key) < 0 }
+	// A partition's rows are mostly neighbors, and a step costs less than a seek. But only a seek passes other
+	// partitions without decoding their packs.
+	if c.walking && isBefore() && bytes.HasPrefix(c.walker.Key(), prefix) {
+		c.walking = c.walker.Next()
+	}
+	if !c.walking || isBefore() {
+		c.walking = c.walker.Seek(key)
+	}
+	if !c.walking || !bytes.Equal(c.walker.Key(), key) {
+		return nil, c.walker.Err()
+	}
+	return c.walker.Value()
 }
 
-// eachRow visits the rows of a response. A row is valid until the next one is visited.
-func eachRow(entries []byte, visit func(suffix []byte, row *record.Row)) error {
-	var row record.Row
-	for len(entries) > 0 {
-		suffix, fragment, rest, err := record.NextEntry(entries)
-		if err != nil {
-			return err
-		}
-		entries = rest
-		if len(fragment) == 0 { // the head hides all of it
-			continue
-		}
-		if err := record.DecodeRow(fragment, &row); err != nil {
-			return err
-		}
-		visit(suffix, &row)
-	}
-	return nil
-}
+// successor returns the least key that is greater than one.
+func successor(key []byte) []byte { return append(slices.Clip(key), 0) }

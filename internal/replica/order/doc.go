@@ -5,5 +5,10 @@
 // of the stored timestamps of each row, in memory. Only a write that is not above its bound is a Suspect, and
 // Check reads what is stored of it.
 //
-// Invariant: no bound is below a timestamp that the replica has acknowledged for that row, in any start.
+// Most bounds are shared by many rows, so a timestamp in the future would make suspects of unrelated writes
+// until that time. It gets a bound of its own partition instead (future.go). If it has entered the shared
+// bounds nevertheless, because the node's own clock was wrong, a Survey finds its partition and lowers them.
+//
+// Invariant: no bound is below a timestamp that the replica has acknowledged and still holds for that row, in
+// any start.
 package order

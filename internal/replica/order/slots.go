@@ -36,3 +36,11 @@ func (s *slot) note(hash uint64, timestamp int64) {
 		s.others = max(s.others, timestamp)
 	}
 }
+
+// lowerTo lowers all bounds that are above a timestamp.
+func (s slots) lowerTo(timestamp int64) {
+	for i := range s {
+		s[i].own = min(s[i].own, timestamp)
+		s[i].others = min(s[i].others, timestamp)
+	}
+}
