@@ -11,11 +11,12 @@ import (
 
 const probeTimeout = 10 * time.Second
 
-// strictShells end a script at its first failure, also in the middle of a pipeline. Many systems' sh
-// lacks pipefail. The other options make bash read no startup file, and echo as such a sh does.
+// strictShells end a script at its first failure, also in the middle of a pipeline. bash comes first,
+// because the echo of many systems' sh interprets the backslashes in an event. With --posix, bash reads
+// no startup file. +O turns xpg_echo off, which a build may have turned on.
 var strictShells = [][]string{
+	{"bash", "--posix", "+O", "xpg_echo", "-e", "-o", "pipefail", "-c"},
 	{"sh", "-e", "-o", "pipefail", "-c"},
-	{"bash", "--posix", "-O", "xpg_echo", "-e", "-o", "pipefail", "-c"},
 }
 
 var errNoPipefail = errors.New(`it has a "|", and this machine has no shell with pipefail, so a batch would be committed ` +

@@ -30,14 +30,17 @@ func TestAFailureAnywhereInAScriptFailsTheBatch(t *testing.T) {
 	}
 }
 
-func TestAScriptMeansTheSameInEveryShell(t *testing.T) {
+func TestEchoKeepsTheBackslashesOfAnEvent(t *testing.T) {
+	if _, err := exec.LookPath("bash"); err != nil {
+		t.Skip("this machine has no bash")
+	}
+	const line = `{"data":["first\nsecond","C:\\cache\\new","say \\\"hi"]}` + "\n"
 	var out strings.Builder
-	if _, err := handleOne(t, Config{Script: `echo 'a\tb'`, Stdout: &out}, batchOf(0)); err != nil {
+	if _, err := handleOne(t, Config{Script: `while read -r e; do echo "$e"; done`, Stdout: &out}, Batch{Lines: []byte(line)}); err != nil {
 		t.Fatal(err)
 	}
-	want, err := exec.CommandContext(t.Context(), "sh", "-c", `echo 'a\tb'`).Output()
-	if err != nil || out.String() != string(want) {
-		t.Errorf("got %q, want %q: %v", &out, want, err)
+	if out.String() != line {
+		t.Errorf("got %s, want %s", &out, line)
 	}
 }
 

@@ -25,7 +25,8 @@ worker. The command gets DUNLIN_GROUP, DUNLIN_PART, DUNLIN_ATTEMPT and the fenci
 DUNLIN_PART_TOKEN in its environment. A command that succeeds with input unread ends the
 worker, and commits nothing. To ignore the events, begin --exec with "cat >/dev/null;".
 
-The shell of --exec has -e and -o pipefail, so a failure anywhere in a pipeline fails the
+The shell of --exec is bash, or else sh, whose echo may change backslashes: use printf
+there. It has -e and -o pipefail, so a failure anywhere in a pipeline fails the
 batch. So does a grep without a match: write '{ grep TEXT || [ $? = 1 ]; } | store'.
 Without such a shell, a pipeline is refused. Under systemd, set KillMode=mixed, or a stop
 signals the commands too. On Linux, a killed worker's commands die with their process
