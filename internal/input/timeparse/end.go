@@ -10,7 +10,11 @@ import (
 // This file decides where a time ends in a line, and the message begins. The expressions match what the
 // grammar has read as a part, with the rest of the line.
 
-const quarterHour = `(?:00|15|30|45)`
+const (
+	quarterHour = `(?:00|15|30|45)`
+	// wordsAndZones are abbreviations of zones that may well begin a message, or name a host.
+	wordsAndZones = `(?:AFT|ART|BOT|CAT|COT|EAT|FET|HAST|MET|MUT|PET|SBT|SRT|WAST|WES?T|WIT)`
+)
 
 var (
 	// plainOffset is no amount, since it has a leading zero or a colon.
@@ -21,7 +25,8 @@ var (
 		`|[Zz\[]|\pZ*(?:[A-Z]{3}|[A-Z]\w+/)` + // a zone's name
 		`|(?:[-+−]1\d` + quarterHour + `?|\pZ+\+1\d` + quarterHour + `)(?:$|[^\d:]|:\D)` + // after a space, -1000 may be an amount
 		`|\pZ+[-+]1\d(?:(?:00)?[\]"]| \[\d))`) // but not at the end of a field, or before PostgreSQL's process id
-	ordinaryWord = regexp.MustCompile(`^\pZ+(?:CAT|EAT|MET|WES?T)(?:$|[^ \]"]| [^\[\d])`)
+	ordinaryWord = regexp.MustCompile(`^\pZ+` + wordsAndZones + `(?:$|[^A-Z \]"]| [^\[\d])`)
+	wordOrZone   = regexp.MustCompile(`^` + wordsAndZones + `$`)
 	// zoneBeforeYear is the end of the output of date(1), in which even an unknown word is a zone.
 	zoneBeforeYear = regexp.MustCompile(`^ (?:[A-Z]{3,5}|[-+]\d{4}) \d{4}\b`)
 )
@@ -66,8 +71,12 @@ func (p *Parser) readParts(stamp *Stamp, s scanner, f *fields) error {
 
 // knowsZone reports false if the fields have any other word in place of a zone.
 func (p *Parser) knowsZone(f *fields) bool {
+	capitals := strings.ToUpper(f.zoneName)
+	if f.zoneName != capitals && wordOrZone.MatchString(capitals) {
+		return false
+	}
 	_, resolves := inNamedZone(f.wall(), f.zoneName, p.zone)
-	return resolves || f.zoneName == "" || abbreviations[strings.ToUpper(f.zoneName)] != nil
+	return resolves || f.zoneName == "" || abbreviations[capitals] != nil
 }
 
 // compareReadings refuses a text that is one time without its end, and another with it.

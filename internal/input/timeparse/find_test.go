@@ -2,6 +2,8 @@ package timeparse
 
 import (
 	"errors"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -65,7 +67,19 @@ func TestFind(t *testing.T) {
 		{"digits", "", "20260301 1234 requests", `goes on after "20260301"`},
 		{"%Y%m%d ", "", "20260301 1234 requests", "2026-03-01T00:00:00Z"},
 		{"auto", "", "E0301 10:00:00.000000    7 main.go:1] expires 2026-01-01T00:00:00Z", ten},
-		{"auto", "Asia/Novosibirsk", "Mon Mar  1 10:00:00 NOVT 2021 done", "is ambiguous"},
+		{"auto", "Asia/Novosibirsk", "Mon Mar  1 10:00:00 XYZT 2021 done", "is ambiguous"},
+		{"auto", "Asia/Novosibirsk", "Mon Mar  1 17:00:00 NOVT 2021 done", "2021-03-01T10:00:00Z"},
+		{"auto", "", "2026-03-01 17:00:00 NOVT [12] LOG: started", "is ambiguous"},
+		{"auto", "", "2026-03-01 17:00:00 ICT [12] LOG: started", ten},
+		{"auto", "", "2026-03-01 13:00:00 IDT started", ten},
+		{"auto", "", "2026-03-01 18:00:00 WITA started", ten},
+		{"auto", "", "2026-03-01 06:30:00 NST started", ten},
+		{"auto", "", "2026-03-01 18:00:00 MYT started", ten},
+		{"auto", "", "2026-03-01 14:00:00 GST started", "is ambiguous"},
+		{"auto", "Asia/Dubai", "2026-03-01 14:00:00 GST started", ten},
+		{"auto", "", "2026-03-01 07:00:00 ART [12] LOG: started", ten},
+		{"auto", "", "2026-03-01 10:00:00 BOT detected", "is ambiguous"},
+		{"auto", "", "Mar  1 10:00:00 bot sshd[7]: a", ten},
 		{"auto", "", "2026-03-01 10:00:00 -12 dBm", "is ambiguous"},
 		{seconds, "", "2026-03-01 10:00:00 -12 dBm", ten},
 		{"auto", "", "2026-03-01 10:00:00 - ERROR - Z", ten},
@@ -101,6 +115,27 @@ func TestFind(t *testing.T) {
 		}
 		if !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s in %q: %s, want %s", c.format, c.line, got, c.want)
+		}
+	}
+}
+
+// TestNoZoneOfTheDatabaseIsTakenForAWord: a line gets its true time, or is refused.
+func TestNoZoneOfTheDatabaseIsTakenForAWord(t *testing.T) {
+	table, err := os.ReadFile("/usr/share/zoneinfo/zone1970.tab")
+	if err != nil {
+		t.Skip(err)
+	}
+	for _, name := range regexp.MustCompile(`(?m)^\w\S*\t\S+\t(\S+)`).FindAllStringSubmatch(string(table), -1) {
+		zone, ok := loadLocation(name[1])
+		if !ok {
+			t.Fatal(name[1])
+		}
+		for _, month := range []time.Month{time.January, time.July} {
+			want := time.Date(2025, month, 15, 10, 0, 0, 0, zone)
+			line := want.Format("2006-01-02 15:04:05 MST [12] LOG: started")
+			if at, err := firstTime(parser(t, "auto", ""), line); err == nil && !at.Equal(want) {
+				t.Errorf("%s in %s: %s", line, name[1], at)
+			}
 		}
 	}
 }
