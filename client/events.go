@@ -22,8 +22,8 @@ type Event struct {
 	Seq    *uint64         `json:"seq,omitempty"` // place among events of the same time, such as an offset; needs Key
 	Type   string          `json:"type,omitempty"`
 	Data   json.RawMessage `json:"data"`
-	// Expires is when the event's TTL ends, in RFC 3339; empty: it has none. Reads and tails set it,
-	// and queries with Expiries. To append it, a user needs the permission to write.
+	// Expires is when the event's TTL ends, in RFC 3339; empty: it has none. Reads, tails and queries
+	// set it. To append it, a user needs the permission to write.
 	Expires string `json:"expires,omitempty"`
 }
 
@@ -85,10 +85,7 @@ func encodeEvent(dst []byte, ev *Event) []byte {
 
 // appendLine is encodeEvent for a line of NDJSON.
 func appendLine(dst []byte, ev *Event) []byte {
-	from := len(dst)
-	dst = encodeEvent(dst, ev)
-	event.JoinLines(dst[from:])
-	return append(dst, '\n')
+	return event.EndLine(encodeEvent(dst, ev), len(dst))
 }
 
 // ReadOptions say which events to read, and from how many replicas.

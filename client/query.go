@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"net/url"
 	"strconv"
@@ -27,7 +26,9 @@ type QueryOptions struct {
 	Limit int
 	// Desc makes a log query return the newest events first.
 	Desc bool
-	// Expiries makes a log query set Event.Expires. Until all nodes run 0.8, it then fails with ErrNoQueries.
+	// Expiries has no effect.
+	//
+	// Deprecated: a log query always sets Event.Expires.
 	Expiries bool
 	// Level is the read consistency level; empty is quorum.
 	Level string
@@ -87,6 +88,7 @@ func (c *Client) Query(ctx context.Context, logql string, o QueryOptions) iter.S
 			"end":       {queryTime(o.To, event.MaxTime)},
 			"limit":     {strconv.Itoa(n)},
 			"direction": {"forward"},
+			"expires":   {"1"}, // without it, a node of release 0.8 leaves the field out
 		}
 		if o.Desc {
 			form.Set("direction", "backward")
@@ -94,16 +96,10 @@ func (c *Client) Query(ctx context.Context, logql string, o QueryOptions) iter.S
 		if !o.From.IsZero() && !o.From.After(event.MinTime) {
 			form.Set("bounded", "1") // or the node takes this start for none, and warns of no cutoff
 		}
-		if o.Expiries {
-			form.Set("expires", "1")
-		}
 		set(form, "cursor", cursor)
 		page, err := c.query(ctx, "query_range", form, o)
 		if err != nil {
 			return nil, nil, err
-		}
-		if o.Expiries && isNDJSON(page) && page.header.Get("Dunlin-Expires") == "" {
-			return nil, nil, fmt.Errorf("%w: the node's queries return no expiries", ErrNoQueries)
 		}
 		o.warn(withoutHandledCutoff(ctx, page.header, decodeWarnings(page.header)))
 		matches, err := decodeMatches(page)

@@ -6,10 +6,12 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 
+	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/node"
 )
 
@@ -67,10 +69,20 @@ func (l Log) levelOrInfo() slog.Level {
 func (l Log) loggerAt(level slog.Leveler, out io.Writer) *slog.Logger {
 	opts := &slog.HandlerOptions{Level: level}
 	if l.Format == "json" {
-		return slog.New(slog.NewJSONHandler(out, opts))
+		return slog.New(slog.NewJSONHandler(jsonLines{out}, opts))
 	}
 	opts.ReplaceAttr = plainError
 	return slog.New(slog.NewTextHandler(out, opts))
+}
+
+// jsonLines escapes U+0085, which slog leaves as it is. Each write is one line.
+type jsonLines struct{ out io.Writer }
+
+func (w jsonLines) Write(line []byte) (int, error) {
+	if _, err := w.out.Write(event.EscapeSeparators(slices.Clip(line), 0)); err != nil {
+		return 0, err
+	}
+	return len(line), nil
 }
 
 // plainError logs only an error's text. The text handler formats with %+v, which adds the stack

@@ -44,8 +44,5 @@ func AppendExpiringJSON(dst, stream []byte, id ID, expires time.Time, typ, data 
 
 // AppendExpiringLine is AppendLine with the field expires, unless that time is zero.
 func AppendExpiringLine(dst, stream []byte, id ID, expires time.Time, typ, data []byte) []byte {
-	from := len(dst)
-	dst = AppendExpiringJSON(dst, stream, id, expires, typ, data)
-	JoinLines(dst[from:])
-	return append(dst, '\n')
+	return EndLine(AppendExpiringJSON(dst, stream, id, expires, typ, data), len(dst))
 }

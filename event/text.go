@@ -2,6 +2,7 @@ package event
 
 import (
 	"bytes"
+	"strings"
 	"time"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -88,14 +89,51 @@ func JoinLines(text []byte) {
 	}
 }
 
+// lineSeparators may stand in a JSON string, but some readers end a line at them, such as Node's
+// readline and Python's splitlines.
+var lineSeparators = [...]struct{ raw, escaped []byte }{
+	{[]byte("\u0085"), []byte(`\u0085`)},
+	{[]byte("\u2028"), []byte(`\u2028`)},
+	{[]byte("\u2029"), []byte(`\u2029`)},
+}
+
+// EscapeSeparators writes U+0085, U+2028 and U+2029 as escapes in the JSON text dst[from:], whose
+// value stays the same. Every line of NDJSON needs that.
+func EscapeSeparators(dst []byte, from int) []byte {
+	// Few texts have one of the bytes with which these characters begin.
+	if bytes.IndexByte(dst[from:], 0xc2) < 0 && bytes.IndexByte(dst[from:], 0xe2) < 0 {
+		return dst
+	}
+	for _, s := range lineSeparators {
+		if bytes.Contains(dst[from:], s.raw) {
+			dst = append(dst[:from], bytes.ReplaceAll(dst[from:], s.raw, s.escaped)...)
+		}
+	}
+	return dst
+}
+
+// UnescapeSeparators returns a copy of a JSON text in which those characters stand for their escapes.
+func UnescapeSeparators(text []byte) []byte {
+	pairs := []string{`\\`, `\\`} // an escaped backslash begins no escape
+	for _, s := range lineSeparators {
+		pairs = append(pairs, string(s.escaped), string(s.raw))
+	}
+	return []byte(strings.NewReplacer(pairs...).Replace(string(text)))
+}
+
+// EndLine makes the JSON text dst[from:] a line of NDJSON.
+func EndLine(dst []byte, from int) []byte {
+	JoinLines(dst[from:])
+	return append(EscapeSeparators(dst, from), '\n')
+}
+
 // AppendJSON appends an event as answers show it: id, time, type if it has one,
 // and data. The stream comes first if stream is not nil.
 func AppendJSON(dst, stream []byte, id ID, typ, data []byte) []byte {
 	return AppendExpiringJSON(dst, stream, id, time.Time{}, typ, data)
 }
 
-// AppendLine appends an event as a line of NDJSON. It is AppendJSON's text but for
-// line breaks between the tokens of data, which become spaces.
+// AppendLine appends an event as a line of NDJSON. It is AppendJSON's text after EndLine.
 func AppendLine(dst, stream []byte, id ID, typ, data []byte) []byte {
 	return AppendExpiringLine(dst, stream, id, time.Time{}, typ, data)
 }

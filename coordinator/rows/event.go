@@ -115,8 +115,15 @@ func (l *Limits) Scan(text []byte, ev *event.Event, times *timeparse.Parser) err
 	if len(text) <= l.EventBytes {
 		return event.ScanWith(text, ev, times)
 	}
-	if len(text) > l.LineBytes() || event.ScanWith(text, ev, times) != nil || !l.mayBeExported(ev) {
-		return &TooLargeError{Field: "event", Limit: l.EventBytes}
+	tooLarge := &TooLargeError{Field: "event", Limit: l.EventBytes}
+	if len(text) > l.LineBytes() || event.ScanWith(text, ev, times) != nil {
+		return tooLarge
+	}
+	if len(ev.Data) > l.EventBytes { // perhaps only by the escapes that NDJSON has added
+		ev.Data = event.UnescapeSeparators(ev.Data)
+	}
+	if !l.mayBeExported(ev) {
+		return tooLarge
 	}
 	return nil
 }
@@ -133,9 +140,9 @@ const (
 
 // LineBytes limits the line of an event that has an id. Each stored event must load from its
 // export, whose line adds the stream, the id and the time. A shipper's event also has its type
-// twice, since its data is the whole record.
+// twice, since its data is the whole record. The escapes of line separators can triple the data.
 func (l *Limits) LineBytes() int {
-	return 2*l.EventBytes + escapeBytes*l.KeyBytes + refusalBytes
+	return 4*l.EventBytes + escapeBytes*l.KeyBytes + refusalBytes
 }
 
 // mayBeExported reports whether an event in a line beyond EventBytes can be from an export.

@@ -63,6 +63,7 @@ type rowFormat struct {
 }
 
 func (f *rowFormat) append(dst []byte, l *line) (_ []byte, err error) {
+	from := len(dst)
 	f.values.inexact = false
 	for i, c := range f.columns {
 		dst = append(dst, f.keys[i]...)
@@ -84,7 +85,7 @@ func (f *rowFormat) append(dst []byte, l *line) (_ []byte, err error) {
 		}
 	}
 	l.inexact = f.values.inexact
-	return append(dst, "}\n"...), nil
+	return event.EndLine(append(dst, '}'), from), nil
 }
 
 func (l *line) value(c *schema.Column) []byte {

@@ -42,7 +42,7 @@ func (f *front) goClient(authorization string, change func(*client.Config)) *cli
 // mixedAppend is the i-th of a mix of appends, some of which are refused.
 func mixedAppend(i int) (stream string, ev client.Event) {
 	stream = fmt.Sprint("own/", i%5)
-	ev = client.Event{Time: "2026-01-02T03:04:05.5Z", Key: fmt.Sprint(i), Type: "t", Data: fmt.Appendf(nil, " {\"n\": %d, \"s\":\"\u2028é\\n\"}\n", i)}
+	ev = client.Event{Time: "2026-01-02T03:04:05.5Z", Key: fmt.Sprint(i), Type: "t", Data: fmt.Appendf(nil, " {\"n\": %d, \"s\":\"é\\n\"}\n", i)}
 	switch i % 40 {
 	case 3:
 		stream = "forbidden"
@@ -54,6 +54,8 @@ func mixedAppend(i int) (stream string, ev client.Event) {
 		ev.Data = []byte("[1,\n2]")
 	case 27:
 		ev.Seq = new(uint64(i))
+	case 33:
+		ev.Data = []byte("\"\u2028\"")
 	}
 	return stream, ev
 }

@@ -84,5 +84,8 @@ func (s *search) history(ctx context.Context) (*searchResult, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := s.refuseAmbiguous(ctx, page.Events); err != nil {
+		return nil, err
+	}
 	return &searchResult{events: page.Events}, s.checkComplete(page)
 }

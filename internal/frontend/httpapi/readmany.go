@@ -293,7 +293,7 @@ func (a *API) writeResults(w *answer, r *http.Request, reads []readset.Read) (er
 			result = failedResult(a.problemOfRead(reads[i].Err), "")
 		}
 		if lines {
-			result = asLine(result)
+			result = event.EndLine(result, 0)
 		}
 		if i > 0 {
 			buf = append(buf, between...)
@@ -303,14 +303,4 @@ func (a *API) writeResults(w *answer, r *http.Request, reads []readset.Read) (er
 		}
 	}
 	return w.end(append(buf, end...))
-}
-
-// asLine changes the line breaks between the tokens of an event's data to spaces, as event.AppendLine does.
-func asLine(result []byte) []byte {
-	for i, b := range result {
-		if b == '\n' || b == '\r' {
-			result[i] = ' '
-		}
-	}
-	return append(result, '\n')
 }

@@ -36,7 +36,7 @@ type queryEngine interface {
 const (
 	headerExamined = "Dunlin-Examined"
 	headerProgress = "Dunlin-Progress"
-	// headerExpires confirms the parameter expires, which a node of release 0.7 ignores.
+	// headerExpires says that events in NDJSON have the field expires. Clients of release 0.8 require it.
 	headerExpires = "Dunlin-Expires"
 )
 
@@ -104,7 +104,7 @@ func (s *search) serve() error {
 	h.Set("Content-Type", result.media)
 	h.Set("Cache-Control", "no-store")
 	h.Set(headerExamined, strconv.FormatInt(s.options.Progress.Examined(), 10))
-	if s.Page.Expiries {
+	if s.route == loki.Range {
 		h.Set(headerExpires, "1")
 	}
 	if result.next != nil {
@@ -146,9 +146,6 @@ func (s *search) prepare() error {
 	}
 	if s.options.Table, err = rows.Table(s.api.env.View(), schema.EventsTable); err != nil {
 		return err
-	}
-	if s.Page.Expiries && s.api.env.View().Features < schema.FeatureReadAhead {
-		return &problem.NotImplementedError{Detail: "a query cannot return expiries until all members run a release after 0.7: leave out expires"}
 	}
 	s.options.Readable, err = s.w.readable(s.Programs)
 	return err
@@ -248,9 +245,13 @@ func (s *search) logs(ctx context.Context) (*searchResult, error) {
 	asLines := accepts(s.r.Header, ingest.MediaType)
 	if asLines {
 		s.Page.MaxBytes = cursorPageBytes
+		s.Page.Expiries = true
 	}
 	page, err := s.page(ctx, program, !asLines || program.HasLineFormat() || s.Parsed)
 	if err != nil {
+		return nil, err
+	}
+	if err := s.refuseAmbiguous(ctx, page.Events); err != nil {
 		return nil, err
 	}
 	warnings := s.warnings(ctx, page.Events, nil)
@@ -278,6 +279,9 @@ func (s *search) checkComplete(page *engine.Page) error {
 func (s *search) metric(ctx context.Context) (*searchResult, error) {
 	series, err := s.api.env.Queries.Metric(ctx, s.Metric, s.Grid, s.options)
 	if err != nil {
+		return nil, err
+	}
+	if err := s.refuseAmbiguous(ctx, nil); err != nil {
 		return nil, err
 	}
 	warnings := s.warnings(ctx, nil, series)

@@ -35,6 +35,7 @@ func (q *Request) WriteLines(w *bufio.Writer, events []query.Event) {
 		e := &events[i]
 		text = withExactTime(event.AppendExpiringLine(text[:0], e.Stream, e.ID, query.Expires(e.Expiry), e.Type, e.Data), e)
 		text = text[:len(text)-len("}\n")]
+		added := len(text)
 		if withLine {
 			text = appendString(append(text, `,"line":`...), e.Entry.Line)
 		}
@@ -44,7 +45,7 @@ func (q *Request) WriteLines(w *bufio.Writer, events []query.Event) {
 		if e.Failure != "" {
 			text = appendString(append(text, `,"`+logql.ErrorLabel+`":`...), e.Failure)
 		}
-		text = append(text, "}\n"...)
+		text = event.EndLine(append(text, '}'), added)
 		w.Write(text)
 	}
 }

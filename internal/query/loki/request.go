@@ -160,7 +160,6 @@ func (q *Request) readQuery(p *parameters, route Route, now time.Time) {
 		q.Page.Backward = p.choice("direction", "backward", "forward") == "backward"
 		q.Page.Limit = p.count("limit", defaultEvents, query.MaxPageEvents)
 		q.Page.After = p.cursor()
-		q.Page.Expiries = p.choice("expires", "0", "1") == "1"
 		if strings.Trim(p.text("interval"), "0.s") != "" {
 			p.refuse("interval", "is not supported: leave it out, or count with a metric query")
 		}

@@ -197,7 +197,7 @@ const (
 )
 
 func tagData(tag string) json.RawMessage {
-	// Go's encoder would escape U+2028, and a reader would never meet it.
+	// Go's encoder would escape U+2028 already.
 	return fmt.Appendf(nil, `{"tag":%q,"large":%s,"text":"é港🚢%s\n\"\\"}`, tag, largeInteger, "\u2028\u0085")
 }
 

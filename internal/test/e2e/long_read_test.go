@@ -51,15 +51,17 @@ func (n *node) temporaryFiles() (count int) {
 	return count
 }
 
-// withoutExpiries forwards to a node, whose queries then look like those of release 0.7.
-func withoutExpiries(t *testing.T, n *node) (address string) {
+// withoutQueries forwards to a node, but refuses its queries as a busy node does.
+func withoutQueries(t *testing.T, n *node) (address string) {
 	target, _ := url.Parse(n.url())
 	forward := httputil.NewSingleHostReverseProxy(target)
-	forward.ModifyResponse = func(r *http.Response) error {
-		r.Header.Del("Dunlin-Expires")
-		return nil
-	}
-	proxy := httptest.NewServer(forward)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/query_range") {
+			http.Error(w, "too many queries", http.StatusTooManyRequests)
+			return
+		}
+		forward.ServeHTTP(w, r)
+	}))
 	t.Cleanup(proxy.Close)
 	return proxy.URL
 }
@@ -75,11 +77,11 @@ func TestLongReads(t *testing.T) {
 	for chunk := range slices.Chunk(events, 5000) {
 		mustAppend(t, n, chunk)
 	}
-	old := withoutExpiries(t, n)
+	busy := withoutQueries(t, n)
 	for _, command := range []string{"read", "export"} {
-		for _, address := range []string{n.url(), old} {
+		for _, address := range []string{n.url(), busy} {
 			got := resultOf(t, "event", command, "dev/*", "--http", address)
-			if command == "export" && address == old && slices.Equal(sortedLines(got), sortedLines(want)) {
+			if command == "export" && address == busy && slices.Equal(sortedLines(got), sortedLines(want)) {
 				continue // stream after stream
 			}
 			if strings.TrimSpace(got) != strings.TrimSpace(want) {

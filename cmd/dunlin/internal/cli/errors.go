@@ -2,7 +2,6 @@ package cli
 
 import (
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -124,7 +123,5 @@ func printFailure(out io.Writer, err error, code int) {
 	if errors.As(err, &p) {
 		failure.Status, failure.Field, failure.Version = p.Status, p.Field, p.Version
 	}
-	enc := json.NewEncoder(out)
-	enc.SetEscapeHTML(false)
-	_ = enc.Encode(failure) // the types are ours; a reader that is gone reads nothing
+	_ = PrintLine(out, failure) // the types are ours; a reader that is gone reads nothing
 }

@@ -21,7 +21,7 @@ const (
 // NewWriter buffers the output of many events.
 func NewWriter(out io.Writer) *bufio.Writer { return bufio.NewWriterSize(out, outputBytes) }
 
-// WriteEvent writes an event as a line, its data as it was stored.
+// WriteEvent writes an event as a line of NDJSON.
 func WriteEvent(out *bufio.Writer, ev client.Event) error {
 	return WriteMatch(out, client.Match{Event: ev})
 }
@@ -46,6 +46,7 @@ func Lines(events []client.Event) []byte {
 }
 
 func appendMatch(dst []byte, m *client.Match) []byte {
+	from := len(dst)
 	dst = append(dst, '{')
 	dst = appendUnlessEmpty(dst, `"stream":`, m.Stream)
 	dst = appendField(dst, `"id":`, m.ID)
@@ -57,8 +58,7 @@ func appendMatch(dst []byte, m *client.Match) []byte {
 	}
 	dst = appendUnlessEmpty(dst, `"__error__":`, m.Error)
 	dst = append(append(dst, `"data":`...), m.Data...)
-	event.JoinLines(dst[len(dst)-len(m.Data):])
-	return append(dst, "}\n"...)
+	return event.EndLine(append(dst, '}'), from)
 }
 
 func appendField(dst []byte, name, value string) []byte {

@@ -68,14 +68,7 @@ func (s *eventSearch) events(ctx context.Context, c *client.Client) sequence {
 	if !ok {
 		return byReads
 	}
-	// Queries of release 0.7 lack the expiries, and pass all streams for each page. So there they serve
-	// only a search that is likely to be short.
-	byQuery := s.byQuery(ctx, c, plan)
-	if s.filter != (eventFilter{}) || s.options.Limit > 0 || s.options.From != "" {
-		plan.withoutExpiries = true
-		byQuery = orElse(byQuery, lacksQueries, s.byQuery(ctx, c, plan))
-	}
-	return orElse(byQuery, readsMaySucceed, byReads)
+	return orElse(s.byQuery(ctx, c, plan), readsMaySucceed, byReads)
 }
 
 // orElse yields one sequence, or another if the first begins with a certain kind of error.
@@ -95,13 +88,11 @@ func orElse(first sequence, after func(error) bool, second sequence) sequence {
 	}
 }
 
-func lacksQueries(err error) bool { return errors.Is(err, client.ErrNoQueries) }
-
 // readsMaySucceed reports whether an error is that of queries alone. A query by prefix needs its level
 // on all ranges and a permit for queries, whereas reads need only the replicas of their streams.
 func readsMaySucceed(err error) bool {
 	p, isProblem := errors.AsType[*client.Problem](err)
-	return lacksQueries(err) || (isProblem && (p.Status == http.StatusTooManyRequests || p.Status >= http.StatusInternalServerError))
+	return errors.Is(err, client.ErrNoQueries) || (isProblem && (p.Status == http.StatusTooManyRequests || p.Status >= http.StatusInternalServerError))
 }
 
 // byReads reads every event of the time range, and filters and sorts here.
@@ -154,8 +145,6 @@ func limited(events sequence, limit int) sequence {
 type queryPlan struct {
 	logql  string
 	ranges []queryRange // in the order of the output
-
-	withoutExpiries bool
 }
 
 // queryRange is [from, to). If after is set, only the events with greater ids count.
@@ -242,7 +231,6 @@ func (s *eventSearch) byQuery(ctx context.Context, c *client.Client, plan queryP
 		found := 0
 		for _, r := range plan.ranges {
 			o := client.QueryOptions{From: r.from, To: r.to, Desc: s.options.Desc, Level: s.options.Level, Timeout: eventread.LongestQuery, Progress: s.progress}
-			o.Expiries = !plan.withoutExpiries
 			if s.options.From == "" && s.options.After == "" {
 				o.From = time.Time{} // a read without a start gets no warning of a cutoff
 			}

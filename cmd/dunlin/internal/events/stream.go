@@ -2,7 +2,6 @@ package events
 
 import (
 	"bufio"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -100,9 +99,7 @@ func writeStream(out *bufio.Writer, s client.Stream, details bool) error {
 			Stream string `json:"stream"`
 		}{s.Name}
 	}
-	enc := json.NewEncoder(out)
-	enc.SetEscapeHTML(false)
-	return enc.Encode(line)
+	return cli.PrintLine(out, line)
 }
 
 func streamRow(s client.Stream) []string {

@@ -3,7 +3,6 @@ package kv
 import (
 	"bufio"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -51,8 +50,6 @@ arrive, unsorted.`,
 
 func listKeys(cmd *cobra.Command, c *client.Client, o client.KeyOptions, form cli.OutputFlag) error {
 	out := bufio.NewWriter(cmd.OutOrStdout())
-	lines := json.NewEncoder(out)
-	lines.SetEscapeHTML(false)
 	var keys []client.Key
 	found := false
 	for k, err := range c.Keys(cmd.Context(), o) {
@@ -62,7 +59,7 @@ func listKeys(cmd *cobra.Command, c *client.Client, o client.KeyOptions, form cl
 		found = true
 		if form.Value == "text" {
 			keys = append(keys, k)
-		} else if err := lines.Encode(k); err != nil {
+		} else if err := cli.PrintLine(out, k); err != nil {
 			return err
 		}
 	}

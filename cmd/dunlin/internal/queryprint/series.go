@@ -30,7 +30,7 @@ const (
 // PointLines writes each point as a line of JSON. JSON has no NaN and no infinity, so those are strings.
 func PointLines(out io.Writer, all []client.Series) error {
 	for _, s := range all {
-		line := appendLabels([]byte(`{"labels":`), s.Labels)
+		line := event.EscapeSeparators(appendLabels([]byte(`{"labels":`), s.Labels), 0)
 		shared := len(line) // by the lines of the series
 		for _, p := range s.Points {
 			line = p.Time.AppendFormat(append(line[:shared], `,"time":"`...), time.RFC3339Nano)

@@ -2,7 +2,6 @@ package topology
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -117,10 +116,9 @@ func layoutStatus(ctx context.Context, out io.Writer, c *client.Admin, output cl
 	display := moves.Lines(out)
 	switch {
 	case output.JSON():
-		lines := json.NewEncoder(out)
 		display = func(p *client.ChangeProgress) {
 			if p != nil && p.Phase != client.ReplicationQueued {
-				_ = lines.Encode(p) // the types are ours; a reader that is gone reads nothing
+				_ = cli.PrintLine(out, p) // the types are ours; a reader that is gone reads nothing
 			}
 		}
 	case cli.Interactive():

@@ -118,6 +118,11 @@ func (c *Call) HasPushed(ctx context.Context, label string) (bool, error) {
 	return c.exists(ctx, "{"+label+`=~".+"}`, namefilter.Streams)
 }
 
+// HasStream reports whether the user may read a stream of a selector. It ignores the times too.
+func (c *Call) HasStream(ctx context.Context, selector string) (bool, error) {
+	return c.exists(ctx, selector, namefilter.Streams)
+}
+
 // maxListBytes limits the memory of a list. It has room for 100,000 values of 36 bytes, or for 20,000
 // label sets of Kubernetes.
 const maxListBytes = 8 << 20

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
@@ -169,7 +170,7 @@ func (r *report) warn(warning string) {
 func (r *report) endLine() {
 	if len(r.unsent) > 0 {
 		text, _ := json.Marshal(r.unsent) // strings cannot fail
-		r.buf = append(append(r.buf, `,"warnings":`...), text...)
+		r.buf = append(append(r.buf, `,"warnings":`...), event.EscapeSeparators(text, 0)...)
 		r.unsent = nil
 	}
 	r.buf = append(r.buf, "}\n"...)
@@ -230,7 +231,8 @@ func (r *report) lineFailed(l *line, err error) *client.Problem {
 		if r.request.Refuse {
 			r.lastProblem = problem.Shortened(r.lastProblem)
 		}
-		r.lastText, _ = json.Marshal(r.lastProblem) // no field of it can fail
+		text, _ := json.Marshal(r.lastProblem) // no field of it can fail
+		r.lastText = event.EscapeSeparators(text, 0)
 	}
 	p := &r.lastProblem
 	if r.retry == nil && problem.Retriable(p) {
@@ -350,7 +352,7 @@ func (r *report) finish(lines int, err error) error {
 	}
 	if err != nil { // of no line: of the request
 		text, _ := json.Marshal(problem.OfWrite(err)) // no field of it can fail
-		r.buf = append(append(append(r.buf, `{"status":"error","error":`...), text...), "}\n"...)
+		r.buf = append(append(append(r.buf, `{"status":"error","error":`...), event.EscapeSeparators(text, 0)...), "}\n"...)
 	}
 	r.flush()
 	return nil

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/query/loki"
 )
@@ -152,6 +153,7 @@ func (o *output) addMark(m *client.Mark) error {
 	if err != nil {
 		return err
 	}
+	text = event.EscapeSeparators(text, 0)
 	o.marked = time.Now()
 	if o.sse {
 		o.buf = append(append(append(o.buf, "event: mark\nid: "...), m.After...), "\ndata: "...)

@@ -170,9 +170,6 @@ func (w *world) readMatches(s *search, drawBound func() time.Time) {
 	s.query.Set("limit", oneOf(w.draw, "1", "7", "50", "400"))
 	if w.chance(2) {
 		s.header.Set("Accept", "application/x-ndjson")
-		if direction == "forward" { // as an export asks
-			s.query.Set("expires", "1")
-		}
 	} else {
 		s.header.Set("X-Loki-Response-Encoding-Flags", "categorize-labels")
 	}

@@ -12,9 +12,12 @@ const pageSize = 5000;
 /** The browser reads the file after the click has returned. */
 const keepFileMs = 60_000;
 
+/** JSON.stringify leaves three characters at which some readers of NDJSON end a line. */
+const escapeSeparators = (json: string) => json.replace(/[\u0085\u2028\u2029]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
+
 export function save(name: string, lines: string[]) {
   const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob(lines.flatMap((line) => [line, "\n"]), { type: "application/x-ndjson" }));
+  link.href = URL.createObjectURL(new Blob(lines.flatMap((line) => [escapeSeparators(line), "\n"]), { type: "application/x-ndjson" }));
   link.download = name;
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), keepFileMs);
