@@ -119,7 +119,7 @@ CONCURRENT := ./internal/frontend/admin ./antientropy/... ./hinted/batchlog ./in
   ./coordinator/pace ./internal/frontend/cql ./internal/frontend/cql/driver ./internal/frontend/cql/exec ./internal/frontend/cql/system ./hinted ./internal/process/hlc ./internal/frontend/httpapi/... ./internal/cluster/copyguard \
   ./internal/backup ./internal/backup/source ./internal/test/conformance ./internal/frontend/console ./internal/backup/datadir ./internal/backup/create \
   ./internal/backup/archive ./internal/backup/objstore ./internal/backup/remote ./internal/process/panics ./internal/backup/restore ./storage/internal/runs/... ./coordinator/sampling ./internal/test/sim/disk ./internal/test/sim/network \
-  ./internal/diagnose/diskwatch ./internal/bench/stalecheck ./internal/bench/headroom ./internal/bench/soak ./coordinator/tablemetrics ./internal/frontend/usage ./internal/process/conc ./internal/process/elastic ./internal/process/watchdog ./internal/process/workers ./internal/frontend/login ./internal/cluster/membership ./internal/node/... ./internal/cluster/rebalance/... ./internal/replica/... \
+  ./internal/diagnose/diskwatch ./internal/bench/stalecheck ./internal/bench/headroom ./internal/bench/soak ./coordinator/tablemetrics ./internal/frontend/usage ./internal/process/conc ./internal/process/resolver ./internal/process/elastic ./internal/process/watchdog ./internal/process/workers ./internal/frontend/login ./internal/cluster/membership ./internal/node/... ./internal/cluster/rebalance/... ./internal/replica/... \
   ./internal/query ./internal/peer/members ./internal/replica/scrub ./storage ./storage/internal/pebblefs ./internal/query/survey ./internal/peer/transport
 
 .PHONY: race race-core
