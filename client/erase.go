@@ -48,6 +48,11 @@ func (c *Client) EraseStream(ctx context.Context, stream, level string) (at int6
 	if err := c.refusePattern(ctx, stream, false); err != nil {
 		return 0, err
 	}
+	return c.EraseExactStream(ctx, stream, level)
+}
+
+// EraseExactStream is EraseStream for a name that is surely no pattern, even if it ends in a star.
+func (c *Client) EraseExactStream(ctx context.Context, stream, level string) (at int64, err error) {
 	began, err := c.beginErasure(ctx, map[string]string{"stream": stream})
 	if err != nil {
 		return 0, err

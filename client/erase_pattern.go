@@ -9,6 +9,7 @@ import (
 
 // ErrNoWildcard refuses the erasure of a stream or prefix that ends in a star, if it has no events, but
 // streams begin with the text before the star. Such an erasure would end as erased, and leave those streams.
+// EraseExactStream erases a stream that does have such a name.
 var ErrNoWildcard = errors.New("client: nothing was deleted, because a star is no wildcard in an erasure")
 
 func (c *Client) refusePattern(ctx context.Context, name string, isPrefix bool) error {

@@ -107,6 +107,9 @@ func TestStreamErase(t *testing.T) {
 		{line: "*", code: 1, loud: "--prefix"},
 		{line: "none/*", refuses: map[string]int{unreadable: 403, unlisted: 403}, code: 1, loud: "may have the prefix"},
 		{line: "none/*", deleted: "none/*", out: "No events were visible"},
+		{line: "web/*", code: 1, loud: `only the stream with the name "web/*", add --yes`},
+		{line: "web/* --yes", deleted: "web/*", out: `No events were visible under exactly the name "web/*"`, loud: `"web/a" are not erased`},
+		{line: "web/* --yes --wait --at 1773468031000007", out: `Any events under exactly the name "web/*"`},
 		{line: "b*", deleted: "b*", out: "b* is deleted"},
 
 		{line: "--prefix web/", code: 2, loud: "web/*\nweb/a\nweb/b\\n\nweb/gone\n"},

@@ -36,6 +36,8 @@ and their records in dunlin/refused, and rewrites the files of all members. That
 events that retention, an earlier delete or a topology change has removed.
 
 On a terminal the command shows what it deletes and asks first, unless --yes is given.
+A STREAM that ends in a star and shows no events needs --yes if it looks like a pattern
+for other streams. Only the stream of that very name is then erased.
 
 "dunlin erasure list" shows how far the erasure is. With --wait, the command returns only
 when it has ended, and prints what it is waiting for. That takes 15 to 30 minutes with the
@@ -131,7 +133,7 @@ func (e *eraser) eraseStream(ctx context.Context, name string) (err error) {
 		result.Visible = e.hasEvents(ctx, name)
 	}
 	seen := result.Visible != nil && *result.Visible
-	if !seen {
+	if !seen && !e.consent.Yes {
 		if err := e.refuseStar(ctx, name); err != nil {
 			return err
 		}
@@ -142,7 +144,7 @@ func (e *eraser) eraseStream(ctx context.Context, name string) (err error) {
 		}
 	}
 	if e.at == 0 {
-		if result.At, err = e.client.EraseStream(ctx, name, e.level); err != nil {
+		if result.At, err = e.client.EraseExactStream(ctx, name, e.level); err != nil {
 			return err
 		}
 	}
@@ -239,20 +241,24 @@ func (e *eraser) refuseStar(ctx context.Context, name string) error {
 	if err != nil {
 		found = fmt.Sprintf("other streams may have the prefix (%v)", err)
 	}
-	advice := "To erase them all: dunlin stream erase --prefix " + text.ShellWord(prefix)
+	advice := "To erase all streams with the prefix: dunlin stream erase --prefix " + text.ShellWord(prefix)
 	if prefix == "" {
 		advice = "--prefix erases many streams, but needs a prefix that is not empty"
 	}
-	if e.at != 0 {
-		advice += fmt.Sprintf("\nTo wait for a stream that had a star in its name: dunlin stream erase --prefix %s --wait --at %d", text.ShellWord(name), e.at)
+	if e.prefix == "" {
+		advice = fmt.Sprintf("If you mean only the stream with the name %q, add --yes.\n%s", name, advice)
 	}
 	return fmt.Errorf("nothing was deleted: a star is no wildcard here. No events were found under exactly %q, but %s.\n%s", name, found, advice)
 }
 
-// suggestPrefix says so if a name under which nothing was found is a prefix of other streams.
+// suggestPrefix says so if a name under which nothing was found is a prefix or a pattern of other streams.
 func (e *eraser) suggestPrefix(ctx context.Context, name string) {
-	if other, _ := e.otherStream(ctx, name, name); other != "" {
-		fmt.Fprintf(e.cmd.ErrOrStderr(), "Streams such as %q are not erased. To erase them all: dunlin stream erase --prefix %s\n", other, text.ShellWord(name))
+	prefix := strings.TrimSuffix(name, "*")
+	if prefix == "" {
+		return
+	}
+	if other, _ := e.otherStream(ctx, prefix, name); other != "" {
+		fmt.Fprintf(e.cmd.ErrOrStderr(), "Streams such as %q are not erased. To erase them all: dunlin stream erase --prefix %s\n", other, text.ShellWord(prefix))
 	}
 }
 
