@@ -105,6 +105,9 @@ type EventSelection struct {
 	// From is inclusive, and To exclusive. A zero time is no limit.
 	From time.Time `json:"from,omitzero"`
 	To   time.Time `json:"to,omitzero"`
+	// Metadata lets positive line filters also find their text in the structured metadata of pushed lines.
+	// A selector on pushed labels otherwise sees only the lines. It needs a release after 0.8 on all members.
+	Metadata bool `json:"metadata,omitempty"`
 }
 
 // StoredMatch is a version of an event that matches on at least one node.

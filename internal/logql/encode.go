@@ -8,14 +8,25 @@ import (
 // versionPrefix starts an encoded program, and names the version of the language. The escaped tenant
 // and a space follow.
 //
-// Replicas that disagree on a match never agree on a digest. So a change of which events match and count
+// Replicas that disagree on a match send different digests, so the round is repeated until they list their
+// candidates, and the coordinator judges those. A replica's own verdict counts only where none is compared.
+// So a wrong match can be corrected under the same prefix. Any other change of which events match and count
 // needs a new prefix, which a node sends only at a new feature level. New syntax needs only the level.
 const versionPrefix = "@3"
 
-// Encode returns the text from which Compile makes the same program, with the same tenant.
-func (p *Program) Encode() string { return versionPrefix + url.QueryEscape(p.tenant) + " " + p.text }
+// metadataMark precedes the versionPrefix after SearchMetadata. It needs schema.FeatureRelease09.
+const metadataMark = "+"
 
-// decode is the inverse of Program.Encode.
+// Encode returns the text from which Compile makes the same program, with the same tenant.
+func (p *Program) Encode() string {
+	encoded := versionPrefix + url.QueryEscape(p.tenant) + " " + p.text
+	if p.searchesMetadata {
+		return metadataMark + encoded
+	}
+	return encoded
+}
+
+// decode is the inverse of Program.Encode, without the metadataMark.
 func decode(encoded string) (tenant, text string, err error) {
 	rest, found := strings.CutPrefix(encoded, versionPrefix)
 	if !found {

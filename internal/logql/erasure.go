@@ -31,6 +31,7 @@ const maxDecodings = 4
 // erasureState is a runner's memory for an erasure.
 type erasureState struct {
 	decoded [2][]byte // the input and the output of a decoding
+	member  []byte    // a decoded name or value of the metadata
 
 	watching bool
 	unjudged []*watchedFilter // those that have passed the current event without their label
@@ -54,10 +55,54 @@ func (p *Program) PrepareErasure() {
 	}
 }
 
-// matchesDecoded reports whether a pattern of a filter matches the line once its escapes are decoded.
+// HasLineFilters reports whether the pipeline filters lines by their text.
+func (p *Program) HasLineFilters() bool { return len(p.allLineFilters()) > 0 }
+
+func (p *Program) allLineFilters() (filters []*lineFilter) {
+	for i := range p.lineFilters {
+		filters = append(filters, &p.lineFilters[i])
+	}
+	for _, s := range p.stages {
+		if f, ok := s.(*lineFilter); ok {
+			filters = append(filters, f)
+		}
+	}
+	return filters
+}
+
+// OverlooksMetadata reports whether the program seeks a text in pushed lines, and not in their structured metadata.
+func (p *Program) OverlooksMetadata() bool {
+	seeks := func(f *lineFilter) bool { return !f.negated }
+	return p.onLabels && !p.searchesMetadata && slices.ContainsFunc(p.allLineFilters(), seeks)
+}
+
+// SearchMetadata lets the positive line filters of an erasure also find their text in a name or a value of
+// structured metadata. Negated filters still see only the line, so the program loses no match. It must be
+// called before the program is used or encoded.
+func (p *Program) SearchMetadata() { p.searchesMetadata = true }
+
+// erasureFinds looks for a filter's text where only an erasure looks.
+func (r *Runner) erasureFinds(f *lineFilter) bool {
+	if r.matchesDecoded(f, r.line) {
+		return true
+	}
+	if !r.program.searchesMetadata || f.negated || r.metadata == nil {
+		return false
+	}
+	has := func(text []byte) bool { return f.matches(text) || r.matchesDecoded(f, text) }
+	buffer := &r.erasure.member
+	for name, value := range jsontext.Items(r.metadata) {
+		*buffer = (*buffer)[:0]
+		if has(jsontext.Unescaped(name, buffer)) || has(jsontext.Text(value, buffer)) {
+			return true
+		}
+	}
+	return false
+}
+
+// matchesDecoded reports whether a pattern of a filter matches a text once its escapes are decoded.
 // The program's words stay valid, for the reasons in words.HasOtherSpelling.
-func (r *Runner) matchesDecoded(f *lineFilter) bool {
-	text := r.line
+func (r *Runner) matchesDecoded(f *lineFilter, text []byte) bool {
 	for i := 0; i < maxDecodings && bytes.IndexByte(text, '\\') >= 0; i++ {
 		buffer := &r.erasure.decoded[i%2]
 		*buffer = appendDecoded((*buffer)[:0], text)

@@ -104,3 +104,40 @@ func TestDoubt(t *testing.T) {
 		}
 	}
 }
+
+func TestErasureSearchesMetadataOnlyOnRequest(t *testing.T) {
+	const shop = `{namespace="shop"} `
+	for _, c := range []struct {
+		query, line, name, value string
+		inLine, anywhere         bool
+	}{
+		{shop + `|= "hunter2"`, "with hunter2", "url", "/", true, true},
+		{shop + `|= "hunter2"`, "login", "url", "/?password=hunter2", false, true},
+		{shop + `|= "hunter2"`, "login", "hunter2", "1", false, true},
+		{shop + `|= "login" |~ "^hunter2$"`, "login", "password", "hunter2", false, true},
+		{shop + `| decolorize |= "hunter2"`, "login", "password", "hunter2", false, true},
+		{shop + `|= "a&b"`, "login", "body", `{"pw":"a\u0026b"}`, false, true},
+		{shop + `|= "hunter2" != "keep"`, "with hunter2", "note", "keep", true, true},
+		{shop + `|= "hunter2" != "keep"`, "keep", "password", "hunter2", false, false},
+		{shop + `|= "001"`, "login", "color", "\x1b[31m", false, false},
+		{`{namespace="dev"} |= "hunter2"`, "login", "password", "hunter2", false, false},
+	} {
+		data := labelset.AppendData(nil, []byte(c.line), []labelset.Label{{Name: c.name, Value: c.value}})
+		p := erasureOf(t, c.query)
+		if got := p.NewRunner().Matches([]byte(erasedStream), nil, data); got != c.inLine || !p.OverlooksMetadata() {
+			t.Errorf("%s on %s: got %t", c.query, data, got)
+		}
+		p.SearchMetadata()
+		sent, err := Compile(p.Encode())
+		if err != nil {
+			t.Fatal(err)
+		}
+		sent.PrepareErasure()
+		if got := sent.NewRunner().Matches([]byte(erasedStream), nil, data); got != c.anywhere || sent.OverlooksMetadata() {
+			t.Errorf("%s with metadata on %s: got %t", c.query, data, got)
+		}
+		if words := sent.WordSet(); c.anywhere && words != nil && !words.MayOccurIn(data) {
+			t.Errorf("%s: a scan would skip %s", c.query, data)
+		}
+	}
+}

@@ -10,13 +10,16 @@ import (
 
 // This file applies line filters.
 //
-// JSON has several spellings of a text: Python stores Müller as M\u00fcller. So a
-// filter looks at two forms of the data: as stored, and with its escapes decoded. One form is the
-// line, and Runner.otherForm returns the other. Data that is one string has no quotes in either
-// form, so that ^ and $ match at the ends of the text.
+// Data that is one string has one form: its text, without quotes or escapes. How the string is spelled
+// in storage is an accident, so 001 does not match the \u001b of a colored line.
 //
-// A selector on labels matches a line only as it was sent, as Loki does. An erasure looks at further
-// forms: see erasure.go.
+// Other data is a line of JSON, whose escapes a reader sees. But Python writes Müller as M\u00fcller, so a
+// filter also looks at such a line with its escapes decoded.
+//
+// A selector on labels matches a line only as it was sent, as Loki does. A selector on names sees a pushed
+// line together with its metadata. Dunlin has spelled those strings, so they too have only their text.
+//
+// An erasure looks at further forms: see erasure.go.
 
 // lineFilter passes an event that matches any pattern or, if negated, none.
 type lineFilter struct {
@@ -33,41 +36,48 @@ func (f *lineFilter) matches(text []byte) bool {
 	return false
 }
 
-// run applies a filter that follows a change of the line. Such a line has no stored form.
+// run applies a filter that follows a change of the line. Such a line has no other form.
 func (f *lineFilter) run(r *Runner) bool {
-	found := f.matches(r.line) || (r.program.erases && r.matchesDecoded(f))
+	found := f.matches(r.line) || (r.program.erases && r.erasureFinds(f))
 	return found != f.negated
 }
 
 func (r *Runner) setLine(data []byte) {
 	if r.program.onLabels {
-		data, _ = labelset.SplitData(data)
+		data, r.metadata = labelset.SplitData(data)
 	}
-	r.line, r.stored, r.unchecked = data, data, false
+	r.line, r.unchecked = data, false
 	if value := jsontext.Trim(data); len(value) > 0 && value[0] == '"' {
 		if value[len(value)-1] != '"' {
 			value = bytes.TrimSpace(value)
 		}
 		r.line, r.unchecked = jsontext.Text(value, &r.scratch), true
-		r.stored = value[1:max(len(value)-1, 1)]
 	}
 }
 
-// lineMatches applies the filters on the stored line. It needs the other form only if a filter misses the line.
+// lineMatches applies the filters on the stored line. It decodes the line only if a filter misses it.
 func (r *Runner) lineMatches() bool {
-	var other []byte
-	otherKnown := r.program.onLabels
+	if len(r.program.lineFilters) == 0 {
+		return true
+	}
+	isJSON := !r.program.onLabels && !r.unchecked
+	sent := r.line
+	if isJSON && len(sent) > 0 && sent[0] == '[' {
+		sent = r.withoutOwnEscapes(sent)
+	}
+	var decoded []byte
+	mayDecode := isJSON
 	for i := range r.program.lineFilters {
 		f := &r.program.lineFilters[i]
-		found := f.matches(r.line)
-		if !found && !otherKnown {
-			other, otherKnown = r.otherForm(), true
+		found := f.matches(sent)
+		if !found && mayDecode {
+			decoded, mayDecode = r.decodedLine(), false
 		}
-		if !found && other != nil {
-			found = f.matches(other)
+		if !found && decoded != nil {
+			found = f.matches(decoded)
 		}
 		if !found && r.program.erases {
-			found = r.matchesDecoded(f)
+			found = r.erasureFinds(f)
 		}
 		if found == f.negated {
 			return false
@@ -76,13 +86,31 @@ func (r *Runner) lineMatches() bool {
 	return true
 }
 
-// otherForm returns the form of the data that is not the line, or nil if the data has no escape.
-func (r *Runner) otherForm() []byte {
-	switch {
-	case len(r.stored) != len(r.line): // a string, whose escapes setLine has decoded
-		return r.stored
-	case r.unchecked || bytes.IndexByte(r.stored, '\\') < 0:
+// decodedLine returns a line of JSON with its escapes decoded, or nil if it has none.
+func (r *Runner) decodedLine() []byte {
+	if bytes.IndexByte(r.line, '\\') < 0 {
 		return nil
 	}
-	return jsontext.Unescaped(r.stored, &r.scratch)
+	return jsontext.Unescaped(r.line, &r.scratch)
+}
+
+// withoutOwnEscapes decodes the escapes with which Dunlin has stored a pushed line and its metadata. A line
+// that is an object was sent with its escapes, and keeps them. Any other data is returned as it is.
+func (r *Runner) withoutOwnEscapes(data []byte) []byte {
+	if bytes.IndexByte(data, '\\') < 0 {
+		return data
+	}
+	line, metadata := labelset.SplitData(data)
+	switch {
+	case metadata == nil:
+		return data
+	case line[0] == '"':
+		return jsontext.Unescaped(data, &r.scratch)
+	}
+	lineEnd := len("[") + len(line)
+	rest := jsontext.Unescaped(data[lineEnd:], &r.scratch)
+	from := len(r.scratch)
+	r.scratch = append(r.scratch, data[:lineEnd]...)
+	r.scratch = append(r.scratch, rest...)
+	return r.scratch[from:]
 }

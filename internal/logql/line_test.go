@@ -8,6 +8,8 @@ import (
 	"unicode/utf16"
 
 	"pgregory.net/rapid"
+
+	"github.com/dunlindb/dunlin/internal/format/labelset"
 )
 
 // spell writes a text as the content of a JSON string, with any of the spellings of each character.
@@ -31,7 +33,7 @@ func spell(t *rapid.T, text string) string {
 	return out.String()
 }
 
-func TestLineFiltersSeeStoredAndDecodedText(t *testing.T) {
+func TestLineFiltersSeeTheLineAndItsDecodedText(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.StringOfN(rapid.RuneFrom([]rune("nu0aÜü\"\\/\n\t<😀")), 0, 8, -1).Draw(t, "text")
 		stored, decoded := spell(t, text), text
@@ -52,7 +54,7 @@ func TestLineFiltersSeeStoredAndDecodedText(t *testing.T) {
 			{"|=", "!=", needle, func(form string) bool { return strings.Contains(form, needle) }},
 			{"|~", "!~", expression, regexp.MustCompile(expression).MatchString},
 		} {
-			found := f.matches(stored) || f.matches(decoded)
+			found := f.matches(line) || f.matches(decoded)
 			for operator, want := range map[string]bool{f.with: found, f.without: !found} {
 				q, err := Parse(`{stream="s"} ` + operator + Quote(f.argument))
 				if err != nil {
@@ -66,4 +68,44 @@ func TestLineFiltersSeeStoredAndDecodedText(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestNoFilterMatchesHowDunlinSpellsAPushedLine(t *testing.T) {
+	const colored = "\x1b[31mERROR\tool"
+	for _, c := range []struct {
+		line, metadata, text string
+		has                  bool
+	}{
+		{colored, "", "001", false},
+		{colored, "", "tool", false},
+		{colored, "", "\x1b[31m", true},
+		{colored, "x", "001", false},
+		{colored, "x", "tool", false},
+		{colored, "x", "ERROR\tool", true},
+		{"plain", colored, "001", false},
+		{`{"a":1}`, colored, "001", false},
+		{`{"a":"\u001b"}`, colored, "001", true}, // the sender has written this escape
+		{`{"a":"\u001b"}`, colored, "tool", false},
+		{`account 001`, colored, "001", true},
+	} {
+		var metadata []labelset.Label
+		if c.metadata != "" {
+			metadata = []labelset.Label{{Name: "note", Value: c.metadata}}
+		}
+		data := labelset.AppendData(nil, []byte(c.line), metadata)
+		for _, selector := range []string{`{stream=~".+"}`, `{namespace="shop"}`} {
+			for operator, want := range map[string]bool{" |= ": c.has, " != ": !c.has} {
+				text := selector + operator + Quote(c.text)
+				q, err := Parse(text)
+				if err != nil {
+					t.Fatal(err)
+				}
+				for _, p := range []*Program{q.Programs()[0], erasureOf(t, text)} {
+					if got := p.NewRunner().Matches([]byte(erasedStream), nil, data); got != want {
+						t.Errorf("%s on %s: got %t, as an erasure: %t", text, data, got, p.erases)
+					}
+				}
+			}
+		}
+	}
 }

@@ -58,6 +58,8 @@ type Program struct {
 	formatted bool // a stage changes the line
 	needsData bool
 	erases    bool // see PrepareErasure
+	// searchesMetadata lets an erasure's line filters see structured metadata: see SearchMetadata.
+	searchesMetadata bool
 	// excludedTypes are the negated comparisons of the event's type, for Runner.Doubt.
 	excludedTypes []*matcher
 	// allFields says that the result has the parsed fields without a slot too, and allPushed says

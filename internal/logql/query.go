@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/dunlindb/dunlin/internal/logql/syntax"
 )
@@ -64,6 +65,7 @@ func ParseFor(tenant, text string) (*Query, error) {
 
 // Compile reads the result of Program.Encode.
 func Compile(encoded string) (*Program, error) {
+	encoded, searchesMetadata := strings.CutPrefix(encoded, metadataMark)
 	tenant, text, err := decode(encoded)
 	if err != nil {
 		return nil, err
@@ -75,6 +77,7 @@ func Compile(encoded string) (*Program, error) {
 	if _, isScan := q.root.(*scanNode); q.root != nil && !isScan {
 		return nil, &Error{Line: 1, Column: 1, Message: "the text is not the program of one scan"}
 	}
+	q.programs[0].searchesMetadata = searchesMetadata
 	return q.programs[0], nil
 }
 

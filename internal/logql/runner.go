@@ -47,7 +47,7 @@ type Runner struct {
 	// The current event. These slices alias its columns or scratch.
 	values    [][]byte // by slot
 	taken     []bool   // by slot: the event itself has that label, so a field gets extractedSuffix
-	stored    []byte   // the data, without the quotes of a string
+	metadata  []byte   // on labels, the JSON object of the structured metadata, or nil
 	line      []byte
 	unchecked bool // the line is the content of a string or the result of a stage, and may be invalid JSON
 	parses    []parse

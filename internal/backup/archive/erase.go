@@ -49,9 +49,12 @@ type Erasure struct {
 	program    *logql.Program
 	times      round.LogTimes
 	maxMatches int
+	// withMetadata is the program after SearchMetadata, if that makes a difference; else nil.
+	withMetadata *logql.Program
 
-	mu      sync.Mutex       // guards matches
-	matches map[Match]string // the lines, by stream and id. Many backups have the same event
+	mu         sync.Mutex       // guards the fields below
+	matches    map[Match]string // the lines, by stream and id. Many backups have the same event
+	inMetadata map[Match]bool   // the events that only withMetadata matches
 }
 
 // NewErasure takes over a program, which is of no use once ctx has ended. It completes the options.
@@ -59,6 +62,12 @@ func NewErasure(ctx context.Context, repo *backup.Repository, program *logql.Pro
 	program.PrepareErasure()
 	program.InterruptOn(ctx.Done())
 	e := &Erasure{program: program, times: round.LogTimes{From: span.From, To: span.To}, maxMatches: maxMatches, matches: map[Match]string{}}
+	if program.OverlooksMetadata() {
+		wider := *program
+		wider.SearchMetadata()
+		e.withMetadata = &wider
+		e.inMetadata = map[Match]bool{}
+	}
 	o.NewMatcher = e.newMatcher
 	o.Times = selectionOf(program, span).span
 	e.Erasure = repo.NewErasure(o)
@@ -76,8 +85,28 @@ func (e *Erasure) Matches() []Match {
 	return matches
 }
 
+// InMetadata counts the events that stay, although their structured metadata has the text that the query
+// seeks. It stops at the limit of matches.
+func (e *Erasure) InMetadata() int { return len(e.inMetadata) }
+
+func (e *Erasure) noteMetadata(runner *logql.Runner, found *round.Event) {
+	runner.Identify(found.ID)
+	if !runner.Matches(found.Stream, found.Type, found.Data) {
+		return
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if len(e.inMetadata) < e.maxMatches {
+		e.inMetadata[Match{Stream: string(found.Stream), ID: found.ID}] = true
+	}
+}
+
 func (e *Erasure) newMatcher() backup.Matcher {
 	runner := e.program.NewRunner()
+	var withMetadata *logql.Runner
+	if e.withMetadata != nil {
+		withMetadata = e.withMetadata.NewRunner()
+	}
 	var previous []byte
 	var wanted bool
 	return func(r *rowchunk.Record) (bool, error) {
@@ -94,10 +123,13 @@ func (e *Erasure) newMatcher() backup.Matcher {
 			return false, nil
 		}
 		runner.Identify(id)
-		if !runner.Matches(stream, found.Type, found.Data) {
-			return false, nil
+		if runner.Matches(stream, found.Type, found.Data) {
+			return true, e.note(runner, &found)
 		}
-		return true, e.note(runner, &found)
+		if withMetadata != nil {
+			e.noteMetadata(withMetadata, &found)
+		}
+		return false, nil
 	}
 }
 

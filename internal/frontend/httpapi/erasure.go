@@ -180,6 +180,8 @@ func (a *API) readErasure(w *answer, r *http.Request, into any) error {
 	return nil
 }
 
+var errNoMetadataSearch = &problem.NotImplementedError{Detail: "an erasure cannot search structured metadata until all members run a release after 0.8"}
+
 // selectErasure checks the query, its times and the caller's rights.
 func (a *API) selectErasure(w *answer, q erasureQuery) (survey.Selection, *logql.Program, error) {
 	view := a.env.View()
@@ -190,6 +192,12 @@ func (a *API) selectErasure(w *answer, q erasureQuery) (survey.Selection, *logql
 	program, err := parseSecretQuery(w.tenant.Name(), q.Query)
 	if err != nil {
 		return survey.Selection{}, nil, err
+	}
+	if q.Metadata {
+		if view.Features < schema.FeatureRelease09 {
+			return survey.Selection{}, nil, errNoMetadataSearch
+		}
+		program.SearchMetadata()
 	}
 	s := survey.Selection{Table: t.ID, Program: program.Encode(), From: eventTime(q.From, event.MinTime), To: eventTime(q.To, event.MaxTime), Began: q.Began}
 	switch {

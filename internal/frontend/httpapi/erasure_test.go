@@ -162,3 +162,30 @@ func TestErasureSparesALaterVersion(t *testing.T) {
 		}
 	}
 }
+
+// reported is a cluster whose members report some matches, whatever the query.
+type reported struct {
+	oneMatch
+	matches []survey.Match
+}
+
+func (r reported) Matches(context.Context, survey.Selection, []byte) (survey.MatchPage, error) {
+	return survey.MatchPage{Matches: r.matches}, nil
+}
+
+// A member of release 0.8 finds 001 in \u001b, and knows no search of metadata.
+func TestErasureBesideAnOlderMember(t *testing.T) {
+	store, catalog := newFakeStore(t), threeNodes(t)
+	catalog.Features = schema.FeatureRelease09 - 1
+	store.view = catalog.View()
+	f := start(t, store, nil)
+	appended := f.want(f.post("s", `{"data":"\u001b[31m red"}`), 201)
+	match := survey.Match{Table: schema.EventsTable, Stream: "s", ID: appended["id"].(string), Timestamp: int64(appended["timestamp"].(float64))}
+	f.api.env.Matches = reported{matches: []survey.Match{match}}
+
+	f.want(f.do(erasureSearch, searchBody(`{stream="s"} |= "red"`, ""), jsonType), 200)
+	if refusal := f.want(f.do(erasureSearch, searchBody(`{stream="s"} |= "001"`, ""), jsonType), 400); refusal["reason"] != "wide_erasure" {
+		t.Errorf("the refusal is %v", refusal)
+	}
+	f.want(f.do(erasureSearch, searchBody(`{app="a"} |= "red"`, `,"metadata":true`), jsonType), 501)
+}

@@ -21,12 +21,19 @@ const versionReadsAtOnce = 32
 
 // versionCheck keeps an erasure from deleting an event for a restricted version that has lost to it.
 // A member that lacks the event reports that version as a match, and its tombstone would cover both.
+//
+// It also checks the matches of members that may run release 0.8, whose line filters match the stored
+// spelling of a string. Leaving such a match out would not do: the next request may reach a node of
+// that release, which would delete more than the preview has shown. So the search fails.
 type versionCheck struct {
 	coordinator interface {
 		Read(context.Context, *coordinator.ReadRequest) (*coordinator.ReadResult, error)
 	}
 	view *schema.View
 }
+
+var errStoredSpelling = wideErasure(`a member runs release 0.8, and has matched how a string is stored, such as the 001 in \u001b. ` +
+	`Finish the upgrade, or give a longer text`)
 
 // harmless returns the matches whose tombstones hide no visible event that the query spares.
 // The others have had no effect, so the erasure's check drops them without a tombstone.
@@ -38,12 +45,13 @@ func (c versionCheck) harmless(ctx context.Context, s survey.Selection, matches 
 	program.PrepareErasure()
 	program.InterruptOn(ctx.Done())
 	runner := program.NewRunner()
+	checksAll := c.view.Features < schema.FeatureRelease09 && !program.OnLabels() && program.HasLineFilters()
 	var kept []survey.Match
 	for some := range slices.Chunk(matches, versionReadsAtOnce) {
 		results := make([]*coordinator.ReadResult, len(some))
 		var reads errgroup.Group
 		for i, m := range some {
-			if m.Restricted {
+			if m.Restricted || checksAll {
 				reads.Go(func() (err error) {
 					results[i], err = c.read(ctx, m)
 					return err
@@ -54,8 +62,11 @@ func (c versionCheck) harmless(ctx context.Context, s survey.Selection, matches 
 			return nil, err
 		}
 		for i, result := range results {
-			if result == nil || !hidesSpared(runner, some[i], result.Rows) {
+			switch {
+			case result == nil || !hidesSpared(runner, some[i], result.Rows):
 				kept = append(kept, some[i])
+			case !some[i].Restricted && ctx.Err() == nil:
+				return nil, errStoredSpelling
 			}
 		}
 	}

@@ -102,3 +102,60 @@ func TestEventEraseCommand(t *testing.T) {
 	quiet("the metrics", metrics)
 	quiet("the log", n.log.String())
 }
+
+// TestEventEraseReportsMetadata runs the command that an erasure prints, in a cluster and in its backups.
+func TestEventEraseReportsMetadata(t *testing.T) {
+	t.Parallel()
+	nodes := startAll(newNodesIn(t, 132, 40, 1))
+	n := nodes[0]
+	awaitNewestFeatures(t, nodes)
+	const query = `{namespace="shop", app="cart"} |= "hunter2"`
+	push := func(tenant, app string) {
+		body := fmt.Sprintf(`{"streams":[{"stream":{"namespace":"shop","app":%q},"values":[`+
+			`["%[2]d1","with hunter2"],["%[2]d2","login",{"url":"/?password=hunter2"}],["%[2]d3","idle",{"url":"/"}]]}]}`, app, time.Now().UnixNano()/10)
+		r, _ := http.NewRequest(http.MethodPost, n.url()+"/loki/api/v1/push", strings.NewReader(body))
+		r.Header.Set("Content-Type", "application/json")
+		r.Header.Set("X-Scope-OrgID", tenant)
+		response, err := http.DefaultClient.Do(r)
+		if err != nil || response.Body.Close() != nil || response.StatusCode != http.StatusNoContent {
+			t.Fatalf("push: %v, %v", response, err)
+		}
+	}
+	push("a", "cart")
+	push("a", "till")
+	push("b", "cart")
+	dir := t.TempDir()
+	locationUser{t, n}.backUp(dir)
+
+	for _, c := range []struct{ where, read []string }{
+		{[]string{"--node", n.host}, []string{"event", "read", "loki/*", "--node", n.host}},
+		{[]string{"--archive", dir}, []string{"backup", "export", dir}},
+	} {
+		requireLeft := func(lines, leaks int) {
+			t.Helper()
+			if left := outputOf(t, "", c.read...); len(sortedLines(left)) != lines || strings.Count(left, "hunter2") != leaks {
+				t.Fatalf("%q: want %d lines, %d with the text:\n%s", c.where, lines, leaks, left)
+			}
+		}
+		erase := func(code int, flags ...string) string {
+			t.Helper()
+			got, out := cli(t, slices.Concat([]string{"event", "erase", query, "--tenant", "a"}, c.where, flags)...)
+			quotes := strings.Contains(out, "hunter2") || strings.Contains(out, "cart")
+			if got != code || !strings.Contains(out, "metadata of at least 1 line ") || quotes != slices.Contains(flags, "--show-text") {
+				t.Fatalf("%q %q: exit code %d, want %d:\n%s", c.where, flags, got, code, out)
+			}
+			return out
+		}
+		erase(0, "--dry-run")
+		erase(1, "--yes")
+		requireLeft(8, 5)
+
+		out := erase(1, "--yes", "--show-text")
+		advice := strings.TrimSpace(out[strings.LastIndex(out, "  dunlin event erase"):])
+		command := exec.CommandContext(t.Context(), "sh", "-c", binary+strings.TrimPrefix(advice, "dunlin")+" --yes")
+		if out, err := command.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", advice, err, out)
+		}
+		requireLeft(7, 4)
+	}
+}

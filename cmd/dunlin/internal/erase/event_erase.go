@@ -17,6 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/erase/eventerase"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/eventread"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/timeflag"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 )
@@ -34,6 +35,10 @@ ignores, a value that is empty or matches the empty text, and a filter without i
 Write =~".+" for any value, and !~".+" for a missing label. Line filters also find text
 that JSON has escaped. If nothing matches, the last line names a likely cause. The exit
 code is then 1 if the query's text proves the mistake.
+
+With a selector on pushed labels, line filters see structured metadata only with
+--metadata. Without that flag, the command spares the lines that have the text only
+there. It then prints the command that erases them, and exits with 1.
 
 No node logs, lists or stores the query. To keep it out of the shell's history and the
 list of processes too, leave it out or give -, and type or pipe it in. Examples and
@@ -95,6 +100,7 @@ func EventCommand() *cobra.Command {
 	timeflag.AddAlias(cmd, &f.since, "since", "from", "start `TIME`")
 	timeflag.AddAlias(cmd, &f.until, "until", "to", "end `TIME`")
 	flags.StringVar(&f.Tenant, "tenant", "", "the `TENANT` whose pushed lines the query sees: their X-Scope-OrgID")
+	flags.BoolVar(&f.Metadata, "metadata", false, "let line filters also find their text in the structured metadata of pushed lines")
 	flags.IntVar(&f.MaxMatches, "max-matches", eventerase.DefaultMaxMatches, fmt.Sprintf("refuse a query that matches more events; at most %d", eventerase.HighestMaxMatches))
 	f.consent.Add(cmd, "the count and the examples")
 	flags.BoolVar(&f.ShowText, "show-text", false, "let examples, warnings and syntax errors quote events and the query, also to a pipe or a file")
@@ -113,7 +119,8 @@ func (f *eventEraseFlags) run(cmd *cobra.Command, args []string) (err error) {
 	if !cmd.Flags().Changed("show-text") {
 		f.ShowText = cli.OutIsTerminal() && term.IsTerminal(int(os.Stderr.Fd()))
 	}
-	if len(args) == 1 && args[0] != "-" {
+	queryIsArgument := len(args) == 1 && args[0] != "-"
+	if queryIsArgument {
 		f.Query = args[0]
 	} else if f.Query, err = eventerase.ReadQuery(cmd.Context(), cmd.InOrStdin(), consent.OnTerminal(cmd), cmd.ErrOrStderr()); err != nil {
 		return err
@@ -121,6 +128,7 @@ func (f *eventEraseFlags) run(cmd *cobra.Command, args []string) (err error) {
 	if err := f.CheckQuery(); err != nil {
 		return cli.Usage(eventread.ExplainSyntax(f.Query, err))
 	}
+	f.MetadataCommand = f.metadataCommand(cmd, queryIsArgument)
 	if cmd.Flags().Changed("archive") {
 		return f.eraseArchive(cmd)
 	}
@@ -163,7 +171,42 @@ func (f *eventEraseFlags) report(cmd *cobra.Command, result *eventerase.Result) 
 	if f.output.JSON() {
 		fmt.Fprint(cmd.ErrOrStderr(), result.Caution())
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	if err := result.Incomplete(); err != nil {
+		return cli.Reported(err)
+	}
+	return nil
+}
+
+// metadataCommand returns this command with --metadata. It keeps the flags that say where and what to erase,
+// but not --yes, since nobody has seen the further matches. It quotes only a query that was an argument, and
+// so is in the shell's history already.
+func (f *eventEraseFlags) metadataCommand(cmd *cobra.Command, queryIsArgument bool) string {
+	words := []string{"dunlin event erase --metadata"}
+	add := func(flag, value string) { words = append(words, "--"+flag, text.ShellWord(value)) }
+	for _, name := range []string{"tenant", "node", "http", "archive", "endpoint", "sse", "sse-kms-key-id", "max-matches"} {
+		if flag := cmd.Flags().Lookup(name); flag.Changed {
+			add(name, flag.Value.String())
+		}
+	}
+	if !f.From.IsZero() {
+		add("since", client.FormatTime(f.From))
+	}
+	if !f.To.IsZero() {
+		add("until", client.FormatTime(f.To))
+	}
+	if f.Wait {
+		words = append(words, "--wait")
+	}
+	isPrintable := text.Plain(f.Query) == f.Query
+	if f.ShowText && queryIsArgument && isPrintable {
+		words = append(words, text.ShellWord(f.Query))
+	} else {
+		words = append(words, "-")
+	}
+	return strings.Join(words, " ")
 }
 
 func (f *eventEraseFlags) check(cmd *cobra.Command) error {

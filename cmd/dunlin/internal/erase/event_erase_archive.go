@@ -6,7 +6,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/backupstore"
-	"github.com/dunlindb/dunlin/cmd/dunlin/internal/cli"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/erase/eventerase"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
@@ -70,11 +69,5 @@ func (f *eventEraseFlags) eraseArchive(cmd *cobra.Command) error {
 	if f.DryRun {
 		return f.consent.Approve(cmd, consent.Deletion{Target: target(result), Report: report})
 	}
-	if err := report(); err != nil {
-		return err
-	}
-	if err := result.Incomplete(); err != nil {
-		return cli.Reported(err)
-	}
-	return nil
+	return report()
 }

@@ -33,7 +33,7 @@ it for the shell. A trailing star always means a prefix, which also covers a str
 that very name.
 
 --type and --grep filter the events, and --limit counts those that pass. --grep looks
-for exact text in the JSON of the data, as stored and with its escapes decoded.
+for exact text in the data: in a string's text, and in other JSON with and without escapes.
 For patterns, fields and counts, use "dunlin query".
 
 A prefix or a filter is read by a query, which the replicas evaluate. If the nodes cannot

@@ -47,6 +47,9 @@ func (e *ArchiveErasure) Run(ctx context.Context) (*Result, error) {
 	if err != nil {
 		return nil, errors.New("the query is invalid") // CheckQuery has the reason, which may quote it
 	}
+	if e.Metadata {
+		query.Programs()[0].SearchMetadata()
+	}
 	e.inArchive = true
 	files := e.Files
 	files.Now = time.Now()
@@ -56,7 +59,7 @@ func (e *ArchiveErasure) Run(ctx context.Context) (*Result, error) {
 
 	result, err := e.search(ctx, erasure, query.Programs()[0])
 	if err == nil {
-		err = e.checkEmpty(result.Matches)
+		err = e.checkEmpty(result.Matches, result.InMetadata)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("nothing was deleted: %w", e.explain(err))
@@ -76,6 +79,7 @@ func (e *ArchiveErasure) Run(ctx context.Context) (*Result, error) {
 		return nil, fmt.Errorf("the erasure is incomplete, so repeat the command: %w", e.explain(err))
 	}
 	result.Archive = &done
+	result.InMetadata = e.inMetadata(erasure.InMetadata())
 	result.Deleted = len(erasure.Matches())
 	result.Erased = len(done.Unreached) == 0
 	result.LikelyMistake = result.LikelyMistake && result.Deleted == 0
@@ -109,12 +113,9 @@ func (e *ArchiveErasure) search(ctx context.Context, erasure *archive.Erasure, p
 		plan.Matches = append(plan.Matches, client.StoredMatch{Stream: m.Stream, ID: m.ID.String(), Line: m.Line})
 	}
 	plan.Warnings = e.sampleWarnings(ctx, program, len(plan.Matches) > 0)
-	result := newResult(plan, &e.Options)
+	result := newResult(plan, e.inMetadata(erasure.InMetadata()), &e.Options)
 	result.Archive = &planned
 	result.NotCovered = notCoveredInArchive
-	if program.OnLabels() {
-		result.Remarks = append(result.Remarks, `With a selector on labels, a line filter does not see structured metadata. The selector {stream=~".+"} reaches that, and all tenants.`)
-	}
 	result.Remarks = append(result.Remarks, e.remarksOn(&planned)...)
 	return result, ctx.Err()
 }
@@ -217,13 +218,4 @@ func (r *Result) archiveOutcome() string {
 		fmt.Fprintf(&b, "\nRemoved %s from the bucket.", oldVersions(done.Versions))
 	}
 	return b.String()
-}
-
-// Incomplete returns an error if an erasure has left files of an archive that may have a match.
-func (r *Result) Incomplete() error {
-	if r.DryRun || r.Archive == nil || len(r.Archive.Unreached) == 0 {
-		return nil
-	}
-	return fmt.Errorf("the erasure is incomplete. Repeat the command after you have dealt with these files:\n%s%s",
-		strings.Join(r.Archive.Unreached, "\n"), listKept(r.Archive.KeptVersions))
 }

@@ -30,6 +30,8 @@ type Options struct {
 	client.EventSelection
 	MaxMatches             int
 	DryRun, Wait, ShowText bool
+	// MetadataCommand is this command with --metadata, as it may be printed.
+	MetadataCommand string
 
 	inArchive bool
 }
@@ -58,20 +60,14 @@ type Erasure struct {
 
 type eventKey struct{ stream, id string }
 
-// Run carries out the erasure.
+// Run carries out the erasure. With a result, the error of Result.Incomplete may still be due.
 func (e *Erasure) Run(ctx context.Context) (*Result, error) {
 	fmt.Fprintln(e.Messages, "Searching the events of all members.")
-	plan, err := e.Cluster.PlanEventErasure(ctx, e.EventSelection, e.MaxMatches)
-	if err == nil {
-		err = checkFailures(plan.Matches)
-	}
-	if err == nil {
-		err = e.checkEmpty(len(plan.Matches))
-	}
+	plan, inMetadata, err := e.search(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("nothing was deleted: %w", e.explain(err))
 	}
-	result := newResult(plan, &e.Options)
+	result := newResult(plan, inMetadata, &e.Options)
 	if e.DryRun {
 		return result, nil
 	}
@@ -89,6 +85,21 @@ func (e *Erasure) Run(ctx context.Context) (*Result, error) {
 	result.Deleted = len(e.deleted)
 	result.LikelyMistake = result.LikelyMistake && result.Deleted == 0
 	return result, nil
+}
+
+func (e *Erasure) search(ctx context.Context) (plan client.EventErasure, left *InMetadata, err error) {
+	wider, err := e.searchMetadata(ctx)
+	if err != nil {
+		return plan, nil, err
+	}
+	if plan, err = e.Cluster.PlanEventErasure(ctx, e.EventSelection, e.MaxMatches); err != nil {
+		return plan, nil, err
+	}
+	if err := checkFailures(plan.Matches); err != nil {
+		return plan, nil, err
+	}
+	left = wider.beyond(plan, &e.Options)
+	return plan, left, e.checkEmpty(len(plan.Matches), left)
 }
 
 // erase waits also without Options.Wait if some place was not searched. Only this command has the query to check it.

@@ -194,3 +194,40 @@ func TestCheckQuery(t *testing.T) {
 		}
 	}
 }
+
+// refusingMetadata is a cluster whose search of metadata fails.
+type refusingMetadata struct {
+	*script
+	err error
+}
+
+func (c refusingMetadata) PlanEventErasure(ctx context.Context, s client.EventSelection, limit int) (client.EventErasure, error) {
+	if s.Metadata {
+		return client.EventErasure{}, c.err
+	}
+	return c.script.PlanEventErasure(ctx, s, limit)
+}
+
+func TestFailedSearchOfMetadataIsNoSuccess(t *testing.T) {
+	for _, c := range []struct {
+		err         error
+		calls, says string
+	}{
+		{client.ErrTooManyMatches, "delete1", "the text remains"},
+		{&client.Problem{Status: 400, Reason: client.ReasonWideErasure}, "delete1", "the text remains"},
+		{&client.Problem{Status: 400}, "delete1", "the text may remain"},
+		{&client.Problem{Status: 501}, "delete1", "the text may remain"},
+		{&client.Problem{Status: 503}, "", "nothing was deleted"},
+	} {
+		cluster := refusingMetadata{&script{searches: []string{"a"}}, c.err}
+		e := Erasure{Cluster: cluster, Messages: new(strings.Builder), Confirm: func(_, _ string) error { return nil }, Recorded: cluster.recorded}
+		e.Query, e.MaxMatches = `{app="a"} |= "hunter2"`, 3
+		result, err := e.Run(t.Context())
+		if err == nil {
+			err = result.Incomplete()
+		}
+		if calls := strings.Join(cluster.calls, " "); calls != c.calls || !strings.Contains(fmt.Sprint(err), c.says) {
+			t.Errorf("after %v: the calls are %q, and the error is %v", c.err, calls, err)
+		}
+	}
+}

@@ -75,8 +75,8 @@ func (o *Options) CheckQuery() error {
 
 // checkEmpty fails if nothing has matched because of a mistake that the query's text proves. Other causes
 // are only warnings, since a repeated erasure finds nothing either.
-func (o *Options) checkEmpty(matches int) error {
-	if matches > 0 {
+func (o *Options) checkEmpty(matches int, left *InMetadata) error {
+	if matches > 0 || (left != nil && left.Lines > 0) {
 		return nil
 	}
 	query, err := logql.ParseFor(o.Tenant, o.Query)

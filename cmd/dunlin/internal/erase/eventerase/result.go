@@ -44,6 +44,8 @@ type Result struct {
 	Unsearched []client.Waiting `json:"unsearched,omitempty"`
 	Remarks    []string         `json:"remarks,omitempty"`
 	Warnings   []string         `json:"warnings,omitempty"`
+	// InMetadata is nil unless the text may remain in the structured metadata of other lines.
+	InMetadata *InMetadata `json:"in_metadata,omitempty"`
 	// LikelyMistake says that nothing has matched, and that Warnings has a probable cause.
 	LikelyMistake bool `json:"likely_mistake"`
 	// From and To are the resolved times. An empty one is no limit.
@@ -71,10 +73,10 @@ type Example struct {
 	Line   string `json:"line,omitempty"`
 }
 
-func newResult(plan client.EventErasure, o *Options) *Result {
+func newResult(plan client.EventErasure, left *InMetadata, o *Options) *Result {
 	r := &Result{
 		Matches: countEvents(plan.Matches), Examples: examplesOf(plan.Matches, o.ShowText), Unsearched: plan.Unsearched,
-		Remarks: o.remarks(len(plan.Matches)), DryRun: o.DryRun, NotCovered: notCovered,
+		Remarks: o.remarks(len(plan.Matches)), DryRun: o.DryRun, NotCovered: notCovered, InMetadata: left,
 	}
 	r.Warnings = o.warnings(plan)
 	if !o.ShowText && slices.ContainsFunc(plan.Warnings, func(w client.ErasureWarning) bool { return w.Text != w.Redacted }) {
@@ -177,6 +179,9 @@ func (r *Result) preview() string {
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(&b, "Warning: %s\n", text.Plain(warning))
 	}
+	if r.InMetadata != nil {
+		fmt.Fprintf(&b, "Warning: %s\n", r.InMetadata)
+	}
 	return b.String()
 }
 
@@ -217,4 +222,21 @@ func (r *Result) Caution() string {
 func (r *Result) Print(out io.Writer) error {
 	_, err := fmt.Fprintf(out, "%s\n%s\n%s", r.outcome(), r.NotCovered, r.Caution())
 	return err
+}
+
+// Incomplete returns an error if an erasure has left text that its query seeks: in the metadata of other
+// lines, or in files of an archive.
+func (r *Result) Incomplete() error {
+	if r.DryRun {
+		return nil
+	}
+	var inFiles, inMetadata error
+	if r.Archive != nil && len(r.Archive.Unreached) > 0 {
+		inFiles = fmt.Errorf("the erasure is incomplete. Repeat the command after you have dealt with these files:\n%s%s",
+			strings.Join(r.Archive.Unreached, "\n"), listKept(r.Archive.KeptVersions))
+	}
+	if r.InMetadata != nil {
+		inMetadata = errors.New(r.InMetadata.String())
+	}
+	return errors.Join(inFiles, inMetadata)
 }
