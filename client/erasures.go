@@ -17,7 +17,7 @@ const (
 	// ErasureErased says that no member's files have the events or a copy.
 	ErasureErased = "erased"
 	// ErasureIncomplete says that the search of an erasure by a query could not see some place,
-	// or that its deletes may have been lost since. Repeat it.
+	// that its deletes may have been lost since, or that a restore may have brought events back. Repeat it.
 	ErasureIncomplete = "incomplete"
 )
 
@@ -35,6 +35,8 @@ type Erasure struct {
 	Waiting []Waiting `json:"waiting"`
 	// Unsearched says that the erasure will end as incomplete, unless EventsErased confirms it.
 	Unsearched bool `json:"unsearched,omitempty"`
+	// Restored says that it ends as incomplete, because a restore may have brought its events back.
+	Restored bool `json:"restored,omitempty"`
 }
 
 // ErrErasuresUnsupported says that some member runs release 0.7 or older. Such a cluster rewrites its files only

@@ -11,9 +11,11 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
+	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/query/survey"
+	"github.com/dunlindb/dunlin/internal/query/survey/eventscan"
 	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
@@ -23,10 +25,6 @@ var errTableGone = errors.New("a table has changed during the search")
 
 // deletesAtOnce limits one write.
 const deletesAtOnce = 500
-
-// surelyLater is how long after an erasure both an event's time and its dead letter must lie, to show that the
-// event was written later. A letter lacks the event's timestamp, and a producer's clock may be ahead.
-const surelyLater = time.Hour
 
 // copySearch is the position of a search for copies, and what has happened so far. It has no query.
 type copySearch struct {
@@ -120,25 +118,40 @@ func (f *Finisher) covers(ctx context.Context, s survey.Selection, of Subject, m
 			return false, err
 		}
 		return s.MatchesCopy(ctx, m.Copy, data)
-	case m.Timestamp <= int64(of.At):
-		return true, nil
-	case m.Copy.ID == "": // a later refusal is a later write
-		return false, nil
-	case of.ByQuery():
-		return true, nil
+	case of.ByQuery() && (m.Copy.ID != "" || m.Timestamp <= int64(of.At)): // a later refusal is a later write
+		return f.confirmCopy(ctx, s, m)
 	}
-	// A later letter may still be of an erased event, which a worker had read before. But it may also be all
-	// that retention has left of a later event.
-	later := of.At.Time().Add(surelyLater)
-	if id, err := event.ParseID(m.Copy.ID); err == nil && id.Time().After(later) && hlc.Timestamp(m.Timestamp).Time().After(later) {
-		return false, nil
+	if fate := m.Copy.Fate(m.Timestamp, int64(of.At)); fate != eventscan.FollowsEvent {
+		return fate == eventscan.Erased, nil
 	}
 	data, err := f.read(ctx, s.Table, m.Copy.Stream, m.Copy.ID)
 	return data == nil && err == nil, err
 }
 
+// confirmCopy runs the query on a copy again if a member of release 0.8 may have found it. The line filters of
+// that release match how a string is stored, and no preview shows the copies.
+func (f *Finisher) confirmCopy(ctx context.Context, s survey.Selection, m survey.Match) (bool, error) {
+	if f.env.View().Features >= schema.FeatureRelease09 {
+		return true, nil
+	}
+	row, err := f.readRow(ctx, m.Table, m.Stream, m.ID, quorum.Quorum)
+	if row == nil || row.Liveness.Timestamp > m.Timestamp { // the tombstone hides nothing that a read shows
+		return err == nil, err
+	}
+	id, _ := event.ParseID(m.ID) // readRow has checked it
+	return eventscan.IsCopyOfMatch(ctx, s.Program, s.From, s.To, m.Stream, id, rows.Cell(row, schema.EventsType), rows.Cell(row, schema.EventsData))
+}
+
 // read returns an event's data, or nil if no replica has the event.
 func (f *Finisher) read(ctx context.Context, table uint32, stream, id string) ([]byte, error) {
+	row, err := f.readRow(ctx, table, stream, id, quorum.All)
+	if row == nil {
+		return nil, err
+	}
+	return rows.Cell(row, schema.EventsData), nil
+}
+
+func (f *Finisher) readRow(ctx context.Context, table uint32, stream, id string, level quorum.Level) (*record.Row, error) {
 	parsed, err := event.ParseID(id)
 	t := f.env.View().Table(table)
 	if err != nil || t == nil {
@@ -147,12 +160,12 @@ func (f *Finisher) read(ctx context.Context, table uint32, stream, id string) ([
 	suffix := rows.EventSuffix(t, parsed)
 	found, err := f.env.Coordinator.Read(ctx, &coordinator.ReadRequest{
 		Table: t, Partition: rows.StreamPartition([]byte(stream)), Start: suffix, End: rows.Beyond(suffix), MaxRows: 1,
-		Options: coordinator.ReadOptions{Level: quorum.All},
+		Options: coordinator.ReadOptions{Level: level},
 	})
 	if err != nil || len(found.Rows) == 0 {
 		return nil, err
 	}
-	return rows.Cell(&found.Rows[0].Row, schema.EventsData), nil
+	return &found.Rows[0].Row, nil
 }
 
 func (f *Finisher) deleteMatches(ctx context.Context, search *copySearch, matches []survey.Match) error {

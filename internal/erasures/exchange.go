@@ -95,12 +95,18 @@ func (f *Finisher) exchange(ctx context.Context, records ...Record) (a attendanc
 // ErrNotStored says that an erasure was not recorded.
 var ErrNotStored = errors.New(`no member could store the erasure: see "dunlin doctor"`)
 
-// store puts a record on the disk of each other member that responds, or else on this node's. The rest get it later.
-func (f *Finisher) store(ctx context.Context, r Record) (Record, error) {
-	a, err := f.exchange(ctx, r)
+// storeAll puts records on the disk of each other member that responds, or else on this node's.
+func (f *Finisher) storeAll(ctx context.Context, records ...Record) error {
+	a, err := f.exchange(ctx, records...)
 	if err == nil && !a.stored && f.journal.sync(ctx) != nil {
-		err = ErrNotStored
+		return ErrNotStored
 	}
+	return err
+}
+
+// store is storeAll for one record, and returns what is now known of it. Silent members get a running one later.
+func (f *Finisher) store(ctx context.Context, r Record) (Record, error) {
+	err := f.storeAll(ctx, r)
 	if merged, known := f.journal.get(r.Subject); known {
 		r = merged
 	}

@@ -3,6 +3,7 @@ package erasures
 import (
 	"cmp"
 	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -34,6 +35,12 @@ func (s Subject) key() key {
 	return sha256.Sum256(fmt.Appendf(nil, "%q %q %d %q %q %d %d", s.Stream, s.Prefix, s.At, s.User, s.Tenant, s.From.UnixMicro(), s.To.UnixMicro()))
 }
 
+// ID names the subject in a few characters.
+func (s Subject) ID() string {
+	k := s.key()
+	return hex.EncodeToString(k[:8])
+}
+
 // Record is all that members know of an erasure.
 type Record struct {
 	Subject
@@ -46,6 +53,8 @@ type Record struct {
 	Unsearched bool `json:"unsearched,omitempty"`
 	// Checked says that all members have run the query again, which makes up for that.
 	Checked bool `json:"checked,omitempty"`
+	// Restored says that a restore may have brought events back. No later check makes up for that.
+	Restored bool `json:"restored,omitempty"`
 	// Ended is when all members had wiped their files; 0: not yet.
 	Ended hlc.Timestamp `json:"ended,omitempty"`
 
@@ -63,7 +72,7 @@ const (
 	Running State = "running"
 	// Erased says that no member's files have the events or a copy.
 	Erased State = "erased"
-	// Incomplete says that only what the search has found is erased. It has to be repeated.
+	// Incomplete says that some events may have been missed, or restored. The erasure has to be repeated.
 	Incomplete State = "incomplete"
 )
 
@@ -72,7 +81,7 @@ func (r *Record) State() State {
 	switch {
 	case r.Ended == 0:
 		return Running
-	case r.Unsearched && !r.Checked:
+	case r.Restored, r.Unsearched && !r.Checked:
 		return Incomplete
 	}
 	return Erased
@@ -87,6 +96,7 @@ func merge(a, b Record) Record {
 	a.Deleted = max(a.Deleted, b.Deleted)
 	a.Unsearched = a.Unsearched || b.Unsearched
 	a.Checked = a.Checked || b.Checked
+	a.Restored = a.Restored || b.Restored
 	a.Ended = max(a.Ended, b.Ended)
 	if a.Ended != 0 {
 		a.Waiting, a.Reported = nil, 0

@@ -68,3 +68,11 @@ plant 'erasure: an accepted log casts no doubt on the deletes' \
 plant 'read-ahead: later pages show deleted events' \
   --test ./internal/test/sim/life TestDeletesBetweenPages \
   --edit internal/query/readahead.go 's/if !answer.Outdates(read.batch.origin) {/if _ = answer; true {/'
+
+plant 'erasure: a restore brings an erased stream back' \
+  --test ./internal/test/sim TestRestoreLeavesOutErasedStreams \
+  --edit internal/backup/restore/erased.go 's/if at == 0 {/if at >= 0 {/'
+
+plant 'erasure: a restore leaves an undone erasure certified' \
+  --test ./internal/test/sim TestRestoreNamesTheErasuresThatItUndoes \
+  --edit internal/erasures/restored.go 's/if !r.Restored {/if r.Restored {/'

@@ -9,6 +9,7 @@
 //	POST /v1/restore/plan      RestoreRequest → RestorePlan: what the restore would do
 //	POST /v1/restore/begin     RestoreRequest → RestorePlan: creates the offline tables
 //	POST /v1/restore/rows      a batch of records to store
+//	POST /v1/restore/erase     EraseRequest: deletes stored events that have been erased since
 //	POST /v1/restore/probe     ProbeRequest → ChecksumResponse: reads one row back
 //	POST /v1/restore/checksum  ChecksumRequest → ChecksumResponse: reads a span of tokens back
 //	POST /v1/restore/finish    RestoreRequest → RestoreResult: gives the tables their names

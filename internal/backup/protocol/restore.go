@@ -22,6 +22,7 @@ const (
 	PlanPath     = "/v1/restore/plan"
 	BeginPath    = "/v1/restore/begin"
 	RowsPath     = "/v1/restore/rows"
+	ErasePath    = "/v1/restore/erase"
 	ProbePath    = "/v1/restore/probe"
 	ChecksumPath = "/v1/restore/checksum"
 	FinishPath   = "/v1/restore/finish"
@@ -52,6 +53,9 @@ type RestoreRequest struct {
 	// RequireUndo refuses to displace rows without an undo window. The restore itself may fill a
 	// disk, and so end the window that its plan has promised.
 	RequireUndo bool `json:"require_undo,omitempty"`
+	// IntactErasures has the ids of the erasures of which the restore brings back no event. If it fills a
+	// table of events, Begin and Finish mark all other listed erasures as incomplete.
+	IntactErasures []string `json:"intact_erasures,omitempty"`
 }
 
 // RestoreTable is a table to restore.
@@ -92,6 +96,8 @@ type RestorePlan struct {
 	Notes        []string       `json:"notes,omitempty"`
 	// TakesCluster says that all members know RestoreRequest.Cluster. Release 0.7 refuses that field.
 	TakesCluster bool `json:"takes_cluster,omitempty"`
+	// Erasures is nil unless the request has a table of events. A node of release 0.8 never sets it.
+	Erasures *ErasureList `json:"erasures,omitempty"`
 }
 
 // KeyspacePlan is a keyspace that a restore creates.

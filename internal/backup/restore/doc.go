@@ -9,5 +9,8 @@
 // the last record of a batch last. A restore that resumes reads the whole backup, because it needs
 // its checksum, but sends only the batches whose last record is missing.
 //
+// A table of events is restored without the rows that the cluster's listed erasures of streams cover:
+// erased.go finds those, and erasures.go keeps up with the list.
+//
 // The goroutines of a call end before it returns.
 package restore

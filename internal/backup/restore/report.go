@@ -52,12 +52,20 @@ type TableReport struct {
 	// are those that were restored.
 	Rows    int64 `json:"rows"`
 	Expired int64 `json:"expired_rows,omitempty"`        // left out
+	Erased  int64 `json:"erased_rows,omitempty"`         // left out
 	Trimmed int64 `json:"partly_expired_rows,omitempty"` // restored without some cells
 	Skipped int64 `json:"already_sent_rows,omitempty"`   // by an interrupted run
 }
 
 // Report says what Run will do.
 func (r *Restore) Report() *Report {
+	report := r.newReport()
+	report.Notes = append(report.Notes, r.erasureForecast()...)
+	return report
+}
+
+// newReport has what holds both before and after Run.
+func (r *Restore) newReport() *Report {
 	m, plan := r.manifest, r.plan
 	report := &Report{
 		Backup: m.ID, Started: m.Started, Extract: m.Extract, UndoSeconds: plan.UndoSeconds, NewKeyspaces: plan.NewKeyspaces,
@@ -89,12 +97,16 @@ func (r *Restore) Report() *Report {
 	if len(m.Only) > 0 && len(r.options.Tables) == 0 {
 		report.Notes = append(report.Notes, "the backup is of some tables, and not of the whole cluster")
 	}
+	if note := r.unlistedNote(); note != "" {
+		report.Notes = append(report.Notes, note)
+	}
 	return report
 }
 
 func (t *TableReport) count(j *job) {
 	t.Rows = j.expected.Rows()
 	t.Expired = j.expired
+	t.Erased = j.omitted
 	t.Trimmed = j.trimmed
 	t.Skipped = min(j.skipped.Load(), t.Rows) // the parts of a large row count separately
 }

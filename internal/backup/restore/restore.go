@@ -44,10 +44,12 @@ type Restore struct {
 	cluster  Cluster
 	options  Options
 
-	sources  []*backup.Table // in the order of request.Tables
-	request  protocol.RestoreRequest
-	plan     *protocol.RestorePlan
-	planned  time.Time // when plan.Now was the cluster's time
+	sources []*backup.Table // in the order of request.Tables
+	request protocol.RestoreRequest
+	plan    *protocol.RestorePlan
+	planned time.Time // when plan.Now was the cluster's time
+	// erasures has all that any plan has listed. It is nil if none had a list.
+	erasures *protocol.ErasureList
 	progress progress
 }
 
@@ -135,6 +137,9 @@ func (r *Restore) keepUnchanged(ctx context.Context) error {
 		}
 		job := r.newJob(i, t.Earlier)
 		r.progress.start(r.options.Progress, r.sources[i:i+1])
+		if err := job.findErased(ctx); err != nil {
+			return err
+		}
 		if err := job.fill(ctx, sendNothing); err != nil {
 			return err
 		}
@@ -154,14 +159,14 @@ func (r *Restore) keepUnchanged(ctx context.Context) error {
 // Run carries the restore out. After an error, running it again resumes it.
 func (r *Restore) Run(ctx context.Context) (*Report, error) {
 	r.request.RequireUndo = r.plan.UndoSeconds > 0
-	begun, err := r.askPlan(ctx, protocol.BeginPath)
+	begun, err := r.begin(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if begun.TakesCluster {
 		r.request.Cluster = r.manifest.Cluster
 	}
-	report := r.Report()
+	report := r.newReport()
 	var unfilled []*backup.Table
 	for i, t := range begun.Tables {
 		if t.State == protocol.Filling {
@@ -169,6 +174,7 @@ func (r *Restore) Run(ctx context.Context) (*Report, error) {
 		}
 	}
 	r.progress.start(r.options.Progress, unfilled)
+	var filled []*job
 	for i, t := range begun.Tables {
 		r.request.Tables[i].Verified = t.ID
 		if t.State != protocol.Filling {
@@ -180,6 +186,10 @@ func (r *Restore) Run(ctx context.Context) (*Report, error) {
 		}
 		r.request.Tables[i].OldestWindow = job.oldestWindow
 		report.Tables[i].count(job)
+		filled = append(filled, job)
+	}
+	if err := r.deleteLateErasures(ctx, filled); err != nil {
+		return nil, fmt.Errorf("leave out the events that were erased meanwhile: %w; %s", err, resumeAdvice)
 	}
 	r.progress.step("naming the tables")
 	var result protocol.RestoreResult
@@ -191,6 +201,18 @@ func (r *Restore) Run(ctx context.Context) (*Report, error) {
 	}
 	r.addResult(report, &result)
 	return report, nil
+}
+
+// begin first lists the erasures again, because a person may have looked at the plan for long.
+func (r *Restore) begin(ctx context.Context) (*protocol.RestorePlan, error) {
+	if r.fillsEvents() {
+		plan, err := r.askPlan(ctx, protocol.PlanPath)
+		if err != nil {
+			return nil, err
+		}
+		r.adoptErasures(plan)
+	}
+	return r.askPlan(ctx, protocol.BeginPath)
 }
 
 const resumeAdvice = `what has been sent is kept offline: run the command again to resume, or delete it with "dunlin table forget"`
@@ -236,9 +258,12 @@ func (r *Restore) explainDamage(ctx context.Context, err error) error {
 var errResponse = errors.New("the node's response does not fit the request")
 
 func (r *Restore) makePlan(ctx context.Context) (err error) {
-	r.plan, err = r.askPlan(ctx, protocol.PlanPath)
+	if r.plan, err = r.askPlan(ctx, protocol.PlanPath); err != nil {
+		return err
+	}
 	r.planned = time.Now()
-	return err
+	r.adoptErasures(r.plan)
+	return nil
 }
 
 func (r *Restore) askPlan(ctx context.Context, path string) (*protocol.RestorePlan, error) {

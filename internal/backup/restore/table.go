@@ -24,7 +24,10 @@ type job struct {
 	id     uint32       // of the table in the cluster
 	base   int64        // what has expired by then is left out, in Unix seconds
 
+	erased *erasedRows // set by findErased; nil: no row is left out
+
 	// Set by fill.
+	omitted  int64 // rows that are erased
 	expected protocol.Checksum
 	expired  int64 // rows of which nothing is left
 	trimmed  int64 // rows that have lost some cells
@@ -50,9 +53,15 @@ func (r *Restore) definition(table int) *schema.Table {
 // run fills the table and verifies it. If it differs from the backup, all of it is sent once more:
 // a resumed restore may rely on rows that a replica has lost since.
 func (j *job) run(ctx context.Context, resume bool) error {
+	if err := j.findErased(ctx); err != nil {
+		return err
+	}
 	mode := sendAll
 	if resume {
 		mode = sendMissing
+		if err := j.deleteErased(ctx); err != nil {
+			return err
+		}
 	}
 	before := j.progress.snapshot()
 	err := j.fillAndVerify(ctx, mode)
@@ -73,6 +82,7 @@ func (j *job) fillAndVerify(ctx context.Context, mode sendMode) error {
 // fill reads the table's chunks, sums them up, and sends them.
 func (j *job) fill(ctx context.Context, mode sendMode) error {
 	j.expected = protocol.Checksum{}
+	j.omitted = 0
 	j.expired = 0
 	j.trimmed = 0
 	j.skipped.Store(0)
@@ -83,6 +93,10 @@ func (j *job) fill(ctx context.Context, mode sendMode) error {
 	workers, ctx := errgroup.WithContext(ctx)
 	sender := newSender(j, workers, mode)
 	visit := backup.Visitor{Chunk: j.progress.read, Record: func(r *rowchunk.Record) error {
+		if r = j.erased.remainder(r); r == nil {
+			j.omitted++
+			return nil
+		}
 		live, expired := hasher.Add(&j.expected, r)
 		j.windows.add(r)
 		switch {

@@ -22,10 +22,17 @@ func (s *Service) Finish(ctx context.Context, req *protocol.RestoreRequest) (*pr
 	if err != nil {
 		return nil, err
 	}
+	undone, err := s.markErasures(ctx, req, found.steps)
+	if err != nil {
+		return nil, err
+	}
 	if err := s.name(ctx, req, found); err != nil {
 		return nil, err
 	}
 	result := &protocol.RestoreResult{}
+	if undone != "" {
+		result.Notes = append(result.Notes, undone)
+	}
 	if warning := s.untoldWarning(ctx, found.steps); warning != "" {
 		result.Notes = append(result.Notes, "WARNING: "+warning)
 	}

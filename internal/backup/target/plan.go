@@ -21,6 +21,7 @@ import (
 type Service struct {
 	Catalog     *catalog.Catalog
 	Coordinator *coordinator.Coordinator
+	Erasures    Erasures
 	// Undo returns the cluster's time, and for how long a replaced table is kept.
 	Undo func(context.Context) schema.Undo
 	// Now is the clock by which this node's reads expire cells.
@@ -42,7 +43,12 @@ func (s *Service) Plan(ctx context.Context, req *protocol.RestoreRequest) (*prot
 	if err != nil {
 		return nil, err
 	}
-	return found.plan(req)
+	plan, err := found.plan(req)
+	if err != nil {
+		return nil, err
+	}
+	plan.Erasures, err = s.listErasures(ctx, found)
+	return plan, err
 }
 
 // Begin creates the missing keyspaces, and the offline tables that do not exist yet.
@@ -63,6 +69,10 @@ func (s *Service) Begin(ctx context.Context, req *protocol.RestoreRequest) (*pro
 		return next, err
 	})
 	if err != nil {
+		return nil, err
+	}
+	// From here on no erasure can end, because each waits for the offline tables.
+	if _, err := s.markErasures(ctx, req, found.steps); err != nil {
 		return nil, err
 	}
 	view := s.Catalog.View()

@@ -48,7 +48,7 @@ func TestEveryRouteHasItsAudience(t *testing.T) {
 			"POST /v1/layout/plan", "POST /v1/layout/changes", "DELETE /v1/layout/change", "POST /v1/invitations", "PUT /v1/tables/{table}",
 			"POST /v1/tables/{table}/plan", "POST /v1/clock/confirm", "DELETE /v1/invitations", "DELETE /v1/recover/loss", "DELETE /v1/queries/{id}", "POST /v1/hints", "POST /v1/synopses", "POST /v1/stream-retention", "POST /v1/repair", "POST /v1/repair/accept-loss", "POST /v1/users", "POST /v1/auth", "POST /v1/ca",
 			"POST /v1/backups",
-			"POST /v1/restore/plan", "POST /v1/restore/begin", "POST /v1/restore/rows", "POST /v1/restore/probe",
+			"POST /v1/restore/plan", "POST /v1/restore/begin", "POST /v1/restore/rows", "POST /v1/restore/erase", "POST /v1/restore/probe",
 			"POST /v1/restore/checksum", "POST /v1/restore/finish", "POST /v1/restore/abort",
 			"POST /v1/backup/catalog", "POST /v1/backup/segments",
 			"POST /v1/tables/{table}/undrop", "POST /v1/tables/{table}/merge", "POST /v1/tables/{table}/forget",

@@ -44,6 +44,7 @@ var bodyLimits = map[string]bodyLimit{
 	"POST " + protocol.PlanPath:      restoreBody,
 	"POST " + protocol.BeginPath:     restoreBody,
 	"POST " + protocol.FinishPath:    restoreBody,
+	"POST " + protocol.ErasePath:     probeBody,
 	"POST " + protocol.ProbePath:     probeBody,
 	"POST " + protocol.ChecksumPath:  probeBody,
 	"POST " + protocol.AbortPath:     smallBody,

@@ -31,6 +31,7 @@ func (s *Server) restoreRoutes() []route {
 		step(protocol.PlanPath, confirmed, tablesStep("restore plan", s.env.Restores.Plan)),
 		step(protocol.BeginPath, confirmed, tablesStep("restore begin", s.env.Restores.Begin)),
 		step(protocol.RowsPath, movesRows, s.restoreRows),
+		step(protocol.ErasePath, movesRows, s.eraseRestored),
 		step(protocol.ProbePath, movesRows, s.probeRestore),
 		step(protocol.ChecksumPath, movesRows, s.checksumRestore),
 		step(protocol.FinishPath, confirmed, tablesStep("restore finish", s.env.Restores.Finish)),
@@ -123,6 +124,14 @@ func (s *Server) restoreRows(w http.ResponseWriter, r *http.Request) {
 	}
 	err := s.env.Restores.Write(r.Context(), uint32(table), base, r.Body.(*receivedBody).data)
 	respondRestore(w, struct{}{}, s.auditOften(w, "restore write", uint32(table), err))
+}
+
+func (s *Server) eraseRestored(w http.ResponseWriter, r *http.Request) {
+	var q protocol.EraseRequest
+	if readBody(w, r, &q) {
+		err := s.env.Restores.Erase(r.Context(), &q)
+		respondRestore(w, struct{}{}, s.auditOften(w, "restore write", q.Table, err))
+	}
 }
 
 func (s *Server) probeRestore(w http.ResponseWriter, r *http.Request) {

@@ -47,12 +47,14 @@ type shownErasure struct {
 	Waiting []client.Waiting `json:"waiting"`
 	// Unsearched says that the erasure will end as incomplete, unless a check with its query passes.
 	Unsearched bool `json:"unsearched,omitempty"`
+	// Restored says that it ends as incomplete, because a restore may have brought events back.
+	Restored bool `json:"restored,omitempty"`
 }
 
 func showErasure(r *erasures.Record) *shownErasure {
 	shown := &shownErasure{
 		Stream: r.Stream, Prefix: r.Prefix, User: r.User, Tenant: r.Tenant, At: r.At, State: r.State(),
-		Waiting: showWaiting(r.Waiting), Unsearched: r.Unsearched && !r.Checked,
+		Waiting: showWaiting(r.Waiting), Unsearched: r.Unsearched && !r.Checked && !r.Restored, Restored: r.Restored,
 	}
 	if r.Ended != 0 {
 		shown.Ended = r.Ended.Time().UTC()

@@ -458,6 +458,7 @@ paths:
                 query: {type: string, description: a LogQL log query}
                 from: {type: string, description: "RFC 3339, inclusive; all times count without it"}
                 to: {type: string, description: "RFC 3339, exclusive"}
+                metadata: {type: boolean, description: "positive line filters also search the structured metadata, which a selector on pushed labels otherwise hides from them. The status is 501 while a member runs release 0.8"}
                 began: {type: integer, description: "`at` from `/v1/erasure/begin`, taken before the first page"}
                 cursor: {type: string, description: "`next` from the previous page"}
       responses:
@@ -556,6 +557,7 @@ paths:
                 query: {type: string}
                 from: {type: string}
                 to: {type: string}
+                metadata: {type: boolean}
                 began: {type: integer}
                 at: {type: integer, description: "the timestamp of the deletes; for a query, as for `/v1/erasure/check`"}
                 unsearched: {type: boolean, description: "true if any page of the search had `unsearched`"}
@@ -577,9 +579,10 @@ paths:
                       user: {type: string, description: who has begun an erasure by a query}
                       tenant: {type: string, description: of an erasure by a query}
                       at: {type: integer, description: "the timestamp of the deletes; for a query, `began`"}
-                      state: {enum: [running, erased, incomplete], description: "`incomplete`: the search could not see some place, or the deletes may have been lost since, so repeat the erasure"}
+                      state: {enum: [running, erased, incomplete], description: "`incomplete`: the search could not see some place, or the deletes may have been lost or undone since, so repeat the erasure"}
                       ended: {type: string}
                       unsearched: {type: boolean, description: "the erasure ends as `incomplete`, unless `/v1/erasure/check` confirms it"}
+                      restored: {type: boolean, description: "the erasure ends as `incomplete`, because a restore may have brought events back"}
                       waiting:
                         type: array
                         items:
@@ -632,6 +635,7 @@ paths:
                 query: {type: string}
                 from: {type: string}
                 to: {type: string}
+                metadata: {type: boolean}
                 began: {type: integer}
                 at: {type: integer, description: "the greatest of `began` and of each `at` that a delete has returned"}
       responses: *waiting

@@ -52,6 +52,9 @@ A script needs --yes only if that undo is not possible.
 Run an interrupted restore again to resume it. A table that was restored from the same
 backup before is left as it is, unless it has changed and --replace is given.
 
+The events of the streams in "dunlin erasure list" stay erased. An erasure by a query that
+is newer than the backup becomes incomplete: repeat it. The list goes back a week.
+
 A table gets the backup's retention period, or keeps its present one if that is longer
 or suspended. A period that would delete restored rows at once is turned off.
 
@@ -319,6 +322,9 @@ func restoredResult(t *restore.TableReport) string {
 	}
 	if t.Skipped > 0 {
 		parts = append(parts, text.Count(int(t.Skipped), "row was", "rows were")+" sent by an earlier run")
+	}
+	if t.Erased > 0 {
+		parts = append(parts, text.Count(int(t.Erased), "erased event was", "erased events were")+" left out")
 	}
 	if t.Trimmed > 0 {
 		parts = append(parts, text.Count(int(t.Trimmed), "row has", "rows have")+" lost expired cells")

@@ -24,7 +24,8 @@ erasures that you could have begun. The list never has a query.
   erased      No member's files hold the events, or a copy that names their stream.
   incomplete  The search of "event erase" could not see some place, and the command was
               interrupted before it could check that place. Or its deletes may have been
-              lost meanwhile, as by damage to the only replica. Repeat the command.
+              lost meanwhile, as by damage to the only replica. Or a restore may have
+              brought events back. Repeat the command.
 
 With --at, the exit code is 0 only if that erasure is in the state erased.`
 
@@ -92,6 +93,9 @@ func printErasures(out io.Writer, all []client.Erasure) error {
 	for _, e := range all {
 		for _, w := range e.Waiting {
 			fmt.Fprintf(out, "%d waits: node %s %s\n", e.At, text.Short(w.Node), text.Plain(w.Why))
+		}
+		if e.Restored {
+			fmt.Fprintf(out, "%d may have been undone by a restore. Repeat its command.\n", e.At)
 		}
 		if e.Unsearched {
 			fmt.Fprintf(out, "%d has not searched every place. Unless its \"event erase\" is still running, repeat that command.\n", e.At)

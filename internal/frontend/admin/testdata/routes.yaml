@@ -233,6 +233,11 @@
         cluster: The cluster's id. Required.
         table: The offline table's id. Required.
         base: Data that has expired by this Unix second is left out. Required.
+    - pattern: POST /v1/restore/erase
+      does: Deletes events of an offline table that have been erased since they were sent, and responds with `{}`.
+      parameters:
+        cluster: The cluster's id. Required.
+      request: internal/backup/protocol.EraseRequest
     - pattern: POST /v1/restore/probe
       does: Reads one row back.
       parameters:

@@ -55,6 +55,39 @@ func (c *Copy) Size() int {
 	return len(c.Stream) + len(c.ID) + len(c.DataID) + len(c.Type) + names
 }
 
+// Fate is what the erasure of a stream does with a copy of one of that stream's events.
+type Fate uint8
+
+// The fates.
+const (
+	Spared Fate = iota
+	Erased
+	// FollowsEvent spares the copy only if its event exists, which was then written after the erasure.
+	FollowsEvent
+)
+
+// surelyLater is how long after an erasure both an event's time and its dead letter must lie, to show that the
+// event was written later. A letter lacks the event's timestamp, and a producer's clock may be ahead.
+const surelyLater = time.Hour
+
+// Fate judges a copy by its own timestamp, and by that of the erasure.
+func (c *Copy) Fate(written, erasure int64) Fate {
+	switch {
+	case written <= erasure:
+		return Erased
+	case c.ID == "": // a later refusal is a later write
+		return Spared
+	}
+	// A later letter may still be of an erased event, which a worker had read before. But it may also be all
+	// that retention has left of a later event.
+	later := time.UnixMicro(erasure).Add(surelyLater)
+	id, err := event.ParseID(c.ID)
+	if err == nil && id.Time().After(later) && time.UnixMicro(written).After(later) {
+		return Spared
+	}
+	return FollowsEvent
+}
+
 // Matches judges a copy that is Undecided.
 func (c *Copy) Matches(ctx context.Context, encoded string, from, to time.Time, data []byte) (bool, error) {
 	q, err := newQuery(ctx, encoded, from, to)
@@ -74,7 +107,7 @@ func (q *query) surelyMatches(stream string, id event.ID, c content) bool {
 // NewCopies returns a scanner for the dead letters and refused records of the events of an origin, or else of
 // a query's matches. It reads all streams, because no list has the dead-letter streams of dropped groups.
 func NewCopies(ctx context.Context, store Searcher, origin Origin, encoded string, from, to time.Time) (*Scanner, error) {
-	target := &copies{origin: origin}
+	target := &copies{origin: origin, erases: origin.has}
 	if encoded != "" {
 		var err error
 		if target.query, err = newQuery(ctx, encoded, from, to); err != nil {
@@ -84,9 +117,26 @@ func NewCopies(ctx context.Context, store Searcher, origin Origin, encoded strin
 	return &Scanner{store: store, target: target}, nil
 }
 
+// CopyOf says of which event in an erased stream an event is a dead letter or a refused record, or returns nil.
+func CopyOf(erases func(stream string) bool, stream string, id event.ID, typ, data []byte) *Copy {
+	c := copies{erases: erases}
+	return c.copyOf(stream, id, content{typ: typ, data: data}, 0)
+}
+
+// IsCopyOfMatch reports whether a scanner of NewCopies would find an event for a query.
+func IsCopyOfMatch(ctx context.Context, encoded string, from, to time.Time, stream string, id event.ID, typ, data []byte) (bool, error) {
+	q, err := newQuery(ctx, encoded, from, to)
+	if err != nil {
+		return false, err
+	}
+	c := copies{erases: Origin{}.has, query: q}
+	return c.copyOf(stream, id, content{typ: typ, data: data}, 0) != nil, ctx.Err()
+}
+
 // copies is the target of NewCopies.
 type copies struct {
-	origin Origin
+	origin Origin // gives the words of a scan
+	erases func(stream string) bool
 	query  *query // may be nil
 }
 
@@ -154,7 +204,7 @@ func (c *copies) inLetter(letterID event.ID, data []byte, depth int) *Copy {
 	}
 	shown := content{typ: []byte(failed.Type), data: failed.Data}
 	switch {
-	case c.origin.has(failed.Stream):
+	case c.erases(failed.Stream):
 		return found
 	case c.query == nil:
 	case found.DataID != "" && c.query.wants([]byte(failed.Stream)):
@@ -184,7 +234,7 @@ func (c *copies) inRefusal(refusalID event.ID, data []byte) *Copy {
 	var shown shownEvent
 	_ = json.Unmarshal(refusal.Event, &shown) // a shipper's record may have any fields, of any types
 	found := &Copy{Stream: cmp.Or(refusal.Stream, shown.Stream)}
-	if c.origin.has(found.Stream) {
+	if c.erases(found.Stream) {
 		return found
 	}
 	if c.query == nil || found.Stream == "" {

@@ -17,7 +17,7 @@ func TestForgedLetterNamesNoOtherEvent(t *testing.T) {
 	own, victim := event.KeySeqID(at, key, 1).String(), event.KeyID(at, []byte("victim")).String()
 	for named, want := range map[string]string{own: own, victim: ""} {
 		data := fmt.Appendf(nil, `{"group":"g","data_id":%q,"event":{"stream":"mine","id":%q,"data":null}}`, named, failed)
-		target := copies{origin: Origin{Stream: "mine"}}
+		target := copies{erases: Origin{Stream: "mine"}.has}
 		got := target.copyOf("failed", event.KeySeqID(at, key, 0), content{typ: []byte(groupsync.LetterType + "g"), data: data}, 0)
 		if got == nil || got.DataID != want {
 			t.Errorf("a letter that names %s is %+v", named, got)
@@ -32,7 +32,7 @@ func TestOriginLeadsToDataWithoutALetter(t *testing.T) {
 	key := []byte(groupsync.LetterKey("g", "mine", failed))
 	want := event.KeySeqID(at, key, 1).String()
 	data := fmt.Appendf(nil, `{"group":"g","attempts":1,"error":"","data_id":%q,"event":{"stream":"mine","id":%q,"data":null}}`, want, failed)
-	target := copies{origin: Origin{Stream: "mine"}}
+	target := copies{erases: Origin{Stream: "mine"}.has}
 	got := target.copyOf("failed", event.KeySeqID(at, key, 2), content{typ: []byte(groupsync.DataType + "g"), data: data}, 0)
 	if got == nil || got.DataID != want {
 		t.Errorf("the origin leads to %+v", got)

@@ -122,7 +122,7 @@ func (w *world) restore() {
 
 func (w *world) restoreTable(saved *savedBackup, name string) {
 	if name == eventsTable {
-		w.erasures = nil // an erasure does not cover backups
+		w.erasures = nil // the operator waits no longer: the restore may undo an erasure by a query
 	}
 	var restored bool
 	var keepers schema.StreamRules
@@ -160,9 +160,34 @@ func (w *world) restoreTable(saved *savedBackup, name string) {
 		t.noteRule(r.Prefix, r.Days, true)
 		w.happened("restored rule")
 	}
+	if name == eventsTable {
+		w.leaveOutErased(t)
+	}
+}
+
+// leaveOutErased applies the erasures of streams to a restored table. Each may have kept its events away, and
+// one that the cluster still lists as erased must have.
+func (w *world) leaveOutErased(t *table) {
+	absent := version{written: w.now(), promise: promise{acknowledged: true, copies: w.settings.Replicas}}
 	for _, e := range w.allErasures {
-		if name == eventsTable && !e.ended {
-			w.mayDeleteMissed(e, nil)
+		w.mayDeleteMissed(e, nil)
+		if e.query != "" || !e.ended || w.listedState(e) != client.ErasureErased {
+			continue
+		}
+		// The files were searched for these events when the erasure ended.
+		isSpared := func(v version) bool {
+			return v.value != "" && !(v.written.Before(time.UnixMicro(e.at)) && slices.Contains(e.markers, v.value))
+		}
+		for _, stream := range t.names() {
+			if !e.covers(stream) {
+				continue
+			}
+			for _, r := range t.partitions[stream] {
+				if !slices.ContainsFunc(r.versions, isSpared) {
+					r.versions = []version{absent}
+					w.happened("erased event left out of a restore")
+				}
+			}
 		}
 	}
 }

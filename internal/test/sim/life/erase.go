@@ -111,7 +111,7 @@ func (w *world) eraseAll(prefix string) {
 }
 
 // mayDeleteMissed lets the cluster delete the events of an erasure that its tombstones have not reached: those
-// of a stream that was only in hints, or that a restore has brought back.
+// of a stream that was only in hints, or that a backup has.
 func (w *world) mayDeleteMissed(e *erasure, except []string) {
 	at := time.UnixMicro(e.at)
 	old := func(_ string, r *row) coverage {
@@ -209,15 +209,26 @@ func (w *world) handOver(e *erasure) bool {
 	return true
 }
 
-// hasEnded does what "erasure list --at" does. If the erasure is listed as erased, it searches all files.
+// hasEnded searches all files if the erasure is listed as erased.
 func (w *world) hasEnded(e *erasure) bool {
+	state := w.listedState(e)
+	e.ended = state != "" && state != client.ErasureRunning
+	if state == client.ErasureErased {
+		w.searchErased(e)
+		w.happened("erasure by the cluster")
+	}
+	return e.ended
+}
+
+// listedState does what "erasure list --at" does. It returns "" if the erasure is not listed.
+func (w *world) listedState(e *erasure) string {
 	r := newRequest(http.MethodGet, "/v1/erasures")
 	r.query.Set("at", strconv.FormatInt(cmp.Or(e.began, e.at), 10))
 	withTenant(r, e.tenant)
 	r.polls = true
 	var list struct{ Erasures []client.Erasure }
 	if !w.fetch(r, &list) {
-		return false
+		return ""
 	}
 	// A member that is cut off may know nothing. The chore's patience notices an erasure that is lost.
 	i := slices.IndexFunc(list.Erasures, func(listed client.Erasure) bool {
@@ -226,12 +237,10 @@ func (w *world) hasEnded(e *erasure) bool {
 		}
 		return listed.Stream+listed.Prefix == e.stream && (listed.Prefix != "") == e.prefix
 	})
-	e.ended = i >= 0 && list.Erasures[i].State != client.ErasureRunning
-	if e.ended && list.Erasures[i].State == client.ErasureErased {
-		w.searchErased(e)
-		w.happened("erasure by the cluster")
+	if i < 0 {
+		return ""
 	}
-	return e.ended
+	return list.Erasures[i].State
 }
 
 func (w *world) checkRequest(e *erasure) *request {
