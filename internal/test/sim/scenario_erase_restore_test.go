@@ -50,7 +50,7 @@ func (s restoreStory) before(route string, act func() error) {
 }
 
 func newRestoreStory(s remainsStory) (_ restoreStory, end func()) {
-	admin := administrator{c: s.c, client: s.client, login: s.login}
+	admin := administrator{c: s.c, client: s.client, login: s.admin}
 	cluster, err := admin.connect(s.t.Context())
 	s.check(err)
 	intercepted := &interceptedCluster{Cluster: cluster, once: make(chan func() error, 1)}

@@ -65,3 +65,26 @@ func TestErasureOfDeadLetters(t *testing.T) {
 	})
 	expectHappened(t, report, "counted dead letters", "erased event that a handler has failed on", "erasure by the cluster")
 }
+
+// TestRestoreAfterAnErasure: the model expects the erased events to stay away.
+func TestRestoreAfterAnErasure(t *testing.T) {
+	const stream = journalPrefix + "0"
+	report := simulate(t, Options{Seed: max(*seedFlag, 1)}, func(o Options) Report {
+		w := newWorld(o)
+		return w.live(func() {
+			w.step(action{name: "load two journals", do: func(w *world) {
+				w.loadJournalUntil(stream, w.now(), 20)
+				w.loadJournalUntil(journalPrefix+"1", w.now(), 20)
+			}})
+			w.backUpOnce()
+			time.Sleep(time.Minute)
+			w.eraseStream(stream)
+			w.await(healPatience, 5*time.Second, func() string {
+				w.tend()
+				return w.unfinishedChores()
+			})
+			w.restoreTable(w.backups[0], eventsTable)
+		})
+	})
+	expectHappened(t, report, "restore", "erased event left out of a restore")
+}
