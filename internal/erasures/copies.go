@@ -15,7 +15,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/query/survey"
-	"github.com/dunlindb/dunlin/internal/query/survey/eventscan"
 	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
@@ -121,8 +120,8 @@ func (f *Finisher) covers(ctx context.Context, s survey.Selection, of Subject, m
 	case of.ByQuery() && (m.Copy.ID != "" || m.Timestamp <= int64(of.At)): // a later refusal is a later write
 		return f.confirmCopy(ctx, s, m)
 	}
-	if fate := m.Copy.Fate(m.Timestamp, int64(of.At)); fate != eventscan.FollowsEvent {
-		return fate == eventscan.Erased, nil
+	if fate := m.Copy.Fate(m.Timestamp, int64(of.At)); fate != survey.CopyFollowsEvent {
+		return fate == survey.CopyErased, nil
 	}
 	data, err := f.read(ctx, s.Table, m.Copy.Stream, m.Copy.ID)
 	return data == nil && err == nil, err
@@ -139,7 +138,7 @@ func (f *Finisher) confirmCopy(ctx context.Context, s survey.Selection, m survey
 		return err == nil, err
 	}
 	id, _ := event.ParseID(m.ID) // readRow has checked it
-	return eventscan.IsCopyOfMatch(ctx, s.Program, s.From, s.To, m.Stream, id, rows.Cell(row, schema.EventsType), rows.Cell(row, schema.EventsData))
+	return s.IsCopyOfMatch(ctx, m.Stream, id, rows.Cell(row, schema.EventsType), rows.Cell(row, schema.EventsData))
 }
 
 // read returns an event's data, or nil if no replica has the event.

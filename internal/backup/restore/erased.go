@@ -12,7 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/query/survey/eventscan"
+	"github.com/dunlindb/dunlin/internal/query/survey"
 )
 
 // clockMargin is far more than the clocks of two nodes may differ.
@@ -118,7 +118,7 @@ func (e *erasedRows) examine(r *rowchunk.Record) {
 	var judged []string
 	isUnjudged := func(origin string) bool { return e.erasedAt(origin) != 0 && !slices.Contains(judged, origin) }
 	for {
-		c := eventscan.CopyOf(isUnjudged, stream, id, typ, data)
+		c := survey.CopyOf(isUnjudged, stream, id, typ, data)
 		if c == nil {
 			return
 		}
@@ -127,20 +127,20 @@ func (e *erasedRows) examine(r *rowchunk.Record) {
 	}
 }
 
-func (e *erasedRows) noteCopy(c *eventscan.Copy, key eventKey, written int64) {
+func (e *erasedRows) noteCopy(c *survey.Copy, key eventKey, written int64) {
 	copies := []storedCopy{{key, written}}
 	if dataID, err := event.ParseID(c.DataID); err == nil {
 		// The data was written before its letter, but perhaps through a node whose clock is ahead.
 		copies = append(copies, storedCopy{eventKey{key.stream, dataID}, written + clockMargin.Microseconds()})
 	}
 	switch c.Fate(written, e.erasedAt(c.Stream)) {
-	case eventscan.Erased:
+	case survey.CopyErased:
 		e.leaveOut(copies)
-	case eventscan.FollowsEvent:
+	case survey.CopyFollowsEvent:
 		id, _ := event.ParseID(c.ID) // CopyOf has checked it
 		origin := eventKey{c.Stream, id}
 		e.pending[origin] = append(e.pending[origin], copies...)
-	case eventscan.Spared:
+	case survey.CopySpared:
 	}
 }
 

@@ -129,7 +129,7 @@ func TestEventEraseReportsMetadata(t *testing.T) {
 
 	for _, c := range []struct{ where, read []string }{
 		{[]string{"--node", n.host}, []string{"event", "read", "loki/*", "--node", n.host}},
-		{[]string{"--archive", dir}, []string{"backup", "export", dir}},
+		{[]string{"--archive", dir}, []string{"backup", "export", dir, "--table", "dunlin.events"}},
 	} {
 		requireLeft := func(lines, leaks int) {
 			t.Helper()

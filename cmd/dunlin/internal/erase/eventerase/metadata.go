@@ -25,6 +25,7 @@ type InMetadata struct {
 	Command string `json:"command"`
 }
 
+// String says what remains, and how to erase it.
 func (m *InMetadata) String() string {
 	run := "run:\n  " + m.Command
 	if strings.HasSuffix(m.Command, " -") {
