@@ -20,11 +20,14 @@ const (
 	surveyPauseFactor = 50
 )
 
+// FutureFindings is what a store holds with timestamps in the future.
+type FutureFindings = order.Findings
+
 // FutureWatch surveys the store for as long as it may hold timestamps in the future. That keeps them from
 // slowing the writes of other partitions, and tells the doctor where they are.
 type FutureWatch struct {
 	r        *Replica
-	findings atomic.Pointer[order.Findings] // of the last survey
+	findings atomic.Pointer[FutureFindings] // of the last survey
 
 	// These belong to Step.
 	survey       *order.Survey // nil unless one is in progress
@@ -32,10 +35,10 @@ type FutureWatch struct {
 }
 
 // Findings returns what lies in the future, as far as the last survey has seen.
-func (w *FutureWatch) Findings() order.Findings {
+func (w *FutureWatch) Findings() FutureFindings {
 	f := w.findings.Load()
 	if f == nil || int64(f.Newest) <= order.FutureBegins(w.r.env.Clock) {
-		return order.Findings{}
+		return FutureFindings{}
 	}
 	return *f
 }

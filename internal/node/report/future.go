@@ -8,10 +8,10 @@ import (
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/replica/order"
+	"github.com/dunlindb/dunlin/internal/replica"
 )
 
-func futureReport(found order.Findings, v *schema.View, now time.Time) *doctor.Future {
+func futureReport(found replica.FutureFindings, v *schema.View, now time.Time) *doctor.Future {
 	if found.Partitions == 0 {
 		return nil
 	}

@@ -24,7 +24,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/peer/transport"
 	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/internal/query/running"
-	"github.com/dunlindb/dunlin/internal/replica/order"
+	"github.com/dunlindb/dunlin/internal/replica"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
@@ -76,7 +76,7 @@ type Env struct {
 	Stalled     func() error
 	Insecurity  func() string
 	Clock       func() doctor.Clock
-	Future      func() order.Findings
+	Future      func() replica.FutureFindings
 	Certificate func() *doctor.Certificate
 	LastCrash   func() *panics.Crash // it returns nil if there is none to report
 	LostWrites  func() copyguard.LostWrites
