@@ -93,6 +93,7 @@ func (w *Write) retry(ctx context.Context, stale *staleGroups) {
 	}
 	w.adopt(stale, result, numbers)
 	w.place = again.place
+	w.resent = true
 }
 
 // another returns an empty write with the terms and times of w, for rows of w that were sent before.
@@ -155,18 +156,25 @@ func (w *Write) takeResults(result *Result, numbers []int) {
 // tail watermark has probably passed the first one.
 const placeAfter = hlc.Timestamp(100 * time.Millisecond / time.Microsecond)
 
-func (c *Coordinator) isPlaceOld(place hlc.Timestamp) bool {
-	return c.env.Clock.Last()-place > placeAfter
+// keptPlaceAfter is that age after KeepPlace.
+const keptPlaceAfter = 10 * placeAfter
+
+func (w *Write) isPlaceOld(place hlc.Timestamp) bool {
+	age := w.c.env.Clock.Last() - place
+	if w.keepsPlace {
+		return age > keptPlaceAfter
+	}
+	return age > placeAfter
 }
 
 // isPlaceUsable reports whether the write may be sent with the ingest time that it has.
-func (w *Write) isPlaceUsable() bool { return w.place > w.session && !w.c.isPlaceOld(w.place) }
+func (w *Write) isPlaceUsable() bool { return w.place > w.session && !w.isPlaceOld(w.place) }
 
 // renewPlace replaces an ingest time that is not usable. After Follow, it takes the earliest one that is:
 // the current time would pass the next writes of the sequence, and each would have to move in turn.
 func (w *Write) renewPlace(ctx context.Context) error {
 	earliest := max(w.place, w.session+1)
-	if w.c.isPlaceOld(earliest) {
+	if w.isPlaceOld(earliest) {
 		return w.placeAnew(ctx)
 	}
 	return w.placeAt(earliest)

@@ -31,3 +31,10 @@ func (w *Write) Follow(earlier hlc.Timestamp) {
 	w.start = now
 	w.deadline = now.Add(w.terms.timeout)
 }
+
+// KeepPlace lets Commit send the write with an ingest time that has aged while it waited. That saves rewriting
+// and packing its rows, and costs a retry if a tail has passed that time.
+func (w *Write) KeepPlace() { w.keepsPlace = true }
+
+// Resent reports whether Commit has sent rows again, because they were late or their catalog was stale.
+func (w *Write) Resent() bool { return w.resent }

@@ -34,6 +34,7 @@ func TestAWriteIsPackedAgainOnlyForANewIngestTime(t *testing.T) {
 	}{
 		"the earlier write has kept its time": {waits: 10 * time.Millisecond, earlier: -1, builds: 1},
 		"the earlier write has moved":         {waits: 10 * time.Millisecond, earlier: 5000, moves: 5001, builds: 2},
+		"the write has aged in the queue":     {waits: 300 * time.Millisecond, earlier: -1, builds: 1},
 		"the wait exceeds the timeout":        {waits: time.Minute, earlier: -1, builds: 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -49,6 +50,7 @@ func TestAWriteIsPackedAgainOnlyForANewIngestTime(t *testing.T) {
 			w.Pack()
 			time.Sleep(c.waits)
 			w.Follow(first + c.earlier)
+			w.KeepPlace()
 			result, err := coordinator.Commit(t.Context(), w)
 			if err != nil || result.Err() != nil || builder.builds != c.builds {
 				t.Fatalf("%s: %d builds, %v, %v", name, builder.builds, err, resErr(result))

@@ -76,6 +76,8 @@ type Write struct {
 	callerGone      <-chan struct{} // WriteOptions.CallerGone
 	logged          bool            // it is in the batch log
 	tries           int             // that have failed before, for whatever reason
+	keepsPlace      bool            // see KeepPlace
+	resent          bool            // see Resent
 	queued          bool            // it waited for admission
 	internal        bool            // it is part of another write, which counts in the metrics
 	task            string          // see conc.Task
@@ -210,6 +212,7 @@ func (c *Coordinator) takeWrite() *Write {
 	w.logged, w.callerGone = false, nil
 	w.task = ""
 	w.waited = 0
+	w.keepsPlace, w.resent = false, false
 	return w
 }
 

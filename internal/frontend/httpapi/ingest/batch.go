@@ -154,7 +154,7 @@ func (b *bulk) commit(x *batch, earlier turn) hlc.Timestamp {
 		x.outcome, err = rows.Commit(b.ctx, b.g.env.Coordinator, x.write, b.request.Options.Timeout, b.g.metrics.pauses.Inc)
 		return err
 	})
-	b.sequence.moved.Store(x.write.Place() != first)
+	b.sequence.note(x.write, first)
 	return x.write.Place()
 }
 

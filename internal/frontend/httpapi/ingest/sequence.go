@@ -16,6 +16,9 @@ type sequence struct {
 	// moved says that the last commit has changed its batch's ingest time. The batches behind it will
 	// probably need a new one too, and would be packed twice.
 	moved atomic.Bool
+	// resent says that a batch was sent twice, so a tail probably follows closely. Until then, batches
+	// keep the ingest times with which they were packed.
+	resent atomic.Bool
 }
 
 // turn gets the final ingest time of a batch when its commit has ended. The first batch follows a nil turn.
@@ -33,9 +36,22 @@ func (s *sequence) await(w *coordinator.Write, earlier turn) {
 	if earlier == nil {
 		return
 	}
-	defer func() { w.Follow(<-earlier) }()
+	defer func() {
+		w.Follow(<-earlier)
+		if !s.resent.Load() {
+			w.KeepPlace()
+		}
+	}()
 	mustWait := len(earlier) == 0
 	if mustWait && !s.moved.Load() {
 		w.Pack()
+	}
+}
+
+// note learns from a write that has been committed, and that began with some ingest time.
+func (s *sequence) note(w *coordinator.Write, first hlc.Timestamp) {
+	s.moved.Store(w.Place() != first)
+	if w.Resent() {
+		s.resent.Store(true)
 	}
 }
