@@ -12,10 +12,9 @@ import (
 // harmlessChildren has the files of cached packages that start another program, each with the
 // reason why no result of "make test" can be stale.
 var harmlessChildren = map[string]string{
-	"cmd/dunlin/backup_datadir_test.go":           "the test opens the archive that tar reads",
-	"cmd/dunlin/internal/batchsink/shell_test.go": "sh reads only its argument",
-	"internal/backup/datadir/format1_test.go":     "the test opens the archive that tar reads",
-	"internal/test/sim/life/surface_test.go":      "-short skips the test, and the long targets cache nothing",
+	"cmd/dunlin/backup_datadir_test.go":       "the test opens the archive that tar reads",
+	"internal/backup/datadir/format1_test.go": "the test opens the archive that tar reads",
+	"internal/test/sim/life/surface_test.go":  "-short skips the test, and the long targets cache nothing",
 }
 
 // startsAnotherProgram reports whether a file starts a program other than its own test binary.
