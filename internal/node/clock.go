@@ -18,7 +18,6 @@ func (n *Node) openClock() (found hlc.Timestamp, err error) {
 	}
 	n.wall = hlc.NewWall(n.env.Physical, n.cfg.Clock.MaxSkew)
 	n.clock = hlc.New(n.wall.Now, found, n.cfg.Clock.MaxSkew)
-	n.ceiling = fitness.NewCeiling(n.clock, n.engine.Meta(), n.cfg.DataDir)
 	// The transport and the replica do not exist yet, so their methods are looked up at each call.
 	n.fitness, err = fitness.New(fitness.Env{
 		Machine: n.env.Physical, Wall: n.wall, Clock: n.clock, MaxSkew: n.cfg.Clock.MaxSkew, Trust: n.cfg.Clock.Trust,
@@ -32,5 +31,21 @@ func (n *Node) openClock() (found hlc.Timestamp, err error) {
 		ReopenTails: func(ctx context.Context) error { return n.replica.Watermark.Reopen(ctx) },
 		Logger:      n.log, Registerer: n.env.Registry,
 	})
-	return found, err
+	if err != nil {
+		return 0, err
+	}
+	n.ceiling = fitness.NewCeiling(n.clock, n.engine.Meta(), n.cfg.DataDir, n.fitness.Hold)
+	return found, nil
 }
+
+// afterHold delays a part that stores times or writes rows, until a hold at the start has ended (ADR 95).
+func (n *Node) afterHold(run func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if err := n.fitness.AwaitRelease(ctx); err != nil {
+			return err
+		}
+		return run(ctx)
+	}
+}
+
+func (n *Node) jobAfterHold(j job) func(context.Context) error { return n.afterHold(n.job(j)) }

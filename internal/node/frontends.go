@@ -90,7 +90,7 @@ func (n *Node) openProtection(hosts []string) (_ *certs.Keeper, err error) {
 	hosts = append([]string{n.cfg.Listen.Host, n.cfg.advertiseHost(), "localhost", "127.0.0.1", "::1"}, hosts...)
 	slices.Sort(hosts)
 	return certs.New(certs.Config{Hosts: slices.Compact(hosts), CertFile: n.cfg.TLS.CertFile, KeyFile: n.cfg.TLS.KeyFile},
-		certs.Env{Authorities: n.catalog.Authorities, Now: n.wall.Now, Logger: n.log, Registerer: n.diskRegisterer()})
+		certs.Env{Authorities: n.catalog.Authorities, Now: n.wall.Now, Machine: n.env.Physical, Logger: n.log, Registerer: n.diskRegisterer()})
 }
 
 func (n *Node) openHTTP(cfg httpapi.Config) (*httpapi.API, error) {

@@ -255,7 +255,7 @@ func (n *Node) openCatalog(caller catalog.Caller, ceiling hlc.Timestamp) error {
 		Key:     ring.Key(n.key.Public().(ed25519.PublicKey)),
 		Entropy: n.env.Entropy, Rand: n.env.random(1), OnAdopt: n.adopt, OnGone: n.onGone, OnJoin: n.auditJoin, Now: n.wall.Now,
 		Passed: func(t hlc.Timestamp) bool { return !t.Time().After(n.wall.Now().Add(n.cfg.Clock.MaxSkew)) },
-		Token:  n.cfg.joinToken(n.env.FS).Read, Space: n.space.Check, Stalled: n.ceiling.Stalled,
+		Token:  n.cfg.joinToken(n.env.FS).Read, Space: n.space.Check, Stalled: n.ceiling.Stalled, Hold: n.fitness.Hold,
 		Logger: n.log, Registerer: n.env.Registry, Panics: n.panics, MaxFeatureLevel: n.env.MaxFeatureLevel,
 		Alive:           func(id ring.NodeID) bool { return n.peers.Reachable(id) }, // which is built later
 		StalledAdoption: func() error { return n.Readiness.stalledReplica() },       // the same

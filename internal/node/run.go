@@ -108,7 +108,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	n.startUpkeep(g)
 	g.start("history", n.job(job{name: "history", every: report.HistoryEvery, step: n.Reporter.SampleHistory}))
 	n.startCoordinator(g)
-	g.start("consumer groups", n.job(job{name: "consumer groups", every: groupstore.MonitorEvery, step: n.consumers.Step}))
+	g.start("consumer groups", n.jobAfterHold(job{name: "consumer groups", every: groupstore.MonitorEvery, step: n.consumers.Step}))
 	g.start("http", n.frontends.runHTTP)
 	g.start("console", n.frontends.console.Open())
 	n.cql.start(g)
@@ -121,20 +121,20 @@ func (n *Node) start(ctx context.Context, g *group) error {
 // startHealing starts the jobs that make replicas equal, and those that move ranges.
 func (n *Node) startHealing(g *group) {
 	if n.Healing.hints != nil {
-		g.start("hints", n.Healing.hints.Run)
+		g.start("hints", n.afterHold(n.Healing.hints.Run))
 	}
-	g.start("late", n.job(job{name: "late", every: replica.LateEvery, wake: n.wakeLate, step: n.late.Step}))
+	g.start("late", n.jobAfterHold(job{name: "late", every: replica.LateEvery, wake: n.wakeLate, step: n.late.Step}))
 	g.start("returns", n.job(job{name: "returns", every: returnsEvery, step: n.Healing.noticeReturns}))
 	if n.Healing.antientropy != nil {
-		g.start("antientropy", n.Healing.antientropy.Run)
-		g.start("purge", n.job(job{name: "purge", every: n.cfg.antientropy().Purge.Every, step: n.Healing.antientropy.Purge}))
-		g.start("recovery loss", func(ctx context.Context) error {
+		g.start("antientropy", n.afterHold(n.Healing.antientropy.Run))
+		g.start("purge", n.jobAfterHold(job{name: "purge", every: n.cfg.antientropy().Purge.Every, step: n.Healing.antientropy.Purge}))
+		g.start("recovery loss", n.afterHold(func(ctx context.Context) error {
 			return n.Topology.CountRecoveryLoss(ctx, n.Healing.antientropy.CountRecoveryLoss)
-		})
+		}))
 	}
 	if n.rebalance != nil {
 		g.start("pace", n.job(job{name: "pace", every: n.cfg.coordinator().Pace.Window, step: n.keepPace}))
-		g.start("rebalance", n.job(job{name: "rebalance", every: rebalanceEvery, wake: n.adopted, throttle: n.rebalance.Pause, step: n.rebalance.Step}))
+		g.start("rebalance", n.jobAfterHold(job{name: "rebalance", every: rebalanceEvery, wake: n.adopted, throttle: n.rebalance.Pause, step: n.rebalance.Step}))
 	}
 }
 
@@ -159,19 +159,19 @@ func (n *Node) startFitness(g *group) {
 
 // startRetention starts the jobs that decide how long windows and dropped tables are kept.
 func (n *Node) startRetention(g *group) {
-	g.start("floors", n.job(job{name: "floors", every: time.Minute, step: n.advanceFloors}))
-	g.start("reopen", n.job(job{name: "reopen", every: reopen.Every, step: n.reopener.Step}))
-	g.start("undo windows", n.job(job{name: "undo windows", every: undo.Every, step: n.Undo.Expire}))
-	g.start("disk relief", n.job(job{name: "disk relief", every: undo.Every, step: n.Undo.Relieve}))
+	g.start("floors", n.jobAfterHold(job{name: "floors", every: time.Minute, step: n.advanceFloors}))
+	g.start("reopen", n.jobAfterHold(job{name: "reopen", every: reopen.Every, step: n.reopener.Step}))
+	g.start("undo windows", n.jobAfterHold(job{name: "undo windows", every: undo.Every, step: n.Undo.Expire}))
+	g.start("disk relief", n.jobAfterHold(job{name: "disk relief", every: undo.Every, step: n.Undo.Relieve}))
 }
 
 // startCoordinator starts it, and the jobs that write through it.
 func (n *Node) startCoordinator(g *group) {
 	g.start("coordinator", n.coordinator.Run)
-	g.start("batches", n.job(job{name: "batches", every: batchlog.Grace, step: n.batches.Step}))
-	g.start("stream retention", n.job(job{name: "stream retention", every: expiry.Every, throttle: n.expirer.Pause, step: n.expirer.Step}))
-	g.start("erasure steps", n.job(job{name: "erasure steps", every: erasures.Every, step: n.erasures.Step}))
-	g.start("size limits", n.job(job{name: "size limits", every: sizelimit.Every, step: n.sizeLimiter.Step}))
+	g.start("batches", n.jobAfterHold(job{name: "batches", every: batchlog.Grace, step: n.batches.Step}))
+	g.start("stream retention", n.jobAfterHold(job{name: "stream retention", every: expiry.Every, throttle: n.expirer.Pause, step: n.expirer.Step}))
+	g.start("erasure steps", n.jobAfterHold(job{name: "erasure steps", every: erasures.Every, step: n.erasures.Step}))
+	g.start("size limits", n.jobAfterHold(job{name: "size limits", every: sizelimit.Every, step: n.sizeLimiter.Step}))
 	g.start("proposals", n.job(job{name: "proposals", every: proposalsEvery, step: n.tendProposals}))
 }
 

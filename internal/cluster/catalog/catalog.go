@@ -72,6 +72,8 @@ type Env struct {
 	Space func() error
 	// Stalled returns an error while the disk hangs. It may be nil: it never does.
 	Stalled func() error
+	// Hold returns an error while nothing confirms this node's time. It may be nil: the time is always confirmed.
+	Hold func() error
 	// StalledAdoption takes the place of Stalled for a request that needs a newer version. Such a request
 	// waits for a disk that is slow, if no other node has a better one. It may be nil: requests always wait.
 	StalledAdoption func() error
@@ -208,7 +210,7 @@ func (c *Catalog) connectParts() {
 	}
 	c.Proposer = &Proposer{
 		cfg: c.cfg, self: c.self, local: c.local, acceptor: c.acceptor, learner: c.Learner, identities: c.Identities,
-		caller: env.Caller, entropy: env.Entropy, now: env.Now, stalled: env.Stalled, panics: env.Panics,
+		caller: env.Caller, entropy: env.Entropy, now: env.Now, stalled: env.Stalled, hold: env.Hold, panics: env.Panics,
 		jitter: c.jitter, metrics: c.metrics, proposing: newSlot(),
 	}
 	c.Joiner = &Joiner{

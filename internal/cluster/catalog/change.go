@@ -83,7 +83,7 @@ func (c *Catalog) runReplaced(ctx context.Context) {
 
 // cancelReplacement ends an order to replace this node.
 func (c *Catalog) cancelReplacement(ctx context.Context) error {
-	return c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
+	return c.Proposer.proposeUndated(ctx, func(d document.Document) (document.Document, error) {
 		if !d.Replaces(c.self) {
 			return d, document.ErrUnchanged
 		}
@@ -150,7 +150,7 @@ func (c *Catalog) proposeAddresses(ctx context.Context) error {
 	if other := (*document.RefusedError)(nil); errors.As(silent, &other) {
 		return silent
 	}
-	return c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
+	return c.Proposer.proposeUndated(ctx, func(d document.Document) (document.Document, error) {
 		me, ok := d.Member(c.self)
 		if !ok || me.Addresses == c.cfg.Addresses {
 			return d, document.ErrUnchanged

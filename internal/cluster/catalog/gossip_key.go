@@ -33,7 +33,7 @@ func (c *Catalog) runKeys(ctx context.Context) {
 		if !c.jitter.pause(ctx, &backoff{retries: manyRetries}) {
 			return
 		}
-		err := c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
+		err := c.Proposer.proposeUndated(ctx, func(d document.Document) (document.Document, error) {
 			if !d.TookOut() {
 				return d, document.ErrUnchanged
 			}

@@ -76,7 +76,7 @@ func (c *Catalog) closeVote(ctx context.Context, s *memberStatus) error {
 	if c.local.await(soon, over) {
 		return nil
 	}
-	return c.Proposer.Propose(ctx, func(d document.Document) (document.Document, error) {
+	return c.Proposer.proposeUndated(ctx, func(d document.Document) (document.Document, error) {
 		if over(&d) {
 			return d, document.ErrUnchanged
 		}

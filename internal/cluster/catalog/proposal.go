@@ -18,6 +18,8 @@ type proposal struct {
 	done   chan error // has a place for its result
 	// raisesLevel marks the only change that is proposed below schema.OldestFeatureLevel.
 	raisesLevel bool
+	// undated marks a change that is proposed also during a hold of the node's clock.
+	undated bool
 
 	// drafts have the change, and were made for one version. Another node may have had one of
 	// them decided. They belong to who holds Proposer.proposing.

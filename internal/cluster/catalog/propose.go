@@ -31,6 +31,7 @@ type Proposer struct {
 	entropy    io.Reader
 	now        func() time.Time
 	stalled    func() error // Env.Stalled
+	hold       func() error // Env.Hold
 	panics     *panics.Guard
 	jitter     *jitter
 	metrics    *metrics
@@ -53,6 +54,25 @@ type Proposer struct {
 // ends; the change may then still be decided later.
 func (pr *Proposer) Propose(ctx context.Context, change func(document.Document) (document.Document, error)) error {
 	return pr.proposeAt(ctx, 0, change)
+}
+
+// proposeUndated is Propose for a change that records no time, and that a held cluster needs.
+func (pr *Proposer) proposeUndated(ctx context.Context, change func(document.Document) (document.Document, error)) error {
+	p := newProposal(0, change)
+	p.undated = true
+	return pr.count(pr.propose(ctx, p))
+}
+
+// checkHold refuses a change while nothing confirms this node's time. The change might record a wrong time,
+// such as the beginning of an undo window, which a confirmation would then end at once.
+func (pr *Proposer) checkHold(p *proposal) error {
+	if pr.hold == nil || p.undated || p.raisesLevel {
+		return nil
+	}
+	if err := pr.hold(); err != nil {
+		return fmt.Errorf("catalog: this node takes no change of the catalog now: %w", err)
+	}
+	return nil
 }
 
 // proposeAt is Propose for a change that is right only once a time has passed: *document.ClockError
@@ -81,6 +101,9 @@ func (pr *Proposer) propose(ctx context.Context, p *proposal) error {
 		}
 	}
 	if err := pr.checkDisk(); err != nil {
+		return err
+	}
+	if err := pr.checkHold(p); err != nil {
 		return err
 	}
 	ctx, cancel := withDefaultTimeout(ctx, pr.cfg.ProposeTimeout)

@@ -50,8 +50,9 @@ const (
 
 var hostName = regexp.MustCompile(`^[\w*-]+(\.[\w-]+)*$`)
 
-// sign makes a certificate for names and addresses. It leaves out what is neither.
-func (a *Authority) sign(hosts []string, now time.Time) (*tls.Certificate, error) {
+// sign makes a certificate for names and addresses, which is valid at two times and between them. It leaves
+// out what is neither a name nor an address.
+func (a *Authority) sign(hosts []string, earliest, latest time.Time) (*tls.Certificate, error) {
 	parent, err := x509.ParseCertificate(a.Certificate)
 	if err != nil {
 		return nil, err
@@ -66,7 +67,7 @@ func (a *Authority) sign(hosts []string, now time.Time) (*tls.Certificate, error
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{Organization: []string{"Dunlin"}, CommonName: "a node"},
-		NotBefore: now.Add(-day), NotAfter: now.Add(lifetime), // clients' clocks may be behind
+		NotBefore: earliest.Add(-day), NotAfter: latest.Add(lifetime), // clients' clocks may be behind
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
 	for _, host := range hosts {

@@ -105,7 +105,7 @@ func TestReplacedFiles(t *testing.T) {
 		var before Authorities
 		for range 3 {
 			own := Authorities{must(NewAuthority("own"))}
-			c := must(own[0].sign([]string{"node"}, time.Now()))
+			c := must(own[0].sign([]string{"node"}, time.Now(), time.Now()))
 			if write(cfg.CertFile, "CERTIFICATE", c.Certificate[0]); k != nil {
 				must(dial(t, k, before))
 			}
@@ -116,4 +116,19 @@ func TestReplacedFiles(t *testing.T) {
 			before = own
 		}
 	})
+}
+
+// TestClientsConnectWhicheverTimeIsTrue: the node ignores its machine's clock, and one of the two is a year off.
+func TestClientsConnectWhicheverTimeIsTrue(t *testing.T) {
+	all := Authorities{must(NewAuthority("flock"))}
+	for _, years := range []int{-1, 1} {
+		wrong := func() time.Time { return time.Now().AddDate(years, 0, 0) }
+		for _, env := range []Env{{Now: wrong, Machine: time.Now}, {Now: time.Now, Machine: wrong}} {
+			k := must(keeperOf(Config{}, &all, env.Now))
+			k.env.Machine = env.Machine
+			if _, err := dial(t, k, all); err != nil {
+				t.Errorf("the node's time is %s, and its machine's %s: %v", env.Now(), env.Machine(), err)
+			}
+		}
+	}
 }

@@ -15,7 +15,7 @@ import (
 
 func TestFilesAsWindowsSavesThem(t *testing.T) {
 	own := Authorities{must(NewAuthority("own"))}
-	c := must(own[0].sign([]string{"node"}, time.Now()))
+	c := must(own[0].sign([]string{"node"}, time.Now(), time.Now()))
 	for _, enc := range []encoding.Encoding{unicode.UTF8BOM, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)} {
 		write := func(kind string, der []byte) string {
 			text := bytes.ReplaceAll(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), []byte("\n"), []byte("\r\n"))

@@ -25,10 +25,11 @@ type Config struct {
 	CertFile, KeyFile string
 }
 
-// Env is what a Keeper uses of the node around it. Every field is needed.
+// Env is what a Keeper uses of the node around it. Every field but Machine is needed.
 type Env struct {
 	Authorities func() Authorities // by the present catalog
 	Now         func() time.Time
+	Machine     func() time.Time // the machine's clock, which the node may ignore; nil: it is Now
 	Logger      *slog.Logger
 	Registerer  prometheus.Registerer
 }
@@ -51,6 +52,9 @@ type kept struct {
 
 // New makes a Keeper. Files that it cannot use are an error now, and a warning later.
 func New(cfg Config, env Env) (*Keeper, error) {
+	if env.Machine == nil {
+		env.Machine = env.Now
+	}
 	k := &Keeper{cfg: cfg, env: env, turns: bounds.NewTurns("handshakes", runtime.GOMAXPROCS(0))}
 	if _, err := k.Certificate(); err != nil && cfg.CertFile != "" {
 		return nil, err
@@ -79,11 +83,17 @@ func (k *Keeper) Certificate() (*tls.Certificate, error) {
 	if len(all) == 0 {
 		return nil, errors.New("certs: the cluster has no certificate authority")
 	}
+	// If the node ignores its machine's clock, either time may be the true one. An operator must be able to
+	// connect in both cases, not least to confirm the machine's time.
+	earliest, latest := now, k.env.Machine()
+	if latest.Before(earliest) {
+		earliest, latest = latest, earliest
+	}
 	c := k.kept.Load()
-	if c != nil && bytes.Equal(c.signer, all[0].Certificate) && now.After(c.Leaf.NotBefore) && c.Leaf.NotAfter.Sub(now) > renewAt {
+	if c != nil && bytes.Equal(c.signer, all[0].Certificate) && earliest.After(c.Leaf.NotBefore) && c.Leaf.NotAfter.Sub(latest) > renewAt {
 		return c.Certificate, nil
 	}
-	made, err := all[0].sign(k.cfg.Hosts, now)
+	made, err := all[0].sign(k.cfg.Hosts, earliest, latest)
 	if err != nil {
 		k.env.Logger.Error("could not issue this node's TLS certificate", "error", err)
 		return nil, fmt.Errorf("certs: sign a certificate: %w", err)

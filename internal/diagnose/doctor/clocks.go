@@ -61,6 +61,9 @@ func (e *exam) compareClocks() (c clocks) {
 
 // wrongBy is how far a member's machine is off; 0 if that is within the error or harmless.
 func (e *exam) wrongBy(c clocks, m *Member) time.Duration {
+	if m.Report.Clock.Held { // no node knows whether its clock is right
+		return 0
+	}
 	offset := m.Offset - c.right
 	if offset.Abs()-m.OffsetError-c.median.OffsetError > m.Report.Clock.MaxSkew/2 {
 		return offset
@@ -79,7 +82,8 @@ func (e *exam) checkClocks() {
 	c := e.compareClocks()
 	leapt := e.checkIgnoredLeap(c)
 	for _, m := range c.timed {
-		if !slices.Contains(leapt, m) || m.Report.Clock.Fault != "" {
+		hasOtherFault := m.Report.Clock.Fault != "" && !m.Report.Clock.Held
+		if !slices.Contains(leapt, m) || hasOtherFault {
 			e.checkClock(c, m)
 		}
 	}
@@ -130,7 +134,7 @@ func (e *exam) checkIgnoredLeap(c clocks) (leapt []*Member) {
 	if len(leapt) == 0 {
 		return nil
 	}
-	e.add(client.Finding{
+	f := client.Finding{
 		Check: "clock-leap", Severity: client.SeverityCritical, Nodes: ids(leapt),
 		Summary: fmt.Sprintf("The clocks of %s have leapt, and are %s the cluster's time",
 			units.Count(len(leapt), "machine", "machines"), aheadOrBehind(leapt[0].Offset-c.time)),
@@ -140,7 +144,12 @@ func (e *exam) checkIgnoredLeap(c clocks) (leapt []*Member) {
 			onMachine(leapt[0], "If the machines are wrong, correct their time server, and synchronize each", syncCommand),
 			e.anywhere("If they are right, see what their time deletes, and accept it", confirmCommand),
 		},
-	})
+	}
+	if clock := leapt[0].Report.Clock; clock.Held {
+		f.Summary = fmt.Sprintf("Writes are held, because the clocks are %s past the cluster's last known time", about(clock.Ignored))
+		f.Detail = fmt.Sprintf("Node %s says: %s.", leapt[0].name(), clock.Fault)
+	}
+	e.add(f)
 	return leapt
 }
 

@@ -269,6 +269,8 @@ func (f fact) applyToNode(s *Snapshot) bool {
 		m.Offset, m.OffsetError = f.duration(2), f.duration(3)
 	case "ignored": // OFFSET
 		m.Offset, r.Clock.Ignored = f.duration(2), f.duration(2)
+	case "held":
+		r.Clock.Held = true
 	case "lag": // LAG ENDS-IN
 		r.Clock.Lag, r.Clock.LagEndsIn = f.duration(2), f.duration(3)
 	case "lead": // LEAD FENCE-AHEAD

@@ -68,6 +68,7 @@ type Clock struct {
 	// ADR 95 has the terms of the fields below.
 	Votes      bool          `json:"votes,omitempty"`   // always true: the doctor of 0.7 looks for it
 	Ignored    time.Duration `json:"ignored,omitempty"` // how far Machine is ahead of the node's time
+	Held       bool          `json:"held,omitempty"`
 	Lead       time.Duration `json:"lead,omitempty"`
 	Lag        time.Duration `json:"lag,omitempty"` // negative after a step back
 	LagEndsIn  time.Duration `json:"lag_ends_in,omitempty"`

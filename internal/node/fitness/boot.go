@@ -34,7 +34,7 @@ func (m *Monitor) Boot(ctx context.Context) {
 	p := m.awaitPeers(ctx)
 	v := p.vote()
 	if v.held && m.found != 0 {
-		// Its time goes on from where it was. So it reserves no wrong ceiling, and its reads end no TTL.
+		// Its time goes on from where it was, so that its reads end no TTL.
 		v.time = m.found
 	}
 	m.apply(p, v)
@@ -65,5 +65,9 @@ func (m *Monitor) resume() {
 		m.env.Clock.GoBackTo(m.found)
 	}
 	now := hlc.FromTime(m.env.Wall.Now())
-	m.held = !m.env.Trust && (m.found == 0 || between(now, m.found) >= leapMax)
+	isLate := m.found != 0 && between(now, m.resumed()) >= leapMax
+	m.held = !m.env.Trust && (m.found == 0 || isLate)
+	if m.held && isLate { // the admin port and the catalog run before the first vote
+		m.hold.Store(&holdError{machine: now, known: m.resumed()})
+	}
 }

@@ -42,6 +42,7 @@ type Ceiling struct {
 	clock   *hlc.Clock
 	store   CeilingStore
 	stalled error
+	hold    func() error
 
 	storing atomic.Pointer[time.Time] // since when a new ceiling has been due; nil: none is
 	syncing atomic.Pointer[time.Time] // since when no store of a ceiling has succeeded; nil: none is tried
@@ -50,15 +51,17 @@ type Ceiling struct {
 	storedAt time.Time // when the last successful store began; only Reserve uses it
 }
 
-// NewCeiling stores nothing until Reserve is called. dir names the disk in errors.
-func NewCeiling(clock *hlc.Clock, store CeilingStore, dir string) *Ceiling {
-	return &Ceiling{clock: clock, store: store, stalled: stalledError{dir}}
+// NewCeiling stores nothing until Reserve is called. dir names the disk in errors, and hold is Monitor.Hold.
+func NewCeiling(clock *hlc.Clock, store CeilingStore, dir string, hold func() error) *Ceiling {
+	return &Ceiling{clock: clock, store: store, stalled: stalledError{dir}, hold: hold}
 }
 
-// Reserve raises the ceiling when that is due. It is a job, and belongs to one goroutine.
+// Reserve raises the ceiling when that is due. During a hold the clock stays at its ceiling, so that no part
+// of the node can stamp anything. It is a job, and belongs to one goroutine.
 func (c *Ceiling) Reserve(context.Context) (idle bool, err error) {
+	isHeld := c.hold() != nil // before the clock is read: a hold ends only after the node has its time
 	next, due := c.next()
-	if !due {
+	if isHeld || !due {
 		c.storing.Store(nil)
 		return true, nil
 	}

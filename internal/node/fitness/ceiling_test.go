@@ -25,10 +25,12 @@ func (s *slowStore) Set(_ string, value []byte) error {
 	return nil
 }
 
+func noHold() error { return nil }
+
 func TestCeilingReportsADiskThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clock, store := hlc.New(time.Now, 0, 5*time.Second), &slowStore{}
-		c := NewCeiling(clock, store, "/data")
+		c := NewCeiling(clock, store, "/data", noHold)
 		// reserve returns what Stalled says just before a sync of that length ends, and just after.
 		reserve := func(sync time.Duration) (during, after error) {
 			store.sync = sync
@@ -66,7 +68,7 @@ func TestASlowSyncBelowTheCeilingStallsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clock := hlc.New(time.Now, 0, 20*time.Second)
 		clock.Raise(hlc.FromTime(time.Now().Add(4 * time.Second)))
-		c := NewCeiling(clock, &slowStore{sync: 3 * time.Second}, "/data")
+		c := NewCeiling(clock, &slowStore{sync: 3 * time.Second}, "/data", noHold)
 		time.AfterFunc(2500*time.Millisecond, func() {
 			if err := c.Stalled(); err != nil {
 				t.Error(err)
@@ -84,7 +86,7 @@ func TestACeilingFarAheadHidesNoHang(t *testing.T) {
 		clock, store := hlc.New(time.Now, 0, 5*time.Second), &slowStore{}
 		farAhead := hlc.FromTime(time.Now().Add(40 * hlc.Day))
 		clock.Raise(farAhead)
-		c := NewCeiling(clock, store, "/data")
+		c := NewCeiling(clock, store, "/data", noHold)
 		reserve := func(sync time.Duration) {
 			store.sync = sync
 			if _, err := c.Reserve(t.Context()); err != nil {

@@ -16,8 +16,6 @@ import (
 const pollEvery = time.Minute
 
 var (
-	errHeld = errors.New(`this node's clock is over a day past its last run, or the node is new; writes through it are refused until a peer has the same time: ` +
-		`start another member, correct the clock, or run "dunlin clock confirm" if the clock is right`)
 	errOutvoted = errors.New("this node's clock differs from those of its peers by over a day; writes through it are refused until most members' clocks agree")
 	errDisputed = errors.New("a peer has an earlier time than this node; writes through it are refused until it has checked the time with its peers")
 )
@@ -122,7 +120,7 @@ func (m *Monitor) poll(ctx context.Context) *poll {
 // settle votes, and applies the result.
 func (m *Monitor) settle(p *poll) {
 	v := p.vote()
-	waited := !p.own.Serving || m.jumps.hasWaited()
+	waited := !p.own.Serving || p.own.Held || m.jumps.hasWaited()
 	if p.members == 1 && !waited {
 		v.time = p.own.Time // a step that is taken back at once then does no harm
 	}
@@ -136,7 +134,9 @@ func (m *Monitor) settle(p *poll) {
 func (m *Monitor) apply(p *poll, v verdict) {
 	lead := p.judgeLead(v.time)
 	m.adopt(p, v, lead)
-	m.logVerdict(p, between(v.time, p.own.Time), lead)
+	if v.hold == nil { // the fault explains a hold
+		m.logVerdict(p, between(v.time, p.own.Time), lead)
+	}
 	m.setFault(faultOf(v, lead, between(p.own.Stamps, v.time)))
 	m.asked.Store(new(m.polledPeers))
 }
@@ -166,6 +166,7 @@ func (m *Monitor) adopt(p *poll, v verdict, lead leadVerdict) {
 		m.kept.Void = m.env.Clock.Ceiling()
 	}
 	m.held = v.held
+	m.setHold(v.hold)
 	m.witness(witnessed, p.members)
 }
 
@@ -212,8 +213,8 @@ func faultOf(v verdict, lead leadVerdict, ahead time.Duration) error {
 	switch {
 	case v.outvoted:
 		return errOutvoted
-	case v.held:
-		return errHeld
+	case v.hold != nil:
+		return v.hold
 	case lead.private && !lead.goBack:
 		return &aheadError{ahead}
 	}

@@ -30,6 +30,9 @@ type record struct {
 	Lead   time.Duration `json:"lead,omitempty"`
 	// Void is a ceiling from which the clock has gone back. The stored ceiling cannot fall (ADR 46).
 	Void hlc.Timestamp `json:"void,omitempty"`
+	// HeldFor is the uptime of holds since the ceiling last rose. Without it, a start with corrected clocks
+	// would take a long hold for a long outage.
+	HeldFor time.Duration `json:"held_for,omitempty"`
 }
 
 // trustVariable names an environment variable that makes a node confirm its own clock at once. Only
@@ -51,6 +54,8 @@ func (m *Monitor) load() error {
 		m.kept.Limit.At = hlc.FromTime(m.kept.At)
 	}
 	m.env.Clock.Confirm(m.kept.Confirmed)
+	m.stored = m.kept
+	m.kept.Limit = m.kept.Limit.after(m.kept.HeldFor)
 	return nil
 }
 
@@ -104,11 +109,17 @@ func (m *Monitor) store(ctx context.Context, atOnce bool) error {
 		return fmt.Errorf("node: wait to store the confirmed time: %w", ctx.Err())
 	}
 	defer func() { <-m.storing }()
-	r := m.advance()
+	r, isHeld := m.advance()
+	if isHeld { // it raises no stored time
+		heldFor := r.HeldFor
+		r = m.stored
+		r.HeldFor = heldFor
+	}
 	// A step of the timestamps must be durable soon, or a power cut would make it one node's.
 	moved := func(a, b hlc.Timestamp) bool { return between(a, b).Abs() > 2*storeEvery }
 	changed := moved(r.Shared, m.stored.Shared) || moved(r.Limit.At, m.stored.Limit.At) || r.Void != m.stored.Void
-	if !atOnce && !changed && time.Since(m.storedAt) < storeEvery {
+	released := r.HeldFor < m.stored.HeldFor
+	if !atOnce && !changed && !released && time.Since(m.storedAt) < storeEvery {
 		return nil
 	}
 	text, err := json.Marshal(r)
@@ -123,7 +134,7 @@ func (m *Monitor) store(ctx context.Context, atOnce bool) error {
 }
 
 // advance adds the uptime since the last call, and returns the record.
-func (m *Monitor) advance() record {
+func (m *Monitor) advance() (_ record, isHeld bool) {
 	var offsets []time.Duration
 	for _, p := range m.timedPeers() {
 		offsets = append(offsets, p.Offset)
@@ -140,6 +151,12 @@ func (m *Monitor) advance() record {
 	m.kept.Shared, m.sharedAt = m.sharedNow(), m.uptime.now()
 	m.sole, m.fence = sole, fence
 	r := &m.kept
+	if m.hold.Load() != nil {
+		// No lag ages, and the confirmed time stands still.
+		r.HeldFor += elapsed
+		r.Limit = r.Limit.after(elapsed)
+		return *r, true
+	}
 	if m.env.Trust {
 		m.trust(hlc.FromTime(now.Add(-elapsed)))
 	}
@@ -147,7 +164,7 @@ func (m *Monitor) advance() record {
 	r.advance(t, offsets, sole, m.env.MaxSkew)
 	m.env.Clock.Confirm(r.Confirmed)
 	r.Stamps, r.Lead = m.env.Clock.Last(), m.env.Clock.Lead()
-	return *r
+	return *r, false
 }
 
 // advance moves the limit and the confirmed time on. offsets are those of the peers' clocks.
@@ -183,9 +200,11 @@ func (m *Monitor) Confirmed() time.Time {
 	return time.Time{}
 }
 
-// Passed is the latest time by which data may be deleted: Confirmed, once the node has settled.
+// Passed is the latest time by which data may be deleted: Confirmed, once the node has settled, and
+// unless it is held.
 func (m *Monitor) Passed() time.Time {
-	if time.Since(m.env.Started) < settleTime && !trustsOwnClock() {
+	isSettled := time.Since(m.env.Started) >= settleTime || trustsOwnClock()
+	if !isSettled || m.hold.Load() != nil {
 		return time.Time{}
 	}
 	return m.Confirmed()

@@ -65,6 +65,14 @@ func (l limit) next(t tick, skew time.Duration) limit {
 	return limit{At: l.At - drift, Ahead: l.Ahead + t.elapsed}
 }
 
+// after is the limit after the uptime of a hold, during which no lag ages.
+func (l limit) after(held time.Duration) limit {
+	if l.At != 0 {
+		l.At += micros(held)
+	}
+	return l
+}
+
 // closing ages the parts of a lag, and closes those that have lasted another day. A lag that has shrunk
 // loses its newest parts, as when a leap is corrected.
 func (l limit) closing(lag time.Duration, t tick) limit {

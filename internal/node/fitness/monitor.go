@@ -46,7 +46,10 @@ type Env struct {
 type Monitor struct {
 	env   Env
 	jumps *jumps
-	found hlc.Timestamp // where the timestamps of the last run have ended; 0: there was none
+
+	hold     atomic.Pointer[holdError] // it changes only under mu
+	released chan struct{}             // closed by the first vote without a hold
+	release  func()
 
 	fault     atomic.Pointer[error] // of the last vote
 	witnessed atomic.Bool
@@ -56,7 +59,8 @@ type Monitor struct {
 	polled      time.Time
 	polledPeers []ring.NodeID
 
-	mu       sync.Mutex // guards the fields below
+	mu       sync.Mutex    // guards the fields below
+	found    hlc.Timestamp // where the timestamps of the last run have ended, or stood when a hold began; 0: there were none
 	kept     record
 	uptime   uptime
 	sharedAt time.Duration // the uptime up to which kept.Shared has advanced
@@ -75,6 +79,8 @@ type Monitor struct {
 func New(env Env) (*Monitor, error) {
 	m := &Monitor{env: env, jumps: newJumps(env.Wall, env.Slept, env.MaxSkew), turn: make(chan struct{}, 1)}
 	m.storing, m.uptime = make(chan struct{}, 1), newUptime(env.Slewed)
+	m.released = make(chan struct{})
+	m.release = sync.OnceFunc(func() { close(m.released) })
 	if err := m.load(); err != nil {
 		return nil, err
 	}

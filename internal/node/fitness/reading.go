@@ -26,6 +26,9 @@ type reading struct {
 	Limit hlc.Timestamp `json:"limit"`
 	// Floor is 0 unless its floor is ahead of its time.
 	Floor hlc.Timestamp `json:"floor"`
+	// Resumed is where its last run has ended, plus the uptime of holds since. It is 0 for a new node, for
+	// one that serves without a hold, and for one of release 0.8.
+	Resumed hlc.Timestamp `json:"resumed,omitempty"`
 
 	Serving   bool `json:"serving"`   // its first vote is over
 	Witnessed bool `json:"witnessed"` // most machines have had its time, and it has reached half of the members since
@@ -72,6 +75,9 @@ func (m *Monitor) ownReading() reading {
 	}
 	if !m.serving { // it has stamped nothing, so its machine's clock says nothing about its timestamps
 		r.Stamps, lead = m.found, m.kept.Lead
+	}
+	if !m.serving || m.hold.Load() != nil {
+		r.Resumed = m.resumed()
 	}
 	r.Behind = between(r.Stamps, r.Time) > lead+m.env.MaxSkew
 	return r

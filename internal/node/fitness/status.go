@@ -20,6 +20,7 @@ func (m *Monitor) Report() doctor.Clock {
 	if err := m.Fault(); err != nil {
 		c.Fault = err.Error()
 	}
+	c.Held = m.hold.Load() != nil
 	c.Lag, c.LagEndsIn = m.lag()
 	return c
 }

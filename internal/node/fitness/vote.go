@@ -24,8 +24,9 @@ type poll struct {
 type verdict struct {
 	time      hlc.Timestamp
 	witnessed bool
-	held      bool // it stays held
-	outvoted  bool // the others have a time that it must not follow
+	held      bool       // it still has no time of its own
+	outvoted  bool       // the others have a time that it must not follow
+	hold      *holdError // nil: it may store times
 }
 
 func (p *poll) all() []reading { return append([]reading{p.own}, p.peers...) }
@@ -55,14 +56,21 @@ func (p *poll) witnesses() []reading {
 
 // vote applies the first rule of ADR 95 that holds.
 func (p *poll) vote() verdict {
-	if at, ok := p.machinesTime(); ok && p.isPlausible(at) {
+	at, isAgreed := p.machinesTime()
+	if isAgreed && p.isPlausible(at) {
 		return verdict{time: at, witnessed: true}
 	}
 	// A follower of witnessed nodes is witnessed too, or a rolling restart would end their protection.
-	if witnessed := p.witnesses(); len(witnessed) > 0 {
+	if witnessed := p.witnesses(); len(witnessed) > 0 && p.members > 1 {
 		return verdict{time: p.prevailing(witnessed), witnessed: true}
 	}
-	if p.own.Held && slices.ContainsFunc(p.peers, func(r reading) bool { return p.agree(r.Machine, p.own.Machine) }) {
+	// A node whose own clock shows an earlier time refuses writes too. That clock may have stood still
+	// during a true outage.
+	if isAgreed {
+		return p.hold(at)
+	}
+	hasPeersTime := slices.ContainsFunc(p.peers, func(r reading) bool { return p.agree(r.Machine, p.own.Machine) })
+	if p.own.Held && hasPeersTime && !p.needsOperator(p.own.Machine) {
 		return verdict{time: p.own.Machine}
 	}
 	return p.voteWithoutWitness()
@@ -84,18 +92,21 @@ func (p *poll) machinesTime() (at hlc.Timestamp, ok bool) {
 	return 0, false
 }
 
-// isPlausible reports whether a time of most machines may be taken. After an outage of all nodes any is,
-// since nobody can tell for how long they were off.
+// isPlausible reports whether a time of most machines may be taken. After an outage of all nodes nobody
+// can tell for how long they were off, and a sole member has nobody to ask. Only absenceMax limits those.
 func (p *poll) isPlausible(at hlc.Timestamp) bool {
 	all := p.all()
 	witnessed := p.witnesses()
+	if p.members == 1 || len(witnessed) == 0 {
+		return !p.needsOperator(at)
+	}
 	admits := func(r reading) bool {
 		isNear := between(at, r.Stamps) < leapMax && between(r.Limit, at) < leapMax
 		return isNear || p.agree(r.Time, at)
 	}
 	using := where(all, func(r reading) bool { return r.Serving && !r.Held && p.agree(r.Time, at) })
 	isTaken := p.isMajority(len(using))
-	return p.trusted || p.members == 1 || len(witnessed) == 0 || slices.ContainsFunc(witnessed, admits) || isTaken
+	return p.trusted || slices.ContainsFunc(witnessed, admits) || isTaken
 }
 
 // voteWithoutWitness is for the first nodes after an outage, and for a part of a cluster that has
@@ -104,14 +115,22 @@ func (p *poll) voteWithoutWitness() verdict {
 	voters := where(p.all(), func(r reading) bool { return !r.Held })
 	sound := where(voters, func(r reading) bool { return !r.Behind })
 	if p.own.Held && len(p.keepingUp(sound)) == 0 {
-		return verdict{time: p.own.Time, held: true}
+		if p.isCorrected() {
+			return verdict{time: p.own.Machine}
+		}
+		return p.hold(p.own.Machine)
 	}
 	if len(sound) > 0 {
 		voters = sound
 	}
 	at := p.prevailing(voters)
 	if between(at, max(p.own.Stamps, p.own.Time)) >= leapMax {
-		return verdict{time: p.own.Time, held: p.own.Held, outvoted: true}
+		v := verdict{time: p.own.Time}
+		if p.own.Held {
+			v = p.hold(p.own.Machine)
+		}
+		v.outvoted = true
+		return v
 	}
 	return verdict{time: at}
 }

@@ -58,8 +58,17 @@ func parseReading(t *testing.T, line string) reading {
 	if has("floor") {
 		r.Floor = r.Stamps
 	}
+	if r.Held || !r.Serving {
+		r.Resumed = r.Stamps
+	}
+	if has("new") {
+		r.Resumed = 0
+	}
 	r.Shared = value("shared", 0)
 	r.Limit = value("limit", truth)
+	if has("new") {
+		r.Limit = 0
+	}
 	return r
 }
 
@@ -73,7 +82,7 @@ func describeVote(p *poll) string {
 	for _, flag := range []struct {
 		name string
 		set  bool
-	}{{"witnessed", v.witnessed}, {"held", v.held}, {"outvoted", v.outvoted}, {"goes-back", lead.goBack}, {"waits", lead.private && !lead.goBack}} {
+	}{{"witnessed", v.witnessed}, {"held", v.hold != nil}, {"outvoted", v.outvoted}, {"goes-back", lead.goBack}, {"waits", lead.private && !lead.goBack}} {
 		if flag.set {
 			text += " " + flag.name
 		}

@@ -10,17 +10,28 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/dunlindb/dunlin/client"
 )
 
-const clocksSubnet = 187
+const (
+	clocksSubnet = 187
+	year         = 365 * 24 * time.Hour
+)
 
-// skewedCluster is three nodes whose machines have clocks of their own.
+// skewedCluster is nodes whose machines have clocks of their own.
 type skewedCluster struct {
 	operator
 	nodes []*node
 }
 
 func startSkewed(t *testing.T, first int, flags ...string) skewedCluster {
+	c := newSkewed(t, first, 3, flags...)
+	awaitNewestFeatures(t, startAll(c.nodes))
+	return c
+}
+
+func newSkewed(t *testing.T, first, count int, flags ...string) skewedCluster {
 	if testing.Short() {
 		t.Skip("it links another binary, and waits for leases")
 	}
@@ -28,12 +39,22 @@ func startSkewed(t *testing.T, first int, flags ...string) skewedCluster {
 	program := filepath.Join(t.TempDir(), "dunlin")
 	const linked = "-w -X github.com/dunlindb/dunlin/internal/node.clockFileVariable=CLOCK_FILE"
 	prints(t, exec.Command("go", "build", "-ldflags", linked, "-o", program, "../../../cmd/dunlin"))
-	nodes := newNodesIn(t, clocksSubnet, first, 3, flags...)
+	nodes := newNodesIn(t, clocksSubnet, first, count, flags...)
 	for _, n := range nodes {
 		n.program, n.env = program, []string{"CLOCK_FILE=" + n.dir + ".clock"}
 	}
-	awaitNewestFeatures(t, startAll(nodes))
 	return skewedCluster{operator{nodes[0]}, nodes}
+}
+
+// restartAt kills all nodes, and starts them with other clocks.
+func (c skewedCluster) restartAt(off time.Duration) {
+	for _, n := range c.nodes {
+		n.kill()
+	}
+	c.setClocks(off, c.nodes...)
+	for _, n := range c.nodes {
+		n.start()
+	}
 }
 
 // setClocks replaces the files at once, because a node reads its own at any moment.
@@ -108,29 +129,60 @@ func TestACorrectionEndsTheHarm(t *testing.T) {
 }
 
 func TestOnlyAConfirmationLetsALeapDelete(t *testing.T) {
-	const year = 365 * 24 * time.Hour
+	const outage = 13 * 24 * time.Hour
 	c := startSkewed(t, 11)
-	c.does(0, "", "table set dunlin.events --retention 30d")
+	c.does(0, "", "table set dunlin.events --retention 7d")
 	c.append(c.n, `{"data":1}`)
 
 	c.setClocks(year, c.nodes...)
 	c.awaits("have leapt, and are 365d ahead", "doctor")
 	c.put(c.nodes[1], "k", "ignored")
 
-	for _, n := range c.nodes {
-		n.kill()
+	c.restartAt(year)
+	c.awaits("Writes are held, because the clocks are 365d past", "doctor")
+	c.restartAt(0)
+	c.put(c.nodes[2], "k", "after a wrong year")
+	if out := c.does(0, "The cluster's time is", "clock"); strings.Contains(out, "have a lead") {
+		t.Errorf("the wrong year has left a lead:\n%s", out)
 	}
-	for _, n := range c.nodes {
-		n.start()
-	}
+
+	c.restartAt(outage)
 	c.put(c.nodes[2], "k", "after an outage")
-	c.awaits("Deletion lags 365d behind the clocks", "doctor")
+	c.awaits("Deletion lags 13d behind the clocks", "doctor")
 	preview := c.does(0, "Nothing was changed", "clock confirm --dry-run")
-	saysAll(t, "the preview", preview, "the rows of dunlin.events before", "WARNING: the clock of this command's machine differs by 365d")
+	saysAll(t, "the preview", preview, "the rows of dunlin.events before", "WARNING: the clock of this command's machine differs by 13d")
 	c.does(1, "add --yes", "clock confirm")
-	c.does(0, "lag by 365d", "clock")
+	c.does(0, "lag by 13d", "clock")
 	c.does(0, "accepted the time", "clock confirm --yes")
 	c.awaits("Nothing waits for the time", "clock")
+}
+
+// TestAProtectedClusterIsConfirmedAfterAYear: certificates of its last run's time have long expired.
+func TestAProtectedClusterIsConfirmedAfterAYear(t *testing.T) {
+	c := newSkewed(t, 31, 3)
+	c.setClocks(-year, c.nodes...)
+	ca := protect(t, startAll(c.nodes))
+	for _, n := range c.nodes {
+		await(t, readyDeadline, "the protection of "+n.host, func() bool { return contents(filepath.Join(n.dir, client.CAFile)) != "" })
+	}
+	c.restartAt(0)
+	remote := func(args ...string) string {
+		command := exec.Command(binary, append(args, "--node", "https://"+c.n.host)...)
+		command.Env = append(os.Environ(), "DUNLIN_CA="+ca, "DUNLIN_USER="+c.n.login.User, "DUNLIN_PASSWORD="+c.n.login.Password)
+		out, _ := command.CombinedOutput() // the callers look at the text
+		return string(out)
+	}
+	for _, n := range c.nodes {
+		n.awaitUnready("over 14 days after")
+	}
+	c.awaits("Writes are held", "doctor")
+	lastRun := time.Now().Add(-year).UTC().Format("2006-01")
+	saysAll(t, "the status", remote("status"), lastRun, "Check the clocks first", "dunlin clock confirm")
+	await(t, time.Minute, "the confirmation", func() bool {
+		return strings.Contains(remote("clock", "confirm", "--yes"), "3 of 3 members accepted the time")
+	})
+	remote("kv", "put", "b", "k", "after a year")
+	saysAll(t, "the value", remote("kv", "get", "b", "k"), "after a year")
 }
 
 // TestATrustedClockGoesOn is a development cluster on a laptop that has slept over a weekend.

@@ -47,6 +47,8 @@ func TestStartFixtures(t *testing.T) {
 				nodes[0].expectWait(nodes[3].host + ":7481 does not respond")
 			}
 			nodes[3].start()
+			// A fixture that is over 14 days old holds writes until then, and reads by its own date.
+			operator{nodes[3]}.awaits("4 of 4 members accepted the time", "clock confirm --yes")
 			c.awaitAlive()
 			await(t, upgradePatience, "the hints to be replayed", func() bool { return c.countedHints() == 0 })
 			c.checkServed(nodes[3], c.readServed(root))

@@ -327,7 +327,7 @@ func TestSoleNodeReopens(t *testing.T) {
 		s.has("p", "'reloaded'")
 
 		retire(7 * hlc.Day)
-		s.jump(0, wrongBy)
+		s.jump(0, longOutage)
 		time.Sleep(30 * time.Second)
 		s.keep(0)
 		time.Sleep(2 * reopenWithin)

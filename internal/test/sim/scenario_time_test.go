@@ -13,7 +13,11 @@ import (
 	"github.com/dunlindb/dunlin/internal/node"
 )
 
-const aYear = 365 * 24 * time.Hour
+const (
+	aYear = 365 * 24 * time.Hour
+	// longOutage is too short for a hold of the whole cluster.
+	longOutage = 13 * 24 * time.Hour
+)
 
 // switchOff stops all nodes for a time, which only their machines' clocks show.
 func (o *outage) switchOff(d time.Duration) {
@@ -58,7 +62,7 @@ func (o *outage) storedEventsOf(stream string) int {
 	return len(o.must(Op{Kind: List, Key: stream, Level: "all"}).Values)
 }
 
-// TestDeletionWaitsForAConfirmation: a cluster that was off for months serves at once. A node that joins
+// TestDeletionWaitsForAConfirmation: a cluster that was off for 13 days serves at once. A node that joins
 // meanwhile ends no lag, an erasure names the lag, and a node that has missed the confirmation follows.
 func TestDeletionWaitsForAConfirmation(t *testing.T) {
 	skipIfShort(t)
@@ -66,12 +70,12 @@ func TestDeletionWaitsForAConfirmation(t *testing.T) {
 		var invitation api.Invitation // the first token expires during the outage
 		o := newGrowingOf(t, 4, 3, everyday.with(func(c *node.Config) { c.JoinToken = cmp.Or(invitation.Token, c.JoinToken) }))
 		defer o.end()
-		o.retain(retention)
+		o.retain(7 * 24 * time.Hour)
 		o.must(Op{Kind: Append, Key: "s", Value: "old", Level: "all", Stamped: true})
 		for i := range 3 {
 			o.c.Stop(i)
 		}
-		o.jumpAll(wrongBy)
+		o.jumpAll(longOutage)
 		for i := range 3 {
 			go o.c.Start(i)
 		}
@@ -107,18 +111,12 @@ func TestAConfirmationOutlivesAPowerCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, 3, everyday)
 		defer o.end()
-		o.switchOff(wrongBy)
-		startAll := func() {
-			for i := range 3 {
-				go o.c.Start(i)
-			}
-			time.Sleep(15 * time.Second)
-		}
-		startAll()
+		o.switchOff(longOutage)
+		o.startTogether()
 		o.expectFindings(0, "clock-lag")
 		o.confirmClock(0)
 		o.c.each(func(i int) { o.c.Kill(i, true, 0) })
-		startAll()
+		o.startTogether()
 		o.expectFindings(0)
 	})
 }

@@ -40,11 +40,12 @@ func newClockConfirmCommand() *cobra.Command {
 	var approval consent.Flags
 	cmd := &cobra.Command{
 		Use:   "confirm",
-		Short: "Accept the machines' time, and let deletion catch up with it",
+		Short: "Accept the machines' time, for writes and for deletion",
 		Long: `Show what the machines' time deletes, and then accept that time on all reachable members.
 
-Use it if the time is right, and the cluster does not believe it: after a long outage of all
-nodes, after a pause of all machines for over a day, or for a node that has started alone.
+Use it if the time is right, and the cluster does not believe it: after an outage of all nodes,
+after a pause of all machines for over a day, or for a node that has started alone. After
+an outage of over 14 days, the cluster holds writes until you run this command.
 Compare the time with a clock that has another source. If it is wrong, retention deletes
 data for good.
 

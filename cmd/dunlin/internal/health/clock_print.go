@@ -3,6 +3,7 @@ package health
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -78,6 +79,9 @@ func printClocks(out io.Writer, c client.Clocks) error {
 		return err
 	}
 	var waits []string
+	if slices.ContainsFunc(c.Nodes, func(n client.NodeClock) bool { return n.Fault != "" }) {
+		waits = append(waits, "Some writes wait for a corrected or confirmed time.")
+	}
 	if len(c.Nodes) == 1 {
 		waits = append(waits, "A single node deletes a day late, because no other clock confirms its time.")
 	}

@@ -104,8 +104,22 @@ func (p *clockProbes) poll() (events []string) {
 	return events
 }
 
-// writeWhileWrong leaves timestamps, ballots and events of the wrong time. Every node must take writes.
+// expectHold requires every node to refuse writes, and to serve reads by the time of its last run.
+func (p *clockProbes) expectHold() {
+	for _, m := range p.w.members() {
+		p.put(m, fmt.Sprint("k", m.index), "wrong", 0, "", http.StatusServiceUnavailable)
+		p.append(m, http.StatusServiceUnavailable)
+		p.expectValue(m, "lasting", "kept")
+	}
+}
+
+// writeWhileWrong leaves timestamps, ballots and events of the wrong time. Every node must take writes,
+// unless the cluster is held.
 func (p *clockProbes) writeWhileWrong(e clockEpisode) {
+	if e.isHeld(len(p.w.members())) {
+		p.expectHold()
+		return
+	}
 	ignored := e.isIgnored(len(p.w.members()))
 	for _, m := range p.w.members() {
 		key := fmt.Sprint("k", m.index)

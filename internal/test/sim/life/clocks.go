@@ -92,7 +92,7 @@ func (w *world) drawClockEpisode() (e clockEpisode) {
 	case e.how == byDrift:
 		e.off = 10 * driftStep
 	case e.off == year && (e.how == byPowerCut || len(members) == 1):
-		e.off = longError // the true time has to pass it afterwards
+		e.off = oneOf(w.draw, 13*day, longError) // a cluster follows the first, and holds writes after the second
 	}
 	e.off *= oneOf[time.Duration](w.draw, 1, 1, -1)
 	if e.how == byPowerCut && e.off > 0 && w.chance(2) {
@@ -105,6 +105,12 @@ func (w *world) drawClockEpisode() (e clockEpisode) {
 func (e clockEpisode) isIgnored(members int) bool {
 	isMinority := 2*len(e.machines) <= members
 	return members > 1 && e.how == byStep && (isMinority || e.off.Abs() > 2*day)
+}
+
+// isHeld reports whether the cluster must refuse writes until the clocks are corrected.
+func (e clockEpisode) isHeld(members int) bool {
+	isMajority := 2*len(e.machines) > members
+	return isMajority && e.off > 14*day && (e.how == byPowerCut || members == 1)
 }
 
 // liveClockEpisode needs a cluster that has just healed.
@@ -139,7 +145,9 @@ func (w *world) setClocksWrong(e clockEpisode) {
 		set(e.off)
 		w.start(w.members()...)
 		w.awaitStart(w.members()...)
-		w.await(recovery, time.Second, w.unsettledMembers)
+		if !e.isHeld(len(w.members())) {
+			w.await(recovery, time.Second, w.unsettledMembers)
+		}
 	case byStep, byFounding:
 		set(e.off)
 	}
@@ -251,7 +259,11 @@ func (w *world) outliveLead(e clockEpisode) {
 	if lead > time.Minute && !hasFinding(clocks, "clock-lead") {
 		w.violate(BrokenPromise, "no finding names the lead: %s", mustJSON(clocks))
 	}
-	if lead > max(e.off, 0)+5*time.Second || (lead > 0 && e.isIgnored(len(w.members()))) {
+	followed := max(e.off, 0)
+	if e.isHeld(len(w.members())) {
+		followed = 0
+	}
+	if lead > followed+5*time.Second || (lead > 0 && e.isIgnored(len(w.members()))) {
 		w.violate(BrokenPromise, "clocks that were off by %s have left a lead of %s", e.off, lead)
 	}
 	if lead > 0 {
