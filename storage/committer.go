@@ -36,7 +36,8 @@ const (
 type committer struct {
 	engine  *Engine
 	number  int
-	bound   int64         // a time that no row has reached yet, as the store knows
+	bound   int64 // a time that no row has reached yet, as the store knows
+	stride  boundStride
 	wake    chan struct{} // one slot
 	full    error         // what Disk.check said when the batch was made
 	items   []queued      // drained

@@ -64,11 +64,36 @@ func (c *committer) noteNewest(b *Batch) {
 	if b.newest <= c.bound || b.failed != nil {
 		return
 	}
-	// From now at least: an import of history, with its own timestamps, would pass the bound in every batch.
-	bound := min(max(b.newest, time.Now().UnixMicro()), math.MaxInt64-newestAhead) + newestAhead
+	bound := c.stride.nextBound(b.newest, time.Now())
 	if b.failed = c.engine.metadata.Set(newestPrefix+strconv.Itoa(c.number), binary.BigEndian.AppendUint64(nil, uint64(bound))); b.failed == nil {
 		c.bound = bound
 	}
+}
+
+// boundStride chooses a committer's stored bounds. They follow the rows, and not the machine's clock: a
+// bound from a wrong year would keep every file from being skipped until that year.
+//
+// An import of history, with its own timestamps, would then pass the bound in every batch. So the distance
+// doubles while bounds are passed quickly, and the clock only limits it.
+type boundStride struct {
+	length   int64 // microseconds
+	storedAt time.Time
+}
+
+// strideMax keeps a stride from overflowing. It is over a century.
+const strideMax = 1 << 52
+
+func (s *boundStride) nextBound(newest int64, now time.Time) int64 {
+	if now.Sub(s.storedAt).Microseconds() < newestAhead/2 {
+		s.length = min(max(2*s.length, newestAhead), strideMax)
+	} else {
+		s.length = 0
+	}
+	s.storedAt = now
+	if present := now.UnixMicro(); newest < present {
+		newest = min(newest+s.length, present)
+	}
+	return min(newest, math.MaxInt64-newestAhead) + newestAhead
 }
 
 // newestCollector writes the property of one file.

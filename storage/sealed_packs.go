@@ -117,6 +117,14 @@ func (s *SealedRuns) noteReceived(newest int64) error {
 	if newest < time.Now().UnixMicro()-newestAhead { // the next start begins at its clock
 		return nil
 	}
-	bound := min(s.newest.at.Load(), math.MaxInt64-newestAhead) + newestAhead
-	return s.meta.Set(newestPrefix+"received", binary.BigEndian.AppendUint64(nil, uint64(bound)))
+	const key = newestPrefix + "received"
+	stored, _, err := s.meta.Get(key)
+	if err != nil {
+		return err
+	}
+	if len(stored) == 8 && int64(binary.BigEndian.Uint64(stored)) >= newest {
+		return nil
+	}
+	bound := min(newest, math.MaxInt64-newestAhead) + newestAhead
+	return s.meta.Set(key, binary.BigEndian.AppendUint64(nil, uint64(bound)))
 }
