@@ -40,7 +40,7 @@ type ChangesRequest struct {
 	MaxRows, MaxBytes int
 	// Timeout counts from the call; 0 is Config.ReadTimeout.
 	Timeout time.Duration
-	// Deletions asks for the page's Deleted in place of rows. It needs schema.FeatureOrderedTails.
+	// Deletions asks for the page's Deleted in place of rows.
 	Deletions bool
 }
 

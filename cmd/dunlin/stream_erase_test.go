@@ -73,7 +73,7 @@ func (n *erasingNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func TestStreamErase(t *testing.T) {
 	const unreadable, unlisted, unplanned = "/v1/stream/events", "/v1/streams", "/v1/prefix/streams"
 	const unbegun, unfinished = "/v1/erasure/begin", "/v1/erasure/finish"
-	old := map[string]int{unfinished: 404, "/v1/erasures": 404}
+	unrecorded := map[string]int{unfinished: 404, "/v1/erasures": 404}
 	for _, c := range []struct {
 		line    string
 		refuses map[string]int
@@ -86,10 +86,10 @@ func TestStreamErase(t *testing.T) {
 		{line: "web/a", deleted: "web/a", out: "web/a is deleted. The bytes are still on the disks"},
 		{line: "web/a", refuses: map[string]int{unfinished: 403}, deleted: "web/a", code: 1, loud: "has not taken over"},
 		{line: "web/a", refuses: map[string]int{unfinished: 501}, deleted: "web/a", code: 1, loud: "has not taken over"},
-		{line: "web/a", refuses: old, deleted: "web/a", code: 1, loud: "deleted, but not erased"},
-		{line: "web/a --wait", refuses: old, deleted: "web/a", code: 1, loud: "any dead letters and refused records of them remain"},
-		{line: "--prefix old/ --yes", refuses: old, deleted: "old/a", code: 1, loud: "deleted, but not erased"},
-		{line: "--prefix old/ --yes --wait", refuses: old, deleted: "old/a", code: 1, loud: "any dead letters"},
+		{line: "web/a", refuses: unrecorded, deleted: "web/a", code: 1, loud: "cannot confirm"},
+		{line: "web/a --wait", refuses: unrecorded, deleted: "web/a", code: 1, loud: "cannot confirm"},
+		{line: "--prefix old/ --yes", refuses: unrecorded, deleted: "old/a", code: 1, loud: "cannot confirm"},
+		{line: "--prefix old/ --yes --wait", refuses: unrecorded, deleted: "old/a", code: 1, loud: "cannot confirm"},
 		{line: "web/a --wait", deleted: "web/a", out: "web/a is gone from all disks, after 0s\n", loud: "--wait --at 1773468046000000"},
 		{line: "web/a", refuses: map[string]int{unbegun: 409}, code: 1},
 		{line: "--prefix old/ --yes", refuses: map[string]int{unbegun: 404}, deleted: "old/a", out: "Deleted 1 stream"},

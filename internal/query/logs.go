@@ -7,7 +7,6 @@ import (
 
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/logql"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/round"
 )
 
@@ -33,7 +32,7 @@ type LogsRequest struct {
 	MaxBytes int            // 0: MaxPageBytes
 	After    *Position      // the Next of the previous page; nil: the first page
 	Entries  bool           // Event.Entry is wanted
-	Expiries bool           // Event.Expiry is wanted. That needs schema.FeatureReadAhead
+	Expiries bool           // Event.Expiry is wanted
 	Timeout  time.Duration  // how long the caller waits for the page; 0: DefaultTimeout
 }
 
@@ -76,7 +75,7 @@ func (e *Engine) Logs(ctx context.Context, q *LogsRequest) (page *Page, err erro
 	q.Progress.begin()
 	var matches []round.Event
 	var more bool
-	if q.After != nil && e.readsAhead() {
+	if q.After != nil && e.ReadAhead != nil {
 		read := e.ReadAhead.take(q)
 		defer func() { e.ReadAhead.finish(read, page) }()
 		matches, more, err = e.laterPage(ctx, q, read)
@@ -88,12 +87,6 @@ func (e *Engine) Logs(ctx context.Context, q *LogsRequest) (page *Page, err erro
 		return nil, err
 	}
 	return q.page(ctx, matches, more)
-}
-
-// readsAhead is false while a member would refuse a cursor with a Position.Read.
-func (e *Engine) readsAhead() bool {
-	view := e.View()
-	return e.ReadAhead != nil && view != nil && view.Features >= schema.FeatureReadAhead
 }
 
 func (q *LogsRequest) dropUnwantedExpiries(matches []round.Event) {

@@ -94,7 +94,7 @@ type RestorePlan struct {
 	NewUsers     []string       `json:"new_users,omitempty"`
 	KeptUsers    []string       `json:"kept_users,omitempty"` // they exist, and are not changed
 	Notes        []string       `json:"notes,omitempty"`
-	// TakesCluster says that all members know RestoreRequest.Cluster. Release 0.7 refuses that field.
+	// TakesCluster is always true. The command of release 0.8 sends RestoreRequest.Cluster only then.
 	TakesCluster bool `json:"takes_cluster,omitempty"`
 	// Erasures is nil unless the request has a table of events. A node of release 0.8 never sets it.
 	Erasures *ErasureList `json:"erasures,omitempty"`

@@ -163,9 +163,7 @@ func (r *Restore) Run(ctx context.Context) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	if begun.TakesCluster {
-		r.request.Cluster = r.manifest.Cluster
-	}
+	r.request.Cluster = r.manifest.Cluster
 	report := r.newReport()
 	var unfilled []*backup.Table
 	for i, t := range begun.Tables {

@@ -26,18 +26,15 @@ func (p *planner) Post(_ context.Context, _, _ string, body []byte) ([]byte, err
 	return json.Marshal(p.plan)
 }
 
-// A node of release 0.7 refuses a request with a field that it does not know.
-func TestBackupsClusterIsSentOnlyIfNodesTakeIt(t *testing.T) {
+func TestBackupsClusterIsSent(t *testing.T) {
 	var manifest backup.Manifest
 	manifest.Cluster = uuid.UUID{2}
-	for _, takes := range []bool{false, true} {
-		nodes := &planner{plan: protocol.RestorePlan{TakesCluster: takes}}
-		r, err := Prepare(t.Context(), backup.Open(objstore.Dir(t.TempDir())), &manifest, nodes, Options{})
-		if err == nil {
-			_, err = r.Run(t.Context())
-		}
-		if sent := bytes.Contains(nodes.requests, []byte(`"cluster"`)); err != nil || sent != takes {
-			t.Errorf("the nodes take the field: %t; it was sent: %t; error: %v", takes, sent, err)
-		}
+	nodes := &planner{}
+	r, err := Prepare(t.Context(), backup.Open(objstore.Dir(t.TempDir())), &manifest, nodes, Options{})
+	if err == nil {
+		_, err = r.Run(t.Context())
+	}
+	if err != nil || !bytes.Contains(nodes.requests, []byte(manifest.Cluster.String())) {
+		t.Errorf("the requests are %s, and the error is %v", nodes.requests, err)
 	}
 }

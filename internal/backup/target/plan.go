@@ -178,7 +178,7 @@ func refuseToReplace(occupied, different []string) error {
 // plan tries all changes of the restore on a copy of the catalog.
 func (f *survey) plan(req *protocol.RestoreRequest) (*protocol.RestorePlan, error) {
 	plan := &protocol.RestorePlan{Now: f.undo.Now, UndoSeconds: int64(f.undo.Window / time.Second), NewKeyspaces: []protocol.KeyspacePlan{}, Notes: f.notes}
-	plan.TakesCluster = f.doc.FeatureLevel() >= schema.FeatureLateEvents
+	plan.TakesCluster = true
 	trial, err := f.doc.Define(func(s schema.Schema) (_ schema.Schema, err error) {
 		if s, err = createTables(s, f.keyspaces, f.steps, f.undo.Now); err != nil {
 			return s, err

@@ -141,12 +141,7 @@ func (a *API) checkErasure(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	var waiting []survey.Waiting
-	if a.finishesErasures() {
-		waiting, err = a.env.Finisher.CheckQuery(r.Context(), q)
-	} else {
-		waiting, err = a.env.Matches.MatchesErased(r.Context(), q.DeletedMatches)
-	}
+	waiting, err := a.env.Finisher.CheckQuery(r.Context(), q)
 	if err != nil {
 		return finishProblem(err)
 	}

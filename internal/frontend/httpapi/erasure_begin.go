@@ -24,9 +24,6 @@ var errDistrustedClock = &problem.UnavailableError{Detail: "this node does not t
 
 // beginErasure gives an erasure its timestamp.
 func (a *API) beginErasure(w *answer, r *http.Request) error {
-	if v := a.env.View(); v != nil && v.Features < schema.FeatureErasureTimestamps {
-		return &problem.NotImplementedError{Detail: "the members cannot agree on an erasure's timestamp until all run a release after 0.7: use Dunlin-Clock"}
-	}
 	var body erasureScope
 	if err := a.readErasure(w, r, &body); err != nil {
 		return err

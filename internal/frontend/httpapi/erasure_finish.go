@@ -12,7 +12,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/erasures"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/logql"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/query/survey"
 )
@@ -26,13 +25,6 @@ type ErasureFinisher interface {
 	CheckQuery(ctx context.Context, q *erasures.Query) ([]survey.Waiting, error)
 	Find(ctx context.Context, s erasures.Subject) (r erasures.Record, known bool, err error)
 	List(ctx context.Context, at hlc.Timestamp) ([]erasures.Record, error)
-}
-
-var errNoFinisher = &problem.NotImplementedError{Detail: "the cluster cannot finish an erasure by itself until all members run a release after 0.7"}
-
-func (a *API) finishesErasures() bool {
-	v := a.env.View()
-	return v == nil || v.Features >= schema.FeatureErasureTimestamps
 }
 
 // shownErasure is a record as users see it.
@@ -64,9 +56,6 @@ func showErasure(r *erasures.Record) *shownErasure {
 
 // finishErasure records an erasure whose deletes are acknowledged.
 func (a *API) finishErasure(w *answer, r *http.Request) error {
-	if !a.finishesErasures() {
-		return errNoFinisher
-	}
 	var body struct {
 		erasureScope
 		erasureQuery
@@ -176,9 +165,6 @@ func finishProblem(err error) error {
 // erasure whose client has not done so, but only once the events are gone: until then, nothing shows that
 // the client has deleted them.
 func (a *API) withCopies(w *answer, r *http.Request, s erasures.Subject, waiting []survey.Waiting) ([]survey.Waiting, error) {
-	if !a.finishesErasures() {
-		return waiting, nil
-	}
 	record, known, err := a.env.Finisher.Find(r.Context(), s)
 	if err == nil && !known && len(waiting) == 0 {
 		record, err = a.submitErasure(w, r, s)
@@ -201,9 +187,6 @@ func (a *API) withCopies(w *answer, r *http.Request, s erasures.Subject, waiting
 
 // getErasures lists the erasures that the caller could have begun.
 func (a *API) getErasures(w *answer, r *http.Request) error {
-	if !a.finishesErasures() {
-		return errNoFinisher
-	}
 	q, err := a.request(r, "at")
 	if err != nil {
 		return err

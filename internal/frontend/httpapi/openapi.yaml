@@ -405,7 +405,7 @@ paths:
         Send `at` as the `Dunlin-Timestamp` of the erasure's deletes, and ignore their `Dunlin-Superseded` if `complete` is true.
         For an erasure by a query, send `{}`, and use `at` as `began`.
 
-        The `Dunlin-Clock` of any response can serve instead, and must while the status is 501, during an upgrade from 0.7.
+        The `Dunlin-Clock` of any response can serve instead.
         The erasure then spares what was written after that node's time, which is behind if the node was paused.
 
         A stream needs `write`, and a prefix `write` and `read`. Except for a stream, the status is 503 unless all members respond.
@@ -542,7 +542,7 @@ paths:
         Send `stream` or `prefix`, or else the query, the times and `began` of a search. The rights are those of `/v1/erasure/begin`, or of the search.
         No node stores a query, so its copies are searched within these requests: repeat the request while the response has `more`.
         Each query needs its own `began`. The status is 409 once the erasure with that value has ended.
-        If a member is down meanwhile, the erasure has `unsearched`. The status is 501 during an upgrade from 0.7.
+        If a member is down meanwhile, the erasure has `unsearched`.
       parameters: [{$ref: "#/components/parameters/tenant"}]
       requestBody:
         required: true
@@ -599,7 +599,7 @@ paths:
       summary: List the running erasures, and those that have ended in the last week.
       description: |
         The list has what the responding members know, oldest first. It leaves out the streams and prefixes that the caller may not erase.
-        An erasure by a query is shown to its user, and to whoever may write all streams. The status is 501 during an upgrade from 0.7.
+        An erasure by a query is shown to its user, and to whoever may write all streams.
       parameters:
         - {name: at, in: query, description: "list only the erasures with this `at`", schema: {type: integer}}
         - {$ref: "#/components/parameters/tenant"}
@@ -1277,7 +1277,7 @@ paths:
           headers:
             Dunlin-Warnings: {description: "with the first page of NDJSON: those causes, as a JSON array of strings", schema: {type: string}}
             Dunlin-Next: {description: "`cursor` of the next page, if more events may match", schema: {type: string}}
-            Dunlin-Expires: {description: "1, if the request has `expires=1`. A node of release 0.7 ignores that parameter", schema: {type: string}}
+            Dunlin-Expires: {description: "1, if the request has `expires=1`", schema: {type: string}}
             Dunlin-Examined: {$ref: "#/components/headers/examined"}
           content:
             application/json: {schema: {$ref: "#/components/schemas/RangeResponse"}}
@@ -1639,7 +1639,7 @@ paths:
         The response waits for the slowest item. With `Accept: application/x-ndjson` it has a result on each line.
 
         Once the results reach 4 MiB, the other items get the status 503. An item that has not started after 2 s, or after `timeout`,
-        gets 504. Ask for those again. Nodes before release 0.7 respond with 404.
+        gets 504. Ask for those again.
       parameters:
         - {$ref: "#/components/parameters/r"}
         - {$ref: "#/components/parameters/timeout"}
@@ -1841,7 +1841,7 @@ components:
       in: query
       description: |
         `time` delivers a backlog by id and then by stream, and sorts the events between two watermarks so. `ingest` delivers a backlog one stream
-        after another. Default: the order of the cursor in `after`, or `ingest`. While a member runs release 0.7, `time` gets 501.
+        after another. Default: the order of the cursor in `after`, or `ingest`.
       schema: {enum: [ingest, time]}
     tailBatch:
       name: batch

@@ -12,30 +12,8 @@ package schema
 // learn of the level first. After a release, raise OldestFeatureLevel and delete its gates.
 type FeatureLevel int
 
-// The feature levels.
-const (
-	// FeatureWriteOrder is the first level after release 0.7. It lets a replica's acknowledgement name a
-	// newer timestamp that the replica holds.
-	FeatureWriteOrder FeatureLevel = 10
-	// FeatureErasureTimestamps lets a node ask all members for the timestamp of an erasure. It is the same level.
-	FeatureErasureTimestamps = FeatureWriteOrder
-	// FeatureRestrictedAppends allows rows with versions that replace nothing. It is the same level.
-	FeatureRestrictedAppends = FeatureWriteOrder
-	// FeatureOrderedTails allows cursors in the order of ids, and questions about deletions. It is the same level.
-	FeatureOrderedTails = FeatureWriteOrder
-	// FeatureMonitorPermission lets the catalog's users have the permission to read metrics. It is the same level.
-	FeatureMonitorPermission = FeatureWriteOrder
-	// FeatureSeriesFunctions allows first_over_time, last_over_time, approx_count_distinct and the finer bins
-	// of quantiles. It is the same level.
-	FeatureSeriesFunctions = FeatureWriteOrder
-	// FeatureBlocks lets coordinators send rows in blocks. It is the same level.
-	FeatureBlocks = FeatureWriteOrder
-	// FeatureReadAhead lets a query's cursor name its read, and its matches have their expiries. It is the same level.
-	FeatureReadAhead = FeatureWriteOrder
-
-	// FeatureRelease09 allows the messages and formats that release 0.8 does not know.
-	FeatureRelease09 FeatureLevel = 11
-)
+// FeatureRelease09 allows the messages and formats that release 0.8 does not know.
+const FeatureRelease09 FeatureLevel = 11
 
 // OldestFeatureLevel is the level of the previous release. Below it a node serves nothing, and waits
 // until all members can rise together. So no code needs a gate for this level or an earlier one.

@@ -7,10 +7,6 @@ import (
 	"github.com/google/uuid"
 )
 
-// FeatureLateEvents lets replicas note the events that tails may have missed, and the catalog and
-// cursors record the events that come back (ADR 34).
-const FeatureLateEvents = FeatureWriteOrder
-
 // returnsMax is how many returns the catalog keeps. A cursor that has missed more goes back to its
 // first position.
 const returnsMax = 16

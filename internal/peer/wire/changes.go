@@ -29,7 +29,7 @@ type ChangesRequest struct {
 	Digest            bool   // only the digest of the rows is wanted
 	MaxRows, MaxBytes int
 	Now               int64 // unix seconds, the coordinator's
-	// Deletions asks only for the answer's DeletionAge. It needs schema.FeatureOrderedTails.
+	// Deletions asks only for the answer's DeletionAge.
 	Deletions bool
 }
 

@@ -40,7 +40,6 @@ type Selection struct {
 	// Began is when the erasure began. The erasure promises nothing about later writes.
 	Began hlc.Timestamp `json:"began"`
 	// Copies, if set, selects the dead letters and refused records of some events, and not those events.
-	// It needs schema.FeatureErasureTimestamps.
 	Copies *Origin `json:"copies,omitempty"`
 }
 
@@ -70,8 +69,6 @@ type MatchPage struct {
 	Silent bool `json:"-"`
 	// Found says that this page or an earlier one has a match.
 	Found bool `json:"-"`
-	// DecodesEscapes is always true. Release 0.7 takes a member that omits it for one of 0.6.
-	DecodesEscapes bool `json:"decodes_escapes,omitempty"`
 }
 
 // UnsearchedError says that a member has not searched its events, so no list of matches is complete.
@@ -187,7 +184,6 @@ func (k *Surveyor) searchedTables(table uint32) (epoch string, tables []*schema.
 
 // localMatches is Matches for this node. The page's Next is a position.
 func (k *Surveyor) localMatches(ctx context.Context, q *matchQuestion) (page MatchPage, err error) {
-	page.DecodesEscapes = true
 	encrypted, begun := q.Positions[k.env.Self.String()]
 	if begun && encrypted == nil {
 		return page, nil
@@ -267,9 +263,6 @@ func (k *Surveyor) unsearched(s Selection) (places []Waiting, err error) {
 // undelivered lists the members that hold writes for others. It asks before any member scans, or a hint could
 // leave its holder after the receiver's scan, and before the holder's own report.
 func (k *Surveyor) undelivered(ctx context.Context, s Selection) (places []Waiting, err error) {
-	if k.env.View().Features < schema.FeatureErasureTimestamps {
-		return nil, nil
-	}
 	replies, err := ask[[]Waiting](ctx, k, question{Undelivered: &s.Began})
 	for _, r := range replies {
 		more, silent := r.Get()

@@ -25,8 +25,6 @@ type DeletedMatches struct {
 	// replica has all tombstones, and all writes from before Began.
 	At hlc.Timestamp `json:"at"`
 
-	// The fields below need schema.FeatureErasureTimestamps.
-
 	// WithCopies adds the copies of the query's matches.
 	WithCopies bool `json:"with_copies,omitempty"`
 	// AllVersions has every overwritten or deleted version of the selection's times dropped. That needs no

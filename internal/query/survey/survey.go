@@ -111,7 +111,6 @@ type question struct {
 	Matches        *matchQuestion  `json:"matches,omitempty"`
 	DeletedMatches *DeletedMatches `json:"deleted_matches,omitempty"`
 
-	// These need schema.FeatureErasureTimestamps.
 	Begin       *beginQuestion `json:"begin,omitempty"`
 	Undelivered *hlc.Timestamp `json:"undelivered,omitempty"`
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	api "github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 const lateStream = "late/1"
@@ -30,13 +29,6 @@ var clockErasures = map[string]func(s leakStory) (at int64, ask func() ([]api.Wa
 		s.check(err)
 		return plan.Began, s.erase(plan)
 	},
-}
-
-func runClockErasure(t *testing.T, story func(leakStory)) {
-	runLeakStory(t, 3, everyday, func(s leakStory) {
-		s.await("the feature level", func() bool { return s.node(0).View().Features >= schema.FeatureErasureTimestamps })
-		story(s)
-	})
 }
 
 // appendLate writes the password through the second node, which the story's client does not use.
@@ -67,7 +59,7 @@ func (s leakStory) connectFirst(connected bool) {
 func TestEraseThroughResumedNode(t *testing.T) {
 	for name, erase := range clockErasures {
 		t.Run(name, func(t *testing.T) {
-			runClockErasure(t, func(s leakStory) {
+			runLeakStory(t, 3, everyday, func(s leakStory) {
 				s.connectFirst(false)
 				const pause, step = 8 * time.Second, 100 * time.Millisecond
 				for range pause / step {
@@ -93,7 +85,7 @@ func TestEraseThroughResumedNode(t *testing.T) {
 func TestEraseCoversEventsAheadOfTheClocks(t *testing.T) {
 	for name, erase := range clockErasures {
 		t.Run(name, func(t *testing.T) {
-			runClockErasure(t, func(s leakStory) {
+			runLeakStory(t, 3, everyday, func(s leakStory) {
 				s.appendLate("one", time.Now().Add(4*time.Second).UnixMicro())
 				_, ask := erase(s)
 				s.awaitGone(ask)
@@ -103,7 +95,7 @@ func TestEraseCoversEventsAheadOfTheClocks(t *testing.T) {
 }
 
 func TestEraseStreamWhileMemberIsDown(t *testing.T) {
-	runClockErasure(t, func(s leakStory) {
+	runLeakStory(t, 3, everyday, func(s leakStory) {
 		s.c.Stop(2)
 		time.Sleep(10 * time.Second)
 		s.appendLate("quorum", time.Now().Add(4*time.Second).UnixMicro())

@@ -116,16 +116,13 @@ func erasureSubject(e client.Erasure) string {
 	return "a query"
 }
 
-// recordedErasure returns the cluster's record of an erasure that a command has just handed over. It returns
-// nil if the cluster is too old for that.
+// recordedErasure returns the cluster's record of an erasure that a command has just handed over.
 func recordedErasure(ctx context.Context, c *client.Client, f client.ErasureFilter) (*client.Erasure, error) {
 	found, err := c.Erasures(ctx, f)
 	switch {
-	case errors.Is(err, client.ErrErasuresUnsupported):
-		return nil, nil
 	case err != nil:
 		return nil, fmt.Errorf("cannot confirm that the cluster has taken over the erasure: %w", err)
-	case len(found) == 0: // the upgrade has ended just now
+	case len(found) == 0:
 		return nil, errors.New("the cluster has not taken over the erasure: repeat the command")
 	}
 	return &found[0], nil

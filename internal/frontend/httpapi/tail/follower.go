@@ -238,9 +238,6 @@ func (f *follower) places(wanted token.Set, now hlc.Timestamp) []hlc.Timestamp {
 func (f *follower) slice(ctx context.Context, ranges token.Set, after, to hlc.Timestamp) (hlc.Timestamp, standing, error) {
 	q := coordinator.ChangesRequest{Ranges: ranges, After: after, To: to, Level: f.level, MaxBytes: f.t.cfg.PageBytes, Timeout: sliceTimeout}
 	f.wipes = f.t.env.Space.Wipes()
-	if !f.t.sorts() {
-		return f.publishByKey(ctx, &q)
-	}
 	switch mark, stands, err := f.publishSorted(ctx, &q); {
 	case errors.Is(err, errSourceChanged), errors.Is(err, extsort.ErrWiped):
 		return after, nil, nil // the next turn asks again

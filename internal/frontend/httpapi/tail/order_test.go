@@ -17,7 +17,6 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/consumers/cursor"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/extsort"
 	"github.com/dunlindb/dunlin/internal/query"
 )
@@ -345,23 +344,6 @@ func TestAFullDisk(t *testing.T) {
 		byTime := newRecorder(Request{ByTime: true}, "start")
 		if err := byTime.listen(n, time.Minute); !errors.As(err, new(*problem.UnavailableError)) || byTime.status != 0 {
 			t.Errorf("a backlog by time has status %d, and ends with %v", byTime.status, err)
-		}
-	})
-}
-
-// A node of release 0.7 could not read a cursor in the middle of an append.
-func TestAMixedClusterGetsCursorsByKey(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSource(t)
-		s.view.Features = schema.OldestFeatureLevel
-		r := newRecorder(Request{Batch: 2}, "")
-		time.AfterFunc(5*time.Second, func() { s.appendMany(2, 10) })
-		r.collect(t, 20, sortingNode(t, s, ample))
-		for _, m := range r.marks {
-			c, err := cursor.Parse(m.After, s.now())
-			if err != nil || slices.ContainsFunc(c.Spans, func(s cursor.Span) bool { return s.Half != nil && s.Half.ByID }) {
-				t.Fatalf("cursor %s: %v", m.After, err)
-			}
 		}
 	})
 }

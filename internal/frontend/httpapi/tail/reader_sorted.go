@@ -35,7 +35,7 @@ func (d *reader) orderOf(span cursor.Span) order {
 	switch {
 	case d.cursor.ByTime, span.Half != nil && span.Half.ByID:
 		return byID
-	case span.Half != nil, !d.t.sorts(), time.Now().Before(d.alone.unsortedUntil):
+	case span.Half != nil, time.Now().Before(d.alone.unsortedUntil):
 		return byKey
 	case span.At > d.t.env.Source.Clock()-micros(liveMax):
 		return byIngest

@@ -79,12 +79,6 @@ type sorting struct {
 	places     []int64
 }
 
-// sorts reports whether all members can continue from the cursor of a sorted slice.
-func (t *Tailer) sorts() bool {
-	v := t.env.View()
-	return v != nil && v.Features >= schema.FeatureOrderedTails
-}
-
 // newSorting must be followed by close. A request by id must have its To.
 func (t *Tailer) newSorting(spec sortSpec, table *schema.TableView, q *coordinator.ChangesRequest, from []byte, memory int) *sorting {
 	s := &sorting{sortSpec: spec, t: t, table: table, first: *q, from: from, memory: memory, origin: t.checker.Begin()}

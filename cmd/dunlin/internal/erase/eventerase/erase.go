@@ -52,7 +52,7 @@ type Erasure struct {
 	Confirm func(preview, question string) error
 	// Await repeats ask until nothing waits, also while nodes fail.
 	Await func(ctx context.Context, ask func() ([]client.Waiting, error)) error
-	// Recorded returns the cluster's record of an erasure, or nil if the cluster is too old to keep one.
+	// Recorded returns the cluster's record of an erasure.
 	Recorded func(ctx context.Context, f client.ErasureFilter) (*client.Erasure, error)
 
 	deleted map[eventKey]bool
@@ -75,12 +75,8 @@ func (e *Erasure) Run(ctx context.Context) (*Result, error) {
 		return nil, err
 	}
 	e.deleted = map[eventKey]bool{}
-	recorded, err := e.erase(ctx, plan, result)
-	if err != nil {
+	if err := e.erase(ctx, plan, result); err != nil {
 		return nil, fmt.Errorf("the erasure is incomplete, so repeat the command: %w", e.explain(err))
-	}
-	if !recorded {
-		return nil, TooOld(e.Wait)
 	}
 	result.Deleted = len(e.deleted)
 	result.LikelyMistake = result.LikelyMistake && result.Deleted == 0
@@ -103,23 +99,23 @@ func (e *Erasure) search(ctx context.Context) (plan client.EventErasure, left *I
 }
 
 // erase waits also without Options.Wait if some place was not searched. Only this command has the query to check it.
-func (e *Erasure) erase(ctx context.Context, plan client.EventErasure, result *Result) (recorded bool, err error) {
+func (e *Erasure) erase(ctx context.Context, plan client.EventErasure, result *Result) error {
 	at, err := e.delete(ctx, plan)
 	if err != nil {
-		return false, err
+		return err
 	}
 	result.At = plan.Began
 	record, err := e.Recorded(ctx, client.ErasureFilter{At: plan.Began, Tenant: e.Tenant})
 	switch {
 	case err != nil:
-		return false, err
+		return err
 	case e.Wait:
-	case record != nil && record.Unsearched:
+	case record.Unsearched:
 		fmt.Fprintln(e.Messages, "Some places could not be searched, such as hints. No node stores the query, so this command has to wait, and check them.")
 	default:
-		return record != nil, nil
+		return nil
 	}
-	return record != nil, e.wait(ctx, plan, at, result)
+	return e.wait(ctx, plan, at, result)
 }
 
 func (e *Erasure) question(matches int) string {

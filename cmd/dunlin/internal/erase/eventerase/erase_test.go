@@ -19,13 +19,10 @@ type script struct {
 	calls    []string
 	warnings []client.ErasureWarning
 
-	unsearched, old bool // the erasure's record says so; the cluster keeps none
+	unsearched bool // the erasure's record says so
 }
 
 func (s *script) recorded(context.Context, client.ErasureFilter) (*client.Erasure, error) {
-	if s.old {
-		return nil, nil
-	}
 	return &client.Erasure{Unsearched: s.unsearched}, nil
 }
 
@@ -68,32 +65,30 @@ func TestRun(t *testing.T) {
 	wait := Options{Wait: true}
 	for name, c := range map[string]struct {
 		Options
-		searches        string
-		misses          int
-		answer          error
-		unsearched, old bool
-		calls, says     string
+		searches    string
+		misses      int
+		answer      error
+		unsearched  bool
+		calls, says string
 	}{
-		"a dry run":             {Options: Options{DryRun: true, Wait: true}, searches: "ab", says: "Found 2 events in 2 streams"},
-		"with the text":         {Options: Options{DryRun: true, ShowText: true}, searches: "a", says: "hunter2/a  hunter2"},
-		"a wrong tenant":        {Options: Options{DryRun: true, EventSelection: client.EventSelection{Tenant: "shp"}}, says: "stream list loki/shp/"},
-		"refused":               {searches: "a", answer: errors.New("not confirmed"), says: "not confirmed"},
-		"too wide":              {searches: "abcd", says: "nothing was deleted: the query matches more than 3 events"},
-		"a failed stage":        {searches: "a!", says: "nothing was deleted: the query also matches"},
-		"no wait":               {searches: "abc", calls: "delete3", says: "the cluster now removes them by itself"},
-		"an unseen place":       {searches: "a,b,", unsearched: true, misses: 1, calls: "delete1 check delete1 check", says: "Erased 2 events"},
-		"an old cluster":        {searches: "a", old: true, calls: "delete1", says: "deleted, but not erased"},
-		"an old cluster's wait": {Options: wait, searches: "a,", old: true, calls: "delete1 check", says: "refused records of them remain"},
-		"a wait":                {Options: wait, searches: "ab,", calls: "delete2 check", says: "Erased 2 events"},
-		"a repeated run":        {Options: wait, searches: ",", calls: "delete0 check", says: "No hidden copies remain"},
-		"a hint":                {Options: wait, searches: "a,b,", misses: 1, calls: "delete1 check delete1 check", says: "Erased 2 events"},
-		"too many hints":        {Options: wait, searches: "ab,cd", misses: 1, calls: "delete2 check", says: "incomplete"},
-		"a retry":               {Options: wait, searches: "ab,a,", calls: "delete2 check delete1 check", says: "Erased 2 events"},
-		"endless":               {Options: wait, searches: "a,a,a,a", calls: "delete1 check delete1 check delete1 check", says: "incomplete"},
-		"a new event":           {Options: wait, searches: "a,b", calls: "delete1 check", says: "WARNING: the query also matches 1 event"},
+		"a dry run":       {Options: Options{DryRun: true, Wait: true}, searches: "ab", says: "Found 2 events in 2 streams"},
+		"with the text":   {Options: Options{DryRun: true, ShowText: true}, searches: "a", says: "hunter2/a  hunter2"},
+		"a wrong tenant":  {Options: Options{DryRun: true, EventSelection: client.EventSelection{Tenant: "shp"}}, says: "stream list loki/shp/"},
+		"refused":         {searches: "a", answer: errors.New("not confirmed"), says: "not confirmed"},
+		"too wide":        {searches: "abcd", says: "nothing was deleted: the query matches more than 3 events"},
+		"a failed stage":  {searches: "a!", says: "nothing was deleted: the query also matches"},
+		"no wait":         {searches: "abc", calls: "delete3", says: "the cluster now removes them by itself"},
+		"an unseen place": {searches: "a,b,", unsearched: true, misses: 1, calls: "delete1 check delete1 check", says: "Erased 2 events"},
+		"a wait":          {Options: wait, searches: "ab,", calls: "delete2 check", says: "Erased 2 events"},
+		"a repeated run":  {Options: wait, searches: ",", calls: "delete0 check", says: "No hidden copies remain"},
+		"a hint":          {Options: wait, searches: "a,b,", misses: 1, calls: "delete1 check delete1 check", says: "Erased 2 events"},
+		"too many hints":  {Options: wait, searches: "ab,cd", misses: 1, calls: "delete2 check", says: "incomplete"},
+		"a retry":         {Options: wait, searches: "ab,a,", calls: "delete2 check delete1 check", says: "Erased 2 events"},
+		"endless":         {Options: wait, searches: "a,a,a,a", calls: "delete1 check delete1 check delete1 check", says: "incomplete"},
+		"a new event":     {Options: wait, searches: "a,b", calls: "delete1 check", says: "WARNING: the query also matches 1 event"},
 	} {
 		var out strings.Builder
-		cluster := &script{searches: strings.Split(c.searches, ","), misses: c.misses, unsearched: c.unsearched, old: c.old}
+		cluster := &script{searches: strings.Split(c.searches, ","), misses: c.misses, unsearched: c.unsearched}
 		c.Query, c.MaxMatches = `{token="hunter2"}`, 3
 		confirm := func(preview, _ string) error {
 			out.WriteString(preview)

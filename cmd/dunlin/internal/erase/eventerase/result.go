@@ -25,15 +25,6 @@ func GoesOn(at int64) string {
 	return fmt.Sprintf("The bytes are still on the disks, and the cluster now removes them by itself. To see how far it is: dunlin erasure list --at %d", at)
 }
 
-// TooOld is the error of an erasure while some member runs release 0.7.
-func TooOld(waited bool) error {
-	left := "the events are deleted, but not erased: their bytes, dead letters and refused records remain"
-	if waited {
-		left = "the events have left the disks, but any dead letters and refused records of them remain"
-	}
-	return errors.New(left + ". Repeat the command when all members run a release after 0.7")
-}
-
 // Result is what the command prints.
 type Result struct {
 	// These fields describe the first search.
