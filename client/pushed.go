@@ -3,7 +3,7 @@ package client
 import (
 	"encoding/json"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 )
 
@@ -31,13 +31,13 @@ func (e Event) Pushed() (Pushed, bool) {
 		return p, true
 	}
 	line, metadata := labelset.SplitData(e.Data)
-	p.Line = string(jsontext.Text(line, new([]byte)))
+	p.Line = string(jsonwalk.Text(line, new([]byte)))
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(metadata, &fields) == nil {
 		p.Metadata = make(map[string]string, len(fields))
 	}
 	for name, value := range fields {
-		p.Metadata[name] = string(jsontext.Text(value, new([]byte)))
+		p.Metadata[name] = string(jsonwalk.Text(value, new([]byte)))
 	}
 	return p, true
 }

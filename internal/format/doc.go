@@ -5,7 +5,7 @@
 //	synopsis   the encoding of synopses
 //	words      the characters of words, and the spellings that cost a pack its filter
 //	columns    the forms of an event's data
-//	jsontext   the names and values of JSON fields, and the parts of a pushed line
+//	jsonwalk   the names and values of JSON fields, and the parts of a pushed line
 //	backfill   the messages with which members give synopses to old packs
 //	varint     the reader of numbers and byte strings, for these formats and others
 //
@@ -20,11 +20,11 @@
 //   - the alphabet of trigrams, its folding of case, and the hashes of the filter
 //   - words.IsCharacter, words.HasOtherSpelling and columns.FormOf
 //   - the flattened name and the value of a field, and the limits that Reader.Field promises
-//   - from version 2 on, the layout of the details, jsontext.SplitLine, the length of a line, and the
+//   - from version 2 on, the layout of the details, jsonwalk.SplitLine, the length of a line, and the
 //     place of a line's nanoseconds in its id
 //   - which cells are an event's type and data, and the hash of a pack, in storage/internal/runs
 //
-// For example, if jsontext.AppendName kept a hyphen, a stored synopsis would still have the column
+// For example, if jsonwalk.AppendName kept a hyphen, a stored synopsis would still have the column
 // user_id. A query for user-id would then miss the rows of old packs, and report no error.
 //
 // None of this may depend on Go's Unicode tables, which grow with each release of Unicode. The

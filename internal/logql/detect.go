@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/logql/logfmt"
 	"github.com/dunlindb/dunlin/internal/logql/quantity"
 )
@@ -83,7 +83,7 @@ func (d *detector) label(name []byte) string {
 
 func (d *detector) addJSON(object []byte) {
 	d.walker.Flatten(object, nil, func(name, value []byte) bool {
-		text := jsontext.Text(value, &d.scratch)
+		text := jsonwalk.Text(value, &d.scratch)
 		f := Field{Name: d.label(name), Value: string(text), Type: typeOfJSON(value), Path: d.walker.Keys(), Parser: "json"}
 		if d.program.onLabels { // Loki knows only the text of a value
 			f.Type = typeOfText(text)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 )
 
@@ -91,9 +91,9 @@ func (r *Runner) erasureFinds(f *lineFilter) bool {
 	}
 	has := func(text []byte) bool { return f.matches(text) || r.matchesDecoded(f, text) }
 	buffer := &r.erasure.member
-	for name, value := range jsontext.Items(r.metadata) {
+	for name, value := range jsonwalk.Items(r.metadata) {
 		*buffer = (*buffer)[:0]
-		if has(jsontext.Unescaped(name, buffer)) || has(jsontext.Text(value, buffer)) {
+		if has(jsonwalk.Unescaped(name, buffer)) || has(jsonwalk.Text(value, buffer)) {
 			return true
 		}
 	}
@@ -122,7 +122,7 @@ func appendDecoded(dst, line []byte) []byte {
 	quoted := false
 	for i := 0; i < len(line); {
 		if startsEscape(line[i:], quoted) {
-			r, size := jsontext.Escape(line[i:])
+			r, size := jsonwalk.Escape(line[i:])
 			dst = utf8.AppendRune(dst, r)
 			i += size
 			continue
@@ -145,7 +145,7 @@ func startsEscape(text []byte, quoted bool) bool {
 	case 'b', 'f', 'n', 'r', 't':
 		return quoted
 	case 'u':
-		_, size := jsontext.Escape(text)
+		_, size := jsonwalk.Escape(text)
 		return size > len(`\u`)
 	}
 	return false

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 	"github.com/dunlindb/dunlin/internal/logql/pattern"
 )
@@ -48,7 +48,7 @@ func (r *Runner) parsed(by parser, text []byte) {
 
 // wantedFields are the fields that have a slot.
 type wantedFields struct {
-	names *jsontext.Names
+	names *jsonwalk.Names
 	hints []*pattern.Pattern // by slot
 }
 
@@ -67,11 +67,11 @@ func newWantedFields(p *Program) *wantedFields {
 		}
 		hint := ""
 		if len(p.names)-fixedSlots <= maxHints {
-			hint = jsontext.Hint(name)
+			hint = jsonwalk.Hint(name)
 		}
 		w.hints[slot] = pattern.Literal(hint, false)
 	}
-	w.names = jsontext.NewNames(names)
+	w.names = jsonwalk.NewNames(names)
 	return w
 }
 

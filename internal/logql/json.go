@@ -3,13 +3,13 @@ package logql
 import (
 	"encoding/json"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/logql/jsonpath"
 )
 
 // object returns the line if it is a JSON object. Otherwise it sets the error label and returns nil.
 func (r *Runner) object() []byte {
-	text := jsontext.Trim(r.line)
+	text := jsonwalk.Trim(r.line)
 	if len(text) == 0 || text[0] != '{' || r.unchecked && !json.Valid(text) {
 		r.fail(jsonError)
 		return nil
@@ -24,7 +24,7 @@ func (r *Runner) extract(slot int, value []byte) bool {
 	if slot == noSlot || !r.reserve(len(value)) {
 		return false
 	}
-	r.values[slot] = jsontext.Text(value, &r.scratch)
+	r.values[slot] = jsonwalk.Text(value, &r.scratch)
 	return len(r.values[slot]) > 0
 }
 
@@ -52,7 +52,7 @@ func (s *flatStage) run(r *Runner) bool {
 
 func (s *flatStage) listFields(r *Runner, object []byte) {
 	r.walker.Flatten(object, nil, func(name, value []byte) bool {
-		return r.listField(name, jsontext.Text(value, &r.scratch))
+		return r.listField(name, jsonwalk.Text(value, &r.scratch))
 	})
 }
 

@@ -3,7 +3,7 @@ package logql
 import (
 	"bytes"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 )
 
 // This file derives the label detected_level. The type decides if it names a level.
@@ -120,7 +120,7 @@ func appendRecordLevel(dst, data []byte) []byte {
 	}
 	var text, number []byte
 	named := false
-	for key, value := range jsontext.Members(data, "body", "severity", "severity_number", "event_name") {
+	for key, value := range jsonwalk.Members(data, "body", "severity", "severity_number", "event_name") {
 		switch key {
 		case "severity":
 			text = bytes.Trim(value, `"`)

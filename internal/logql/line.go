@@ -3,7 +3,7 @@ package logql
 import (
 	"bytes"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 	"github.com/dunlindb/dunlin/internal/logql/pattern"
 )
@@ -47,11 +47,11 @@ func (r *Runner) setLine(data []byte) {
 		data, r.metadata = labelset.SplitData(data)
 	}
 	r.line, r.unchecked = data, false
-	if value := jsontext.Trim(data); len(value) > 0 && value[0] == '"' {
+	if value := jsonwalk.Trim(data); len(value) > 0 && value[0] == '"' {
 		if value[len(value)-1] != '"' {
 			value = bytes.TrimSpace(value)
 		}
-		r.line, r.unchecked = jsontext.Text(value, &r.scratch), true
+		r.line, r.unchecked = jsonwalk.Text(value, &r.scratch), true
 	}
 }
 
@@ -91,7 +91,7 @@ func (r *Runner) decodedLine() []byte {
 	if bytes.IndexByte(r.line, '\\') < 0 {
 		return nil
 	}
-	return jsontext.Unescaped(r.line, &r.scratch)
+	return jsonwalk.Unescaped(r.line, &r.scratch)
 }
 
 // withoutOwnEscapes decodes the escapes with which Dunlin has stored a pushed line and its metadata. A line
@@ -105,10 +105,10 @@ func (r *Runner) withoutOwnEscapes(data []byte) []byte {
 	case metadata == nil:
 		return data
 	case line[0] == '"':
-		return jsontext.Unescaped(data, &r.scratch)
+		return jsonwalk.Unescaped(data, &r.scratch)
 	}
 	lineEnd := len("[") + len(line)
-	rest := jsontext.Unescaped(data[lineEnd:], &r.scratch)
+	rest := jsonwalk.Unescaped(data[lineEnd:], &r.scratch)
 	from := len(r.scratch)
 	r.scratch = append(r.scratch, data[:lineEnd]...)
 	r.scratch = append(r.scratch, rest...)

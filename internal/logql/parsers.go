@@ -3,7 +3,7 @@ package logql
 import (
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/logql/capture"
 	"github.com/dunlindb/dunlin/internal/logql/logfmt"
 	"github.com/dunlindb/dunlin/internal/logql/pattern"
@@ -41,7 +41,7 @@ func (b *builder) logfmtStage(l *syntax.Logfmt) (stage, error) {
 		keys, slots = append(keys, key), append(slots, slot)
 		s.slots[key] = append(s.slots[key], slot)
 	}
-	s.keys, s.count = jsontext.NewNames(keys), len(slots)
+	s.keys, s.count = jsonwalk.NewNames(keys), len(slots)
 	return s, nil
 }
 
@@ -64,7 +64,7 @@ func (f logfmtFlags) finish(r *Runner, pairs *logfmt.Scanner) {
 
 // labelOf returns the label's name for a key, which is valid until the next call.
 func (r *Runner) labelOf(key []byte) []byte {
-	r.name = jsontext.AppendName(r.name[:0], key)
+	r.name = jsonwalk.AppendName(r.name[:0], key)
 	return r.name
 }
 
@@ -108,7 +108,7 @@ func (s *logfmtStage) listFields(r *Runner, line []byte) {
 // logfmtKeysStage is logfmt with parameters. A parameter names a key as the line spells it, or by its label.
 type logfmtKeysStage struct {
 	logfmtFlags
-	keys  *jsontext.Names
+	keys  *jsonwalk.Names
 	slots map[string][]int // by key
 	count int              // of parameters
 }
@@ -178,7 +178,7 @@ func (b *builder) regexpStage(t syntax.Token) (stage, error) {
 	}
 	for index, name := range s.finder.Names() {
 		if name != "" {
-			s.groups = append(s.groups, namedGroup{index, b.fieldSlot(jsontext.Name(name))})
+			s.groups = append(s.groups, namedGroup{index, b.fieldSlot(jsonwalk.Name(name))})
 		}
 	}
 	if len(s.groups) == 0 {

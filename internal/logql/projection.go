@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/internal/format/columns"
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 )
 
 // Projection reduces events to what a program's result depends on, for one goroutine.
@@ -127,7 +127,7 @@ func (p *Projection) readFields(object []byte) {
 	}
 	p.runner.walker.Flatten(object, p.program.wanted.names, func(name, value []byte) bool {
 		if field := slices.Index(p.fields, string(name)); field >= 0 && len(p.values[field]) == 0 {
-			p.values[field] = jsontext.Text(value, &p.scratch)
+			p.values[field] = jsonwalk.Text(value, &p.scratch)
 			missing -= min(len(p.values[field]), 1)
 		}
 		return missing > 0

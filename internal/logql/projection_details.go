@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 )
 
 // This file spares a batch's data by two details of its synopsis: the lengths of the lines, and the
@@ -41,7 +41,7 @@ func (p *Projection) needsAllData() bool { return p.needs.data || (p.needs.lengt
 // mayFillSlot reports whether metadata with a key may become a label that the program names. The key
 // user.id becomes user_id, or after a collision user_id_extracted, and so on.
 func (p *Projection) mayFillSlot(key []byte) bool {
-	p.scratch = jsontext.AppendName(p.scratch[:0], key)
+	p.scratch = jsonwalk.AppendName(p.scratch[:0], key)
 	return slices.ContainsFunc(p.program.names[fixedSlots:], func(label string) bool {
 		rest, found := strings.CutPrefix(label, string(p.scratch))
 		return found && (rest == "" || strings.HasPrefix(rest, extractedSuffix))

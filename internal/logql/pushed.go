@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 )
 
@@ -64,7 +64,7 @@ func (r *Runner) addMetadata(name, value []byte) bool {
 	if !r.reserve(len(name) + len(value) + labelOverhead) {
 		return false
 	}
-	value = jsontext.Text(value, &r.scratch)
+	value = jsonwalk.Text(value, &r.scratch)
 	if len(value) == 0 {
 		return true
 	}

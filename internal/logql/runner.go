@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/logql/jsonpath"
 	"github.com/dunlindb/dunlin/internal/logql/template"
 )
@@ -56,7 +56,7 @@ type Runner struct {
 	id        [16]byte
 
 	scratch  []byte
-	walker   jsontext.Walker
+	walker   jsonwalk.Walker
 	paths    jsonpath.Walker
 	machine  template.Machine
 	name     []byte   // of the current logfmt field

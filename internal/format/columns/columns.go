@@ -35,7 +35,7 @@ type Batch interface {
 	// With ofLines, it rounds the exact times of pushed lines, whose ids hold two further digits.
 	Seconds(ofLines bool) (_ []int64, ok bool)
 	// Lengths returns the bytes of the events' lines, if they are known without Data. A line is the first
-	// result of jsontext.SplitLine, and a string counts by its decoded content.
+	// result of jsonwalk.SplitLine, and a string counts by its decoded content.
 	Lengths() (_ []int64, ok bool)
 	// MetadataKeys returns all keys that the events' metadata has, and perhaps more, if they are known
 	// without Data. Package synopsis says what they guarantee.

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"unicode/utf8"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 )
 
 // The data of a pushed event has one of three forms:
@@ -52,9 +52,9 @@ func mayBePlainObject(line []byte) bool {
 		(len(line) <= maxObjects || bytes.Count(line, []byte("{"))+bytes.Count(line, []byte("[")) <= maxObjects)
 }
 
-// SplitData returns the JSON value of the line, for jsontext.Text, and the JSON object of the metadata,
+// SplitData returns the JSON value of the line, for jsonwalk.Text, and the JSON object of the metadata,
 // or nil. Data of any other form, which an ordinary append can store, is a line without metadata.
-func SplitData(data []byte) (line, metadata []byte) { return jsontext.SplitLine(data) }
+func SplitData(data []byte) (line, metadata []byte) { return jsonwalk.SplitLine(data) }
 
 // appendString appends a literal that both JSON and LogQL read. It escapes as little as possible,
 // so that a search finds the words of a line in the stored data.

@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 )
 
 // These names are stored, so no release may change them.
@@ -80,7 +80,7 @@ func TestSplitInvertsAppendData(t *testing.T) {
 		line, metadata := rapid.OneOf(awkward, rapid.SampledFrom(objects)).Draw(t, "line"), drawLabels(t, 0)
 		data := AppendData(nil, []byte(line), metadata)
 		value, object := SplitData(data)
-		if !json.Valid(data) || string(jsontext.Text(value, new([]byte))) != line {
+		if !json.Valid(data) || string(jsonwalk.Text(value, new([]byte))) != line {
 			t.Fatalf("%s has the line %s", data, value)
 		}
 		var got map[string]string

@@ -16,7 +16,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 )
 
 // Header names the tenant of a request. In this package, the tenant "" is a request without it.
@@ -199,7 +199,7 @@ func cutLabel(text []byte) (l RawLabel, rest []byte, ok bool) {
 		case '"':
 			l = RawLabel{text[:n], quoted[:i]}
 			if escaped {
-				l.Value = jsontext.Unescaped(l.Value, new([]byte))
+				l.Value = jsonwalk.Unescaped(l.Value, new([]byte))
 			}
 			return l, quoted[i+1:], i > 0
 		}

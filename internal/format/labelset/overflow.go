@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 )
 
 // Loki accepts 45 KiB of labels, but a stream's name is in every key and cursor. So the longest labels
@@ -155,13 +155,13 @@ func (o Overflow) AppendMoved(labels []RawLabel, data []byte) []RawLabel {
 	all := labels
 	var unescaped []byte
 	for end := 1; ; {
-		name, at, ok := jsontext.NextMember(metadata, end)
+		name, at, ok := jsonwalk.NextMember(metadata, end)
 		if !ok {
 			break
 		}
-		end = jsontext.SkipValue(metadata, at)
+		end = jsonwalk.SkipValue(metadata, at)
 		if o.Has(string(name)) && Value(labels, string(name)) == nil {
-			all = append(all, RawLabel{name, jsontext.Text(metadata[at:end], &unescaped)})
+			all = append(all, RawLabel{name, jsonwalk.Text(metadata[at:end], &unescaped)})
 		}
 	}
 	named, actual := groupOf(labels), groupOf(all)

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 )
 
 func TestExamples(t *testing.T) {
@@ -38,8 +38,8 @@ var parts = []string{
 
 // views returns the texts that line filters search.
 func views(data []byte) [][]byte {
-	line, _ := jsontext.SplitLine(data)
-	return [][]byte{data, jsontext.Unescaped(data, new([]byte)), line, jsontext.Text(line, new([]byte))}
+	line, _ := jsonwalk.SplitLine(data)
+	return [][]byte{data, jsonwalk.Unescaped(data, new([]byte)), line, jsonwalk.Text(line, new([]byte))}
 }
 
 func TestShapesHaveTheTextsOfTheirData(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 )
 
 // The details are what version 2 adds. They have four parts, each with its size. An empty part is missing.
@@ -72,7 +72,7 @@ func (b *detailsBuilder) reset() {
 }
 
 func (b *detailsBuilder) add(row *Row) {
-	line, metadata := jsontext.SplitLine(row.Data)
+	line, metadata := jsonwalk.SplitLine(row.Data)
 	lost := &b.lost
 	lost[secondsPart] = lost[secondsPart] || !b.addSecond(row)
 	lost[streamsPart] = lost[streamsPart] || !b.addStream(row.Stream)
@@ -113,7 +113,7 @@ func (b *detailsBuilder) addLength(line []byte) bool {
 		return false
 	case line[0] == '"':
 		b.scratch = b.scratch[:0]
-		line = jsontext.Text(line, &b.scratch)
+		line = jsonwalk.Text(line, &b.scratch)
 	}
 	b.lengths.add(uint32(len(line)))
 	return true
@@ -127,7 +127,7 @@ func (b *detailsBuilder) addKeys(object []byte) bool {
 	// Most rows have the keys of the previous row, in the same order.
 	i, expected := 1, 0
 	for range maxMetadataKeys + 1 {
-		key, at, ok := jsontext.NextMember(object, i)
+		key, at, ok := jsonwalk.NextMember(object, i)
 		if !ok {
 			return true
 		}
@@ -137,7 +137,7 @@ func (b *detailsBuilder) addKeys(object []byte) bool {
 		if expected < 0 || object[at] == '{' {
 			return false
 		}
-		i = jsontext.SkipValue(object, at)
+		i = jsonwalk.SkipValue(object, at)
 		expected++
 	}
 	return false

@@ -41,7 +41,7 @@ func (r *Reader) SecondsHoldForLines() bool {
 	return len(part) > 0 && part[0] == 0
 }
 
-// Lengths returns the bytes of each row's line. The line is the first result of jsontext.SplitLine: of a
+// Lengths returns the bytes of each row's line. The line is the first result of jsonwalk.SplitLine: of a
 // string its decoded content, and of any other value the JSON as it is stored.
 func (r *Reader) Lengths() (_ []int64, ok bool) {
 	return r.numbers(&r.lengths, r.detail(lengthsPart), 1)
@@ -75,7 +75,7 @@ func (r *Reader) Streams(last []byte) (d columns.Dictionary, ok bool) {
 // HasOneStream reports whether all rows are known to be of one stream. It decodes no column.
 func (r *Reader) HasOneStream() bool { return string(r.detail(streamsPart)) == "\x01" }
 
-// MetadataKeys returns each key that the metadata of some row has, by jsontext.SplitLine. With ok, no key
+// MetadataKeys returns each key that the metadata of some row has, by jsonwalk.SplitLine. With ok, no key
 // has an escape or over 128 bytes, no value is an object, and no row's metadata exceeds 64 members or
 // 32 KiB. So each key names one label, and a query's limit on the size of labels is not reached.
 func (r *Reader) MetadataKeys() (keys [][]byte, ok bool) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 )
 
 // This file finds the JSON fields that have few values. It gives up a field at its first value that
@@ -95,7 +95,7 @@ func (b *fieldsBuilder) walk(data []byte, i int, parent uint8, depth int) int {
 		i += len(m.lead)
 		switch start := i; {
 		case data[i] != '{':
-			i = jsontext.SkipValue(data, i)
+			i = jsonwalk.SkipValue(data, i)
 			if f := &b.fields[m.field]; !f.dropped {
 				f.add(b.row, data[start:i])
 			}
@@ -113,7 +113,7 @@ func (b *fieldsBuilder) walk(data []byte, i int, parent uint8, depth int) int {
 
 // endOfObject returns the index after the closing brace that follows white space at i, or 0.
 func endOfObject(data []byte, i int) int {
-	rest := jsontext.Trim(data[i:])
+	rest := jsonwalk.Trim(data[i:])
 	if len(rest) == 0 || rest[0] != '}' {
 		return 0
 	}
@@ -134,7 +134,7 @@ func (b *fieldsBuilder) find(data []byte, i int, parent uint8) uint8 {
 			return m
 		}
 	}
-	key, at, ok := jsontext.NextMember(data, i)
+	key, at, ok := jsonwalk.NextMember(data, i)
 	if !ok || at-i > maxLeadSize || len(b.members) == maxMembers {
 		return 0
 	}
@@ -161,7 +161,7 @@ func (b *fieldsBuilder) nameOf(parent uint8, key []byte) []byte {
 		name = append(append(name, b.fields[b.members[parent].field].name...), '_')
 	}
 	from := len(b.text)
-	b.text = append(b.text, jsontext.AppendName(name, key)...)
+	b.text = append(b.text, jsonwalk.AppendName(name, key)...)
 	return b.text[from:]
 }
 

@@ -12,7 +12,7 @@ import (
 	"unicode"
 
 	"github.com/dunlindb/dunlin/internal/format/columns"
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/format/synopsis"
 	"github.com/dunlindb/dunlin/internal/format/words"
 	"github.com/dunlindb/dunlin/internal/logql"
@@ -200,7 +200,7 @@ func TestStoredSynopsesAgreeWithTheLanguage(t *testing.T) {
 // decodedForms returns the texts in which a query can find words: the data with and without its
 // escapes, and the values that parsers find.
 func decodedForms(data []byte, parsers ...*logql.Runner) string {
-	forms := []string{string(data), string(jsontext.Unescaped(data, new([]byte)))}
+	forms := []string{string(data), string(jsonwalk.Unescaped(data, new([]byte)))}
 	for _, parser := range parsers {
 		entry, _ := parser.Entry([]byte("s"), nil, data)
 		for _, label := range entry.Parsed {
@@ -220,9 +220,9 @@ func TestRulesAreAsStored(t *testing.T) {
 		if words.IsCharacter(b) {
 			characters = append(characters, b)
 		}
-		names = append(jsontext.AppendName(names, []byte{b}), ' ')
-		names = append(append(names, jsontext.AppendName(nil, []byte{b, 'a'})...), ' ')
-		decoded = append(decoded, jsontext.Unescaped([]byte{'\\', b, '0', '0', '4', '1'}, new([]byte))...)
+		names = append(jsonwalk.AppendName(names, []byte{b}), ' ')
+		names = append(append(names, jsonwalk.AppendName(nil, []byte{b, 'a'})...), ' ')
+		decoded = append(decoded, jsonwalk.Unescaped([]byte{'\\', b, '0', '0', '4', '1'}, new([]byte))...)
 	}
 	for r := range rune(unicode.MaxRune + 1) {
 		if r <= 0xffff && words.HasOtherSpelling(fmt.Appendf(nil, `\u%04x`, r)) {

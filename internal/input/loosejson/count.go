@@ -3,7 +3,7 @@ package loosejson
 import (
 	"fmt"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 )
 
 // membersPerElement leaves room for the fields of the objects in an array.
@@ -41,7 +41,7 @@ func CheckCounts(text []byte, maxElements int) error {
 		c := text[i]
 		next := i + 1
 		if c == '"' {
-			next = jsontext.SkipValue(text, i)
+			next = jsonwalk.SkipValue(text, i)
 		}
 		if itemFollows && c > ' ' && c != ']' && c != '}' {
 			itemFollows = false

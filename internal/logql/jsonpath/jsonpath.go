@@ -1,5 +1,5 @@
 // Package jsonpath follows the paths of the stage json, such as servers[0].name, through JSON text.
-// Like package jsontext, it neither validates the text nor allocates.
+// Like package jsonwalk, it neither validates the text nor allocates.
 package jsonpath
 
 import (
@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 )
 
 // maxSteps limits the length of a path.
@@ -80,12 +80,12 @@ func (w *Walker) Follow(text []byte, paths *Paths, visit func(id int, value []by
 // follow walks the value at i, and returns its end. To stop, it returns the end of text.
 func (w *Walker) follow(text []byte, i int, p *Paths, visit func(id int, value []byte) bool) int {
 	if p == nil {
-		return jsontext.SkipValue(text, i)
+		return jsonwalk.SkipValue(text, i)
 	}
 	end := i
 	for _, id := range p.ids {
 		if end == i {
-			end = jsontext.SkipValue(text, i)
+			end = jsonwalk.SkipValue(text, i)
 		}
 		if !visit(id, text[i:end]) {
 			return len(text)
@@ -97,19 +97,19 @@ func (w *Walker) follow(text []byte, i int, p *Paths, visit func(id int, value [
 	case text[i] == '[' && p.elements != nil:
 		return w.followElements(text, i, p, visit)
 	case end == i:
-		return jsontext.SkipValue(text, i)
+		return jsonwalk.SkipValue(text, i)
 	}
 	return end
 }
 
 func (w *Walker) followMembers(text []byte, i int, p *Paths, visit func(id int, value []byte) bool) int {
 	for i++; ; {
-		key, at, ok := jsontext.NextMember(text, i)
+		key, at, ok := jsonwalk.NextMember(text, i)
 		if !ok {
 			return at
 		}
 		w.scratch = w.scratch[:0]
-		i = w.follow(text, at, p.members[string(jsontext.Unescaped(key, &w.scratch))], visit)
+		i = w.follow(text, at, p.members[string(jsonwalk.Unescaped(key, &w.scratch))], visit)
 	}
 }
 
@@ -125,4 +125,4 @@ func (w *Walker) followElements(text []byte, i int, p *Paths, visit func(id int,
 	}
 }
 
-func skipSpace(text []byte, i int) int { return len(text) - len(jsontext.Trim(text[i:])) }
+func skipSpace(text []byte, i int) int { return len(text) - len(jsonwalk.Trim(text[i:])) }

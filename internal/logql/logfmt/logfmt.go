@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 )
 
 // Scanner yields the pairs of a line. White space and control characters separate the pairs.
@@ -129,7 +129,7 @@ func (s *Scanner) Value(scratch *[]byte) []byte {
 		}
 		char, size := '\\', 1
 		if startsWithEscape(rest[i:]) {
-			char, size = jsontext.Escape(rest[i:])
+			char, size = jsonwalk.Escape(rest[i:])
 		}
 		out = utf8.AppendRune(append(out, rest[:i]...), char)
 		rest = rest[i+size:]

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 )
 
 // A field such as @timestamp, größe or log.level is no name of a label. The lexer splits such a
@@ -22,7 +22,7 @@ func refuseFields(text string, tokens []Token) error {
 			continue
 		}
 		field := text[tokens[i].Pos.Offset : tokens[end-1].Pos.Offset+len(tokens[end-1].Value)]
-		label := jsontext.Name(field)
+		label := jsonwalk.Name(field)
 		_, notNumber := strconv.ParseFloat(field, 64)
 		if label != field && notNumber != nil && strings.ContainsFunc(field, unicode.IsLetter) && expectsLabel(tokens, i, end) {
 			return Errorf(tokens[i].Pos, "%s is not a label's name, which has only ASCII letters, digits and _, and starts with no digit: %s",

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/logql/quantity"
 )
 
@@ -141,11 +141,11 @@ func (m *Machine) fromJSON(text []byte) value {
 func (m *Machine) decode(text []byte) value {
 	switch text[0] {
 	case '{', '[':
-		v := boolValue(len(jsontext.Trim(text[1:])) > 1)
+		v := boolValue(len(jsonwalk.Trim(text[1:])) > 1)
 		v.kind, v.text = jsonKind, text
 		return v
 	case '"':
-		return textValue(jsontext.Text(text, &m.texts))
+		return textValue(jsonwalk.Text(text, &m.texts))
 	case 't', 'f':
 		return boolValue(text[0] == 't')
 	}
@@ -171,13 +171,13 @@ func (m *Machine) items(v value) (items []item) {
 		return nil
 	}
 	m.spend(0, len(v.text))
-	for key, json := range jsontext.Items(v.text) {
+	for key, json := range jsonwalk.Items(v.text) {
 		if !m.spend(itemSteps, 0) {
 			return nil
 		}
 		next := item{key: intValue(int64(len(items))), json: json}
 		if v.text[0] == '{' {
-			next.key = textValue(jsontext.Unescaped(key, &m.texts))
+			next.key = textValue(jsonwalk.Unescaped(key, &m.texts))
 		}
 		items = append(items, next)
 	}
@@ -203,14 +203,14 @@ func (m *Machine) index(v, key value) (found value) {
 		return m.fail(ErrValue)
 	}
 	position := int64(0)
-	for name, json := range jsontext.Items(v.text) {
+	for name, json := range jsonwalk.Items(v.text) {
 		if !m.spend(1, len(name)+len(json)) {
 			break
 		}
 		if key.kind == intKind && key.n == position {
 			return m.decode(json)
 		}
-		if key.kind == textKind && bytes.Equal(jsontext.Unescaped(name, &m.texts), key.text) {
+		if key.kind == textKind && bytes.Equal(jsonwalk.Unescaped(name, &m.texts), key.text) {
 			found = m.decode(json)
 		}
 		position++

@@ -16,7 +16,7 @@ import (
 
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/format/columns"
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 	"github.com/dunlindb/dunlin/internal/format/synopsis"
 	"github.com/dunlindb/dunlin/internal/logql"
@@ -136,9 +136,9 @@ func fieldOf(data []byte, label string) (text []byte) {
 		return columns.FormOf(data)
 	}
 	if bytes.HasPrefix(data, []byte("{")) {
-		new(jsontext.Walker).Flatten(data, nil, func(name, value []byte) bool {
+		new(jsonwalk.Walker).Flatten(data, nil, func(name, value []byte) bool {
 			if string(name) == label {
-				text = jsontext.Text(value, new([]byte))
+				text = jsonwalk.Text(value, new([]byte))
 			}
 			return len(text) == 0
 		})

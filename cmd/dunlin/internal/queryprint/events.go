@@ -7,7 +7,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 )
 
 // batchRows is how many events are aligned together. A result may have any number of events.
@@ -105,7 +105,7 @@ func line(m client.Match) string {
 	case m.Line != nil:
 		return *m.Line
 	case len(m.Data) > 0 && m.Data[0] == '"':
-		return string(jsontext.Text(m.Data, new([]byte)))
+		return string(jsonwalk.Text(m.Data, new([]byte)))
 	}
 	return Data(m.Event, string(m.Data))
 }

@@ -4,7 +4,7 @@ import (
 	"maps"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 )
 
@@ -30,7 +30,7 @@ func Data(e client.Event, json string) string {
 		return json
 	}
 	line, _ := labelset.SplitData(e.Data)
-	return string(jsontext.Text(line, new([]byte)))
+	return string(jsonwalk.Text(line, new([]byte)))
 }
 
 // commonLabels are the labels that all events so far share. A pod has nine labels or more, which

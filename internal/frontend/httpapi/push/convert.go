@@ -12,7 +12,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
@@ -121,7 +121,7 @@ func normalize(pairs []labelset.Label) []labelset.Label {
 	pairs = slices.DeleteFunc(pairs, func(l labelset.Label) bool { return l.Value == "" })
 	for i, l := range pairs {
 		if !labelset.IsName(l.Name) {
-			pairs[i].Name = cmp.Or(jsontext.Name(l.Name), "_")
+			pairs[i].Name = cmp.Or(jsonwalk.Name(l.Name), "_")
 		}
 	}
 	slices.SortStableFunc(pairs, compareNames)

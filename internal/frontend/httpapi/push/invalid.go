@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
@@ -62,18 +62,18 @@ func originalsOfText(text []byte) []labelset.Label {
 // exactPairs returns the members of a JSON object, by exactText.
 func exactPairs(object []byte) (pairs []labelset.Label) {
 	for name, value := range loosejson.Members(object) {
-		pairs = append(pairs, labelset.Label{Name: string(jsontext.Text(name, new([]byte))), Value: string(exactText(value))})
+		pairs = append(pairs, labelset.Label{Name: string(jsonwalk.Text(name, new([]byte))), Value: string(exactText(value))})
 	}
 	return pairs
 }
 
-// exactText is jsontext.Text, but replaces nothing. Half of a surrogate pair becomes invalid bytes.
+// exactText is jsonwalk.Text, but replaces nothing. Half of a surrogate pair becomes invalid bytes.
 func exactText(value []byte) []byte {
 	if hasInvalidEscape(value) {
 		value, _ = loosejson.Repair(nil, value)
 	}
 	if !bytes.HasPrefix(value, []byte(`"`)) {
-		return jsontext.Text(value, nil)
+		return jsonwalk.Text(value, nil)
 	}
 	var text []byte
 	for rest := value[1 : len(value)-1]; len(rest) > 0; {
@@ -90,7 +90,7 @@ func exactText(value []byte) []byte {
 
 // appendEscape decodes the escape with which rest begins, and returns its length too.
 func appendEscape(dst, rest []byte) (_ []byte, size int) {
-	r, size := jsontext.Escape(rest)
+	r, size := jsonwalk.Escape(rest)
 	if r != utf8.RuneError {
 		return utf8.AppendRune(dst, r), size
 	}

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
@@ -32,7 +32,7 @@ func JSON(body []byte, o Options) (iter.Seq[ingest.Record], error) {
 	if err := checkSyntax(body); err != nil {
 		return nil, err
 	}
-	streams, err := findStreams(jsontext.Trim(body))
+	streams, err := findStreams(jsonwalk.Trim(body))
 	if err != nil {
 		return nil, err
 	}
@@ -205,7 +205,7 @@ func (w *jsonWalk) text(value []byte) []byte {
 	} else if w.Transcoded { // there each invalid byte counts as U+FFFD, and elsewhere each run of them
 		value, _ = loosejson.ReplaceInvalid(value)
 	}
-	return jsontext.Text(value, &w.scratch)
+	return jsonwalk.Text(value, &w.scratch)
 }
 
 // hasInvalidEscape finds the backslash of "C:\Users", which decoding would drop.

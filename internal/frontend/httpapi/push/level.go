@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/logql/logfmt"
@@ -23,7 +23,7 @@ var levelFields = []string{
 	"lvl", "LVL", "Lvl", "severity_text", "Severity_Text", "SEVERITY_TEXT",
 }
 
-var levelNames = jsontext.NewNames(levelFields)
+var levelNames = jsonwalk.NewNames(levelFields)
 
 func isLevelField[Text string | []byte](name Text) bool {
 	if len(name) == 0 || name[0]|0x20 != 'l' && name[0]|0x20 != 's' {
@@ -87,7 +87,7 @@ func takeDetectedLevel(metadata []labelset.Label) (level string, rest []labelset
 
 // levelFinder holds the buffers for finding the level in a line.
 type levelFinder struct {
-	walker  jsontext.Walker
+	walker  jsonwalk.Walker
 	scratch []byte
 	plain   []byte // the line without its colours
 }
@@ -106,7 +106,7 @@ func (f *levelFinder) ofLine(line []byte) string {
 }
 
 func (f *levelFinder) ofPlainLine(line []byte) string {
-	if text := jsontext.Trim(line); bytes.HasPrefix(text, []byte("{")) {
+	if text := jsonwalk.Trim(line); bytes.HasPrefix(text, []byte("{")) {
 		return f.ofJSON(text)
 	}
 	if level := f.ofLogfmt(line); level != "" {
@@ -119,7 +119,7 @@ func (f *levelFinder) ofJSON(line []byte) (level string) {
 	f.walker.Flatten(line, levelNames, func(name, value []byte) bool {
 		if isLevelField(name) {
 			f.scratch = f.scratch[:0]
-			level = levelOf(jsontext.Text(value, &f.scratch))
+			level = levelOf(jsonwalk.Text(value, &f.scratch))
 		}
 		return level == ""
 	})

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
@@ -190,5 +190,5 @@ func (m *otlpMapper) text(value []byte) []byte {
 	if m.isExact {
 		return exactText(value)
 	}
-	return jsontext.Text(value, &m.scratch)
+	return jsonwalk.Text(value, &m.scratch)
 }

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 	"github.com/dunlindb/dunlin/internal/format/labelset"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/otlp"
@@ -171,7 +171,7 @@ func restore(s stored, nanos int64) sent {
 	line, metadata := labelset.SplitData([]byte(s.data))
 	var pairs map[string]string
 	_ = json.Unmarshal(metadata, &pairs) // none, if there is no metadata
-	return sent{app: valueOf(set.Labels, "app"), line: string(jsontext.Text(line, new([]byte))), trace: pairs["trace"], nanos: nanos}
+	return sent{app: valueOf(set.Labels, "app"), line: string(jsonwalk.Text(line, new([]byte))), trace: pairs["trace"], nanos: nanos}
 }
 
 // TestIDsNeverChange: a retry across an upgrade must find the events of the first attempt.

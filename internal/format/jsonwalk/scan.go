@@ -1,11 +1,11 @@
-// Package jsontext finds values in JSON without decoding the rest, and without allocating.
+// Package jsonwalk finds values in JSON without decoding the rest, and without allocating.
 //
 // It does not validate: stored data was checked when it was written. On invalid text a walk
 // ends early or yields nonsense, but it always ends and never panics.
 //
 // The names and values that a walk gives to fields are part of the stored format of synopses: see
 // package format.
-package jsontext
+package jsonwalk
 
 import (
 	"bytes"

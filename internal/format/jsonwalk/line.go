@@ -1,4 +1,4 @@
-package jsontext
+package jsonwalk
 
 // SplitLine returns the JSON value of a pushed line, and the JSON object of its metadata, or nil. An
 // example is ["paid",{"trace_id":"4bf92f35"}]. Data of any other form is a line without metadata.
