@@ -14,6 +14,7 @@ from ._reads import Results
 THREAD_NAME = "dunlindb"
 # How long a fork waits for the thread, which may need a lock that the forking thread holds.
 _PAUSE_SECONDS = 10.0
+_LOOKUP_CHECK_SECONDS = 0.1
 
 
 class _Loop(asyncio.SelectorEventLoop):
@@ -29,7 +30,14 @@ class _Loop(asyncio.SelectorEventLoop):
             return socket.getaddrinfo(host, port, **options)
         self.lookups.add(lookup)
         lookup.add_done_callback(self.lookups.discard)
-        return await asyncio.wrap_future(lookup)
+        result = asyncio.wrap_future(lookup)
+        try:
+            # Under gevent, the loop of a process that has forked can miss the signal that the lookup has ended.
+            while not result.done():
+                await asyncio.wait([result], timeout=_LOOKUP_CHECK_SECONDS)
+            return result.result()
+        finally:
+            result.cancel()
 
 
 class _Fork:
