@@ -1262,7 +1262,7 @@ paths:
         - {name: cursor, in: query, description: Dunlin-Next of the previous page, schema: {type: string}}
         - {name: align, in: query, description: "0 keeps a metric's points at `start` plus multiples of `step`, also for a selector on labels", schema: {enum: [0, 1], default: 1}}
         - {name: parsed, in: query, description: "1 gives each event in NDJSON the object `parsed`, with the labels that the stages have made", schema: {enum: [0, 1], default: 0}}
-        - {name: expires, in: query, description: "1 gives each event in NDJSON that has a TTL the field `expires`", schema: {enum: [0, 1], default: 0}}
+        - {name: expires, in: query, description: "has no effect: NDJSON always has the field `expires`", schema: {enum: [0, 1], default: 0}}
         - {$ref: "#/components/parameters/encodingFlags"}
         - {$ref: "#/components/parameters/tenant"}
         - {$ref: "#/components/parameters/r"}
@@ -1277,7 +1277,7 @@ paths:
           headers:
             Dunlin-Warnings: {description: "with the first page of NDJSON: those causes, as a JSON array of strings", schema: {type: string}}
             Dunlin-Next: {description: "`cursor` of the next page, if more events may match", schema: {type: string}}
-            Dunlin-Expires: {description: "1, if the request has `expires=1`", schema: {type: string}}
+            Dunlin-Expires: {description: "always 1: events in NDJSON have their TTLs", schema: {type: string}}
             Dunlin-Examined: {$ref: "#/components/headers/examined"}
           content:
             application/json: {schema: {$ref: "#/components/schemas/RangeResponse"}}
@@ -2159,7 +2159,7 @@ components:
       properties:
         id: {type: string, format: uuid}
         time: {type: string, format: date-time}
-        expires: {type: string, format: date-time, description: "when the event's TTL ends, if it has one. Queries leave it out"}
+        expires: {type: string, format: date-time, description: "when the event's TTL ends, if it has one"}
         type: {type: string}
         data: {}
     ReadResult:

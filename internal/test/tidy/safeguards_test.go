@@ -9,7 +9,7 @@ import (
 
 var (
 	testInTable  = regexp.MustCompile("`(\\w+)\\.(Test\\w+)(?:/(\\w+))?`")
-	suiteFolders = map[string]string{"e2e": "../e2e", "sim": "../sim"}
+	suiteFolders = map[string]string{"e2e": "../e2e", "sim": "../sim", "life": "../sim/life", "httpapi": "../../frontend/httpapi"}
 )
 
 func sourcesOfSuites(t *testing.T) map[string]string {
