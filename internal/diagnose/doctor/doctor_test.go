@@ -116,7 +116,7 @@ func healthy(c kit.Catalog) *Snapshot {
 	for _, m := range c.Layout.Members {
 		s.Members = append(s.Members, Member{Member: m, Timed: true, OffsetError: time.Millisecond, Report: &Report{
 			Version: "0.3.0", FeatureLevel: 3, Uptime: time.Hour, DataDir: "/var/lib/dunlin",
-			Clock:  Clock{MaxSkew: 5 * time.Second, Votes: true},
+			Clock:  Clock{MaxSkew: 5 * time.Second},
 			Disk:   Disk{Stored: 100 << 30, Free: 400 << 30, Total: 500 << 30, Reserve: 10 << 30},
 			Repair: Repair{Unverified: 10 * time.Second},
 		}})

@@ -66,7 +66,6 @@ type Clock struct {
 	Fault   string        `json:"fault,omitempty"` // why its clock keeps it from coordinating writes
 
 	// ADR 95 has the terms of the fields below.
-	Votes      bool          `json:"votes,omitempty"`   // always true: the doctor of 0.7 looks for it
 	Ignored    time.Duration `json:"ignored,omitempty"` // how far Machine is ahead of the node's time
 	Held       bool          `json:"held,omitempty"`
 	Lead       time.Duration `json:"lead,omitempty"`

@@ -14,7 +14,7 @@ import (
 func (m *Monitor) Report() doctor.Clock {
 	now := m.env.Wall.Now()
 	c := doctor.Clock{
-		Votes: true, Confirmed: m.Confirmed(), Machine: m.env.Machine(), MaxSkew: m.env.MaxSkew, Ignored: m.env.Wall.Jump(),
+		Confirmed: m.Confirmed(), Machine: m.env.Machine(), MaxSkew: m.env.MaxSkew, Ignored: m.env.Wall.Jump(),
 		Lead: max(0, m.env.Clock.Last().Time().Sub(now)), FenceAhead: max(0, m.env.Fence().Time().Sub(now)),
 	}
 	if err := m.Fault(); err != nil {
