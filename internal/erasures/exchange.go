@@ -61,7 +61,7 @@ func (f *Finisher) ask(ctx context.Context, q request) (members.Replies[response
 	return members.Ask(ctx, poll, members.Of(v.Ring), func(ctx context.Context, id ring.NodeID) (response, error) {
 		switch {
 		case id != f.env.Self:
-			return members.Decode[response](f.env.Ask(ctx, id, Call, body))
+			return members.Decode[response](f.env.Call(ctx, id, Call, body))
 		case q.List != nil:
 			return members.Decode[response](f.Respond(ctx, body))
 		}

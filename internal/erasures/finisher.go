@@ -10,10 +10,10 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/members"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/internal/query/survey"
-	"github.com/dunlindb/dunlin/ring"
 )
 
 // Survey is *survey.Surveyor.
@@ -34,8 +34,7 @@ type Groups interface {
 
 // Env is what a Finisher uses of the node around it. Every field but Panics is needed.
 type Env struct {
-	Self        ring.NodeID
-	View        func() *schema.View // nil before this node is a member
+	members.Cluster
 	Meta        Meta
 	Survey      Survey
 	Groups      Groups
@@ -43,9 +42,7 @@ type Env struct {
 	MaxSkew     time.Duration
 	// Completeness returns the catalog's record of losses in the table of events.
 	Completeness func() schema.Completeness
-	// Ask calls a member's Respond, at most until ctx ends.
-	Ask    func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error)
-	Panics *panics.Guard
+	Panics       *panics.Guard
 }
 
 // Finisher records erasures, and finishes them. It is safe for concurrent use.

@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/storage"
 )
@@ -36,18 +37,20 @@ func (n *Node) diskRegisterer() prometheus.Registerer {
 	return n.diskWatch.Registerer(n.env.Registry, n.panics)
 }
 
-// reportedDisk is the engine as the node's report sees it.
-type reportedDisk struct {
-	*storage.Repairer
-	disk   *storage.Disk
-	volume *diskwatch.Figure[storage.DiskUsage]
-}
+// reportedDisk is the disk as the node's report sees it.
+type reportedDisk struct{ n *Node }
 
-// DiskUsage is the last known state of the volume. Its Total is 0 if there is none.
-func (d reportedDisk) DiskUsage() (storage.DiskUsage, error) {
-	usage, _, err := d.volume.Get(d.disk.Usage)
+// Usage is the last known state of the volume. Its Total is 0 if there is none.
+func (d reportedDisk) Usage() (storage.DiskUsage, error) {
+	usage, _, err := d.n.figures.volume.Get(d.n.engine.Disk.Usage)
 	return usage, err
 }
+
+// Stored is about how many bytes the rows take.
+func (d reportedDisk) Stored() uint64 { return d.n.rowBytes() }
+
+// Quarantined lists the ranges of which something could not be read.
+func (d reportedDisk) Quarantined() []admin.Quarantined { return d.n.Healing.quarantined() }
 
 // rowBytes is about how much is stored; 0 if that is not known.
 func (n *Node) rowBytes() uint64 {

@@ -27,8 +27,8 @@ func (n *Node) openHealing() error {
 		return err
 	}
 	n.custody = custody.New(custody.Env{
-		Self: n.Self(), View: n.catalog.View, Hints: n.Healing.hints, Batches: n.batches, Store: n.engine.Hints,
-		BeforePending: n.replica.Proposals.Before, Alive: n.peers.Alive,
+		Cluster: n.cluster, Hints: n.Healing.hints, Batches: n.batches, Store: n.engine.Hints,
+		BeforePending: n.replica.Proposals.Before,
 	})
 	return errors.Join(n.openAntiEntropy(), n.openScrub(), n.openSurvey())
 }
@@ -64,9 +64,9 @@ func (n *Node) openScrub() (err error) {
 // openSurvey builds what asks all members about streams.
 func (n *Node) openSurvey() (err error) {
 	n.survey, err = survey.New(survey.Env{
-		Panics: n.panics,
-		Self:   n.catalog.Self(), View: n.catalog.View, Store: n.replica.Eraser, Names: n.replica.Eraser, Heaviest: n.replica.Heaviest,
-		Wipe: wipeOf(n.engine, n.sortSpace), Horizon: n.Healing.Horizon, Blocked: n.purgeBlocked, Ask: n.transport.ControlTo,
+		Panics:  n.panics,
+		Cluster: n.cluster, Store: n.replica.Eraser, Names: n.replica.Eraser, Heaviest: n.replica.Heaviest,
+		Wipe: wipeOf(n.engine, n.sortSpace), Horizon: n.Healing.Horizon, Blocked: n.purgeBlocked,
 		WindowSizes: n.engine.Estimator.WindowSizes, Disk: n.disk, Synopses: n.engine.Sealed.BackfillSynopses, Undelivered: n.custody.UndeliveredUntil,
 		Events: n.replica.Eraser,
 		Timestamps: &survey.Timestamps{

@@ -37,6 +37,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/node/sizelimit"
 	"github.com/dunlindb/dunlin/internal/node/topology"
 	"github.com/dunlindb/dunlin/internal/node/undo"
+	"github.com/dunlindb/dunlin/internal/peer/members"
 	"github.com/dunlindb/dunlin/internal/peer/transport"
 	"github.com/dunlindb/dunlin/internal/process/conc"
 	"github.com/dunlindb/dunlin/internal/process/extsort"
@@ -67,6 +68,7 @@ type Node struct {
 	metrics *metrics
 	panics  *panics.Guard
 	started time.Time
+	dataDir string // absolute
 	crashes *crashes.Record
 
 	diskWatch    *diskwatch.Watch
@@ -81,6 +83,7 @@ type Node struct {
 	resolver     *resolver.Cache
 	transport    *transport.Transport
 	peers        *roster.Roster
+	cluster      members.Cluster
 	catalog      *catalog.Catalog
 	admission    *copyguard.Guard
 	replica      *replica.Replica
@@ -123,6 +126,7 @@ func Open(cfg Config, env Env) (*Node, error) {
 	watch := diskwatch.New()
 	env.FS = watch.Wrap(env.FS)
 	n := &Node{cfg: cfg, env: env, diskWatch: watch, metrics: newMetrics(env.Registry), started: time.Now(), gone: make(chan error, 1), adopted: make(chan struct{}, 1)}
+	n.dataDir = absolute(cfg.DataDir)
 	n.wakeLate = make(chan struct{}, 1)
 	n.space = nospace.New(env.FS, cfg.DataDir, env.Logger)
 	n.log = slog.New(n.space.Quiet(limitRepeats(env.Logger.Handler())))
@@ -143,7 +147,7 @@ func Open(cfg Config, env Env) (*Node, error) {
 	}
 	n.sortSpace = newSortSpace(n.engine.Disk, cfg.Storage.MemoryBudget)
 	n.crashes = crashes.Open(crashes.Env{
-		Dir: absolute(cfg.DataDir), SetOutput: env.SetCrashOutput, Disk: watch, Panics: n.panics, Logger: n.log, Registerer: env.Registry,
+		Dir: n.dataDir, SetOutput: env.SetCrashOutput, Disk: watch, Panics: n.panics, Logger: n.log, Registerer: env.Registry,
 	})
 	if err := n.build(); err != nil {
 		return nil, errors.Join(err, n.closeStores())
@@ -177,6 +181,7 @@ func (n *Node) build() error {
 		Catalog: n.catalog, Transport: n.transport, Internode: n.cfg.addresses().Internode, Seeds: n.cfg.seeds(), Logger: n.log,
 		Unmet: func(id ring.NodeID) bool { return n.admission.Unmet(id) }, // which is built later
 	})
+	n.cluster = members.Cluster{Self: n.Self(), View: n.catalog.View, Alive: n.peers.Alive, Call: n.transport.ControlTo}
 	n.Readiness = &Readiness{
 		catalog: n.catalog, transport: n.transport, peers: n.peers, fitness: n.fitness, ceiling: n.ceiling, diskWatch: n.diskWatch, log: n.log,
 		outlier: fitness.NewOutlier(fitness.OutlierEnv{Ceiling: n.ceiling, Peers: n.peers.FailoverPeers, Call: n.transport.ControlTo, Panics: n.panics}),

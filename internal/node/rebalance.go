@@ -17,9 +17,11 @@ func (n *Node) openRebalance() (err error) {
 	if n.Healing.antientropy == nil {
 		return nil
 	}
+	cluster := n.cluster
+	cluster.View = n.replica.View
 	n.rebalance, err = rebalance.New(n.cfg.rebalance(), rebalance.Env{
-		Self: n.catalog.Self(), View: n.replica.View, FrozenFence: n.replica.Fence.Frozen, CleanUp: n.replica.Ownership.CleanUp, InQuarantine: n.replica.Quarantine.Has,
-		Engine: n.engine, Stored: n.rowBytes, Catalog: n.catalog, Ask: n.transport.ControlTo, Alive: n.peers.Alive,
+		Cluster: cluster, FrozenFence: n.replica.Fence.Frozen, CleanUp: n.replica.Ownership.CleanUp, InQuarantine: n.replica.Quarantine.Has,
+		Engine: n.engine, Stored: n.rowBytes, Catalog: n.catalog,
 		Verified: n.Healing.antientropy.VerifiedBy, Moved: n.Healing.antientropy.Incoming.Moved, Held: n.custody.Owed, Abstains: n.replica.Abstentions.Until,
 		Logger: n.log, Registerer: n.env.Registry,
 	})

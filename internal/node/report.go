@@ -11,29 +11,34 @@ import (
 
 // newReporter builds what describes this node and its cluster to operators.
 func (n *Node) newReporter() *report.Reporter {
-	env := report.Env{
-		Self: n.Self(), Version: n.cfg.Version, DataDir: absolute(n.cfg.DataDir), Started: n.started,
-		Physical: n.env.Physical, Now: n.wall.Now, View: n.View, Document: n.catalog.Document, Panics: n.panics,
-		Call: n.transport.ControlTo, Peers: n.transport.Status, Gossip: n.peers.Gossiped,
-		Reachable: n.peers.Reachable, Alive: n.peers.AliveOrSelf, Progress: n.Topology.Progress,
-		Unready: n.Readiness.Unready, Stalled: n.ceiling.Stalled, Insecurity: n.insecurity, Clock: n.fitness.Report, Certificate: n.certificateReport, LastCrash: n.crashes.Last,
-		Disk: reportedDisk{n.engine.Repairer, n.engine.Disk, n.figures.volume}, DiskSpeed: n.diskWatch.State,
-		Stored: n.rowBytes, Quarantined: n.Healing.quarantined, Abstains: n.replica.Abstentions.Until, Retention: n.retentionReport,
-		Samples: n.staleness, Traffic: n.metrics.traffic, Groups: n.consumers.Groups, Moved: n.catalog.Moved, Cursor: n.engine.Cursor,
-		Rejects:    n.rejects,
-		Future:     n.replica.Future.Findings,
-		LostWrites: n.admission.LostWrites,
-		Labels:     diskwatch.NewFigure[doctor.Label](n.diskWatch, n.panics),
-		Settings:   n.cfg.sharedSettings(), EventsWindow: n.cfg.EventsWindow,
+	return report.New(report.Env{
+		Cluster: n.cluster, Facts: n.facts, Started: n.started, Physical: n.env.Physical, Now: n.wall.Now, Panics: n.panics,
+		Catalog: n.catalog, Roster: n.peers, Transport: n.transport, Consumers: n.consumers, Topology: n.Topology,
+		Disk: reportedDisk{n}, Engine: n.engine, Replica: n.replica, Labels: diskwatch.NewFigure[doctor.Label](n.diskWatch, n.panics),
+		Samples: n.staleness, Traffic: n.metrics.traffic, Rejects: n.rejects,
+		Hints: n.Healing.hints, AntiEntropy: n.Healing.antientropy, Rebalance: n.rebalance,
+	})
+}
+
+func (n *Node) facts() report.Facts {
+	// These two read files. They come first, so that DiskSpeed shows it if the disk holds them up.
+	certificate := n.certificateReport()
+	crash := n.crashes.Last()
+	return report.Facts{
+		Version:      n.cfg.Version,
+		DataDir:      n.dataDir,
+		EventsWindow: n.cfg.EventsWindow,
+		Settings:     n.cfg.sharedSettings(),
+		Unready:      n.Readiness.Unready(),
+		Stalled:      n.ceiling.Stalled(),
+		Insecurity:   n.insecurity(),
+		Clock:        n.fitness.Report(),
+		Certificate:  certificate,
+		LastCrash:    crash,
+		LostWrites:   n.admission.LostWrites(),
+		DiskSpeed:    n.diskWatch.State(),
+		Retention:    n.retentionReport(),
 	}
-	if n.Healing.hints != nil {
-		env.Hints = n.Healing.hints.Status
-	}
-	if n.Healing.antientropy != nil {
-		env.AntiEntropy = n.Healing.antientropy.Status
-		env.Move = n.rebalance.State
-	}
-	return report.New(env)
 }
 
 func (n *Node) certificateReport() *doctor.Certificate {

@@ -9,10 +9,10 @@ import (
 // newSizeLimiter builds what drops old windows early when disks fill.
 func (n *Node) newSizeLimiter() *sizelimit.Limiter {
 	return sizelimit.New(sizelimit.Env{
-		Self: n.Self(), Catalog: n.catalog, Store: n.engine, Groups: n.consumers.Store,
+		Cluster: n.cluster, Catalog: n.catalog, Store: n.engine, Groups: n.consumers.Store,
 		FS: n.env.FS, DataDir: n.cfg.DataDir, Space: n.space.Check, Temporary: n.sortSpace.Used,
 		CleanedUp: func(v *schema.View) bool { return n.rebalance == nil || n.rebalance.CleanedUp(v) },
-		Now:       n.wall.Now, Passed: n.fitness.Passed, Lag: n.fitness.Lag, LastedLag: n.fitness.LastedLag, Call: n.transport.ControlTo,
+		Now:       n.wall.Now, Passed: n.fitness.Passed, Lag: n.fitness.Lag, LastedLag: n.fitness.LastedLag,
 		Panics: n.panics, Logger: n.log, Registerer: n.env.Registry,
 	})
 }

@@ -34,11 +34,10 @@ type Catalog interface {
 
 // Env is what a Driver uses of the node around it. Every field is needed unless said otherwise.
 type Env struct {
-	Self    ring.NodeID
+	// Cluster's View is what this node's replica serves by.
+	members.Cluster
 	Engine  *storage.Engine
 	Catalog Catalog
-	// View is what this node's replica serves by.
-	View func() *schema.View
 	// FrozenFence returns the write fence, once a change keeps it from rising.
 	FrozenFence func(context.Context) (hlc.Timestamp, error)
 	// CleanUp removes the rows of the next range that this node does not hold.
@@ -47,9 +46,6 @@ type Env struct {
 	InQuarantine func(token.RangeID) bool
 	// Stored is the size of the stores, from a source that does not wait for the disk. Nil: Engine is asked.
 	Stored func() uint64
-	// Ask makes a control call to a member.
-	Ask   func(ctx context.Context, node ring.NodeID, kind string, body []byte) ([]byte, error)
-	Alive func(ring.NodeID) bool
 	// Verified reports whether a range was equal with a peer since its replicas last
 	// changed; Moved is how much was pulled here for a change.
 	Verified func(v *schema.View, placement string, id token.RangeID, peer ring.NodeID) bool
@@ -246,7 +242,7 @@ func (d *Driver) ask(ctx context.Context, id ring.NodeID) (State, error) {
 	case !d.env.Alive(id):
 		return State{}, errors.New("it is not alive")
 	}
-	return members.Decode[State](d.env.Ask(ctx, id, Call, nil))
+	return members.Decode[State](d.env.Call(ctx, id, Call, nil))
 }
 
 // Step takes the change on its way one step on, as far as that is this node's part.
@@ -302,7 +298,7 @@ func (d *Driver) rank(v *schema.View, one *ring.Member) (rank int) {
 }
 
 func (d *Driver) mayDrive(m *ring.Member) bool {
-	return m.Voter && m.State == ring.Normal && (m.ID == d.env.Self || d.env.Alive(m.ID))
+	return m.Voter && m.State == ring.Normal && d.env.AliveOrSelf(m.ID)
 }
 
 func (d *Driver) drive(ctx context.Context, v *schema.View, c *ring.Change) (idle bool, err error) {

@@ -42,7 +42,7 @@ func newWorld(t *testing.T, members, self int) *world {
 	var err error
 	w.d, err = New(DefaultConfig(), Env{
 		Self: kit.Node(self), View: w.View, FrozenFence: w.FrozenFence, CleanUp: w.CleanUp, InQuarantine: w.InQuarantine,
-		Engine: kit.Engine(t), Catalog: w, Ask: w.ask,
+		Engine: kit.Engine(t), Catalog: w, Call: w.ask,
 		Alive:    func(id ring.NodeID) bool { return !w.down[id] },
 		Verified: func(_ *schema.View, _ string, id token.RangeID, peer ring.NodeID) bool { return w.verified(id, peer) },
 		Moved:    func(uint64) (rows, bytes uint64) { return 0, 0 },

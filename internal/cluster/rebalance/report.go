@@ -130,7 +130,7 @@ func (d *Driver) completes(v *schema.View, c *ring.Change, x *transfer, id ring.
 		late := time.Since(d.began) > againFor
 		d.mu.Unlock()
 		more := len(v.Ring.Next(x.placement, x.Range)) > len(v.Ring.Current(x.placement, x.Range))
-		return !late && (more || len(v.Ring.Leaving(x.placement, x.Range)) > 0) && (id == d.env.Self || d.env.Alive(id))
+		return !late && (more || len(v.Ring.Leaving(x.placement, x.Range)) > 0) && d.env.AliveOrSelf(id)
 	}
 	return false
 }
@@ -190,7 +190,7 @@ func (d *Driver) reasons(v *schema.View, c *ring.Change, n needed, asked []Membe
 	for i := range v.Ring.Members() {
 		m := v.Ring.Member(uint16(i))
 		switch ranges := wanted[m.ID.String()]; {
-		case silent[m.ID] != nil || ranges > 0 && m.ID != d.env.Self && !d.env.Alive(m.ID):
+		case silent[m.ID] != nil || ranges > 0 && !d.env.AliveOrSelf(m.ID):
 			add(false, "%s", d.blocked(v, m, silent[m.ID], ranges))
 		case ranges > 0 && states[m.ID].Quarantined > 0:
 			add(false, "node %s has %d moving ranges in quarantine (dunlin repair status): the damaged keys are restored from the other replicas as soon as those respond; "+

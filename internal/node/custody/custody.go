@@ -12,7 +12,7 @@ import (
 
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/hinted/batchlog"
-	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/members"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/ring"
@@ -21,8 +21,7 @@ import (
 
 // Env is what a Holder uses of the node around it.
 type Env struct {
-	Self ring.NodeID
-	View func() *schema.View
+	members.Cluster
 	// Hints is nil if hints are turned off.
 	Hints   *hinted.Handoff
 	Batches *batchlog.Log
@@ -30,7 +29,6 @@ type Env struct {
 	Store func() *storage.Hints
 	// BeforePending lowers a limit to before this node's oldest pending proposal.
 	BeforePending func(limit hlc.Timestamp) hlc.Timestamp
-	Alive         func(ring.NodeID) bool
 }
 
 // Holder accepts what is to be held, and says what is outstanding. It is safe for concurrent use.

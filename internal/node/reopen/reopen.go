@@ -12,7 +12,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/members"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
-	"github.com/dunlindb/dunlin/ring"
 )
 
 // Call is the kind of the control calls.
@@ -33,9 +32,8 @@ const (
 
 // Env is what a Reopener uses of the node around it. Every field is needed.
 type Env struct {
-	Self ring.NodeID
-	// View is the newest view whose retired windows this node has removed.
-	View  func() *schema.View
+	// Cluster's View is the newest view whose retired windows this node has removed.
+	members.Cluster
 	Clock *hlc.Clock
 	// Delay is how much later than usual a fence can pass the present, after a leap or a step back of the clocks.
 	Delay func() time.Duration
@@ -47,9 +45,6 @@ type Env struct {
 	// that was accepted until then, and never will.
 	Promise func(limit hlc.Timestamp) (hlc.Timestamp, error)
 	Fence   Fence
-	Alive   func(ring.NodeID) bool
-	// Call calls a member's Respond.
-	Call func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error)
 	// Propose has a change of the catalog decided.
 	Propose func(context.Context, func(document.Document) (document.Document, error)) error
 	Logger  *slog.Logger
@@ -82,7 +77,7 @@ func (r *Reopener) Obstacle(v *schema.View) string {
 		return "the topology change"
 	}
 	for i := range uint16(v.Ring.Members()) {
-		if id := v.Ring.Member(i).ID; !r.env.Alive(id) {
+		if id := v.Ring.Member(i).ID; !r.env.AliveOrSelf(id) {
 			return fmt.Sprintf("node %s, which is down", id)
 		}
 	}
@@ -141,13 +136,7 @@ func (r *Reopener) askAll(ctx context.Context, v *schema.View, q request) ([]res
 	if err != nil {
 		return nil, err
 	}
-	ask := func(ctx context.Context, id ring.NodeID) (response, error) {
-		if id == r.env.Self {
-			return members.Decode[response](r.Respond(ctx, body))
-		}
-		return members.Decode[response](r.env.Call(ctx, id, Call, body))
-	}
-	return members.Ask(ctx, members.Poll{Timeout: callTimeout}, members.Of(v.Ring), ask).All()
+	return r.env.AskAll[response](ctx, members.Poll{Timeout: callTimeout}, v, Call, body, r.Respond).All()
 }
 
 // propose has the attempt's tables take their next step, unless they or the topology have changed

@@ -17,7 +17,7 @@ import (
 // are not waited for.
 func (r *Reporter) Examine(ctx context.Context) (*doctor.Snapshot, error) {
 	v := r.env.View()
-	doc := r.env.Document()
+	doc := r.env.Catalog.Document()
 	if v == nil || doc == nil {
 		return nil, errNoMember
 	}
@@ -25,8 +25,8 @@ func (r *Reporter) Examine(ctx context.Context) (*doctor.Snapshot, error) {
 		Now:  r.env.Now(),
 		View: v, Self: r.env.Self,
 		Cluster: doc.Name, Protected: doc.Protected(), Shortages: doc.Shortages(true), GCBlockers: r.gcBlockers(),
-		RecoveryLoss: doc.RecoveryLoss, Moved: r.env.Moved(),
-		CountLabels: r.labels, Groups: r.env.Groups(),
+		RecoveryLoss: doc.RecoveryLoss, Moved: r.env.Catalog.Moved(),
+		CountLabels: r.labels, Groups: r.env.Consumers.Groups(),
 	}
 	if _, member := v.Ring.Index(s.Self); !member {
 		return nil, errors.New("this node is no longer a member of the cluster")
@@ -62,7 +62,7 @@ func (r *Reporter) examineMember(ctx context.Context, id ring.NodeID) (doctor.Me
 	if id == r.env.Self {
 		return doctor.Member{Report: r.Local(), Timed: true}, nil
 	}
-	if !r.env.Reachable(id) {
+	if !r.env.Roster.Reachable(id) {
 		return r.explainUnreachable(id), nil
 	}
 	sent := r.env.Physical()
@@ -77,7 +77,7 @@ func (r *Reporter) examineMember(ctx context.Context, id ring.NodeID) (doctor.Me
 
 func (r *Reporter) explainUnreachable(id ring.NodeID) (m doctor.Member) {
 	m.Err = "it is not connected"
-	for _, p := range r.env.Peers() {
+	for _, p := range r.env.Transport.Status() {
 		switch {
 		case p.ID != id:
 		case p.Err != nil:
@@ -86,7 +86,7 @@ func (r *Reporter) explainUnreachable(id ring.NodeID) (m doctor.Member) {
 			m.Err = "gossip has declared it dead"
 		}
 	}
-	if s := r.env.Gossip(id); !s.Alive && !s.Since.IsZero() {
+	if s := r.env.Roster.Gossiped(id); !s.Alive && !s.Since.IsZero() {
 		m.DownFor = time.Since(s.Since)
 	}
 	return m
@@ -101,7 +101,7 @@ func (r *Reporter) examineChange(ctx context.Context, v *schema.View) *doctor.Ch
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	change := &doctor.Change{}
-	progress, err := r.env.Progress(ctx)
+	progress, err := r.env.Topology.Progress(ctx)
 	if err != nil || progress == nil { // the change counts even if its progress is unknown
 		change.ID = c.ID
 		change.Kind = c.Kind
@@ -120,7 +120,7 @@ func (r *Reporter) gcBlockers() []doctor.GCBlocker {
 		return nil
 	}
 	var all []doctor.GCBlocker
-	for _, b := range r.env.AntiEntropy().Purge.Blockers {
+	for _, b := range r.env.AntiEntropy.Status().Purge.Blockers {
 		age := r.env.Now().Sub(b.Since)
 		if b.Since.Unix() <= 0 { // the member has never made progress
 			age = time.Since(r.env.Started)

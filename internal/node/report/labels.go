@@ -34,7 +34,7 @@ func (r *Reporter) countLabels() doctor.Label {
 	}
 	events := view.Builtin(schema.EventsTable)
 	lower, upper := names.Bounds(events.ID, []byte(labelset.Root), nil)
-	cursor, err := r.env.Cursor(lower, upper)
+	cursor, err := r.env.Engine.Cursor(lower, upper)
 	if err != nil {
 		return doctor.Label{}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/members"
+	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 
@@ -19,41 +20,43 @@ import (
 // for a disk that hangs.
 func (r *Reporter) Local() *doctor.Report {
 	v := r.env.View()
+	disk := r.diskReport() // first, so that the facts show it if the disk holds these figures up
+	facts := r.env.Facts()
 	out := &doctor.Report{
-		Version:      r.env.Version,
+		Version:      facts.Version,
 		FeatureLevel: schema.NewestFeatureLevel(),
 		Uptime:       time.Since(r.env.Started),
-		DataDir:      r.env.DataDir,
-		Unready:      r.env.Unready(),
-		Insecure:     r.env.Insecurity(),
-		Disk:         r.diskReport(),
+		DataDir:      facts.DataDir,
+		Unready:      facts.Unready,
+		Insecure:     facts.Insecurity,
+		Unreachable:  slices.DeleteFunc(members.Of(v.Ring), r.env.AliveOrSelf),
+		Clock:        facts.Clock,
+		Disk:         disk,
+		DiskSpeed:    facts.DiskSpeed,
 		Hints:        r.hintsReport(),
 		Repair:       r.repairReport(),
-		Certificate:  r.env.Certificate(),
+		Retention:    facts.Retention,
+		Certificate:  facts.Certificate,
 		MoveIdle:     r.history.moveIdle(v),
-		EventsWindow: r.env.EventsWindow,
-		Future:       futureReport(r.env.Future(), v, r.env.Now()),
-		Crash:        r.crashReport(),
+		EventsWindow: facts.EventsWindow,
+		Future:       futureReport(r.env.Replica.Future.Findings(), v, r.env.Now()),
+		Crash:        r.crashReport(facts.LastCrash),
 		Panics:       r.panicsReport(),
 		Rejections:   r.env.Rejects.Tallies(),
-		Settings:     r.env.Settings,
+		Settings:     facts.Settings,
 	}
-	if lost := r.env.LostWrites(); lost.Count > 0 {
+	if lost := facts.LostWrites; lost.Count > 0 {
 		out.LostWrites = &doctor.LostWrites{Count: lost.Count, Age: max(r.env.Physical().Sub(lost.Last), 0)}
 	}
-	out.DiskSpeed = r.env.DiskSpeed()
-	out.Unreachable = slices.DeleteFunc(members.Of(v.Ring), r.env.Alive)
-	out.Clock = r.env.Clock()
-	out.Retention = r.env.Retention()
-	if err := r.env.Stalled(); err != nil {
-		out.Stalled = err.Error()
+	if facts.Stalled != nil {
+		out.Stalled = facts.Stalled.Error()
 	}
 	return out
 }
 
 func (r *Reporter) diskReport() doctor.Disk {
-	d := doctor.Disk{Stored: r.env.Stored()}
-	usage, err := r.env.Disk.DiskUsage()
+	d := doctor.Disk{Stored: r.env.Disk.Stored()}
+	usage, err := r.env.Disk.Usage()
 	if err != nil {
 		return d
 	}
@@ -74,7 +77,7 @@ func (r *Reporter) hintsReport() []doctor.Hints {
 	}
 	var all []doctor.Hints
 	now := r.env.Now()
-	for _, t := range r.env.Hints() {
+	for _, t := range r.env.Hints.Status() {
 		h := doctor.Hints{Target: t.Target}
 		for _, q := range []hinted.QueueStatus{t.Counted, t.Plain} {
 			h.Count += q.Hints
@@ -93,9 +96,9 @@ func (r *Reporter) hintsReport() []doctor.Hints {
 }
 
 func (r *Reporter) repairReport() doctor.Repair {
-	out := doctor.Repair{Off: r.env.AntiEntropy == nil, CorruptReads: r.env.Disk.CorruptReads()}
-	out.UnreadableFiles, out.ReplacedFiles = r.env.Disk.UnreadableFiles()
-	for _, q := range r.env.Quarantined() {
+	out := doctor.Repair{Off: r.env.AntiEntropy == nil, CorruptReads: r.env.Engine.Repairer.CorruptReads()}
+	out.UnreadableFiles, out.ReplacedFiles = r.env.Engine.Repairer.UnreadableFiles()
+	for _, q := range r.env.Disk.Quarantined() {
 		out.Quarantined = append(out.Quarantined, q.Range)
 		switch q.Phase {
 		case "kept":
@@ -105,14 +108,14 @@ func (r *Reporter) repairReport() doctor.Repair {
 		}
 	}
 	for id := range token.RangeID(token.Ranges) {
-		if _, abstains := r.env.Abstains(id); abstains {
+		if _, abstains := r.env.Replica.Abstentions.Until(id); abstains {
 			out.Nonvoting = append(out.Nonvoting, int(id))
 		}
 	}
 	if out.Off {
 		return out
 	}
-	status := r.env.AntiEntropy()
+	status := r.env.AntiEntropy.Status()
 	out.LostRanges = status.LostRanges
 	out.PossiblyLostRanges = status.PossiblyLostRanges
 	for _, t := range status.Tables {
@@ -121,8 +124,7 @@ func (r *Reporter) repairReport() doctor.Repair {
 	return out
 }
 
-func (r *Reporter) crashReport() *doctor.Crash {
-	last := r.env.LastCrash()
+func (r *Reporter) crashReport(last *panics.Crash) *doctor.Crash {
 	if last == nil {
 		return nil
 	}
@@ -165,8 +167,8 @@ func (h *history) moveIdle(v *schema.View) time.Duration {
 
 // SampleHistory notes the free space, the traffic and the progress of a topology change; it is a job.
 func (r *Reporter) SampleHistory(context.Context) (idle bool, err error) {
-	r.env.Stored()                                                           // so that a report in a later hang has a recent figure
-	if usage, err := r.env.Disk.DiskUsage(); err == nil && usage.Total > 0 { // not every file system can tell
+	r.env.Disk.Stored()                                                  // so that a report in a later hang has a recent figure
+	if usage, err := r.env.Disk.Usage(); err == nil && usage.Total > 0 { // not every file system can tell
 		trend := cmp.Or(r.history.disk.Load(), &doctor.DiskTrend{})
 		r.history.disk.Store(new(trend.Add(time.Since(r.env.Started), usage.Free)))
 	}
@@ -176,11 +178,11 @@ func (r *Reporter) SampleHistory(context.Context) (idle bool, err error) {
 
 func (r *Reporter) nextMoveProgress(last *moveProgress) *moveProgress {
 	v := r.env.View()
-	if r.env.Move == nil || v.Ring.Change() == nil {
+	if r.env.Rebalance == nil || v.Ring.Change() == nil {
 		return nil
 	}
 	change := v.ChangeNumber()
-	state := r.env.Move()
+	state := r.env.Rebalance.State()
 	switch {
 	case state.Done == state.Ranges:
 		return nil

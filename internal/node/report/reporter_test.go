@@ -20,21 +20,27 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
+// emptyParts know only of one member that cannot be reached.
+type emptyParts struct{ down ring.NodeID }
+
+func (p emptyParts) Reachable(id ring.NodeID) bool        { return id != p.down }
+func (emptyParts) Gossiped(ring.NodeID) membership.Status { return membership.Status{} }
+func (emptyParts) Status() []transport.PeerStatus         { return nil }
+func (emptyParts) Document() *document.Document           { return &document.Document{} }
+func (emptyParts) Moved() *document.Moved                 { return nil }
+func (emptyParts) Groups() []client.Group                 { return nil }
+
 // TestMembersWithoutAReport has one member for each way to give no report. This node lacks the
 // parts that describe it, so that asking itself panics.
 func TestMembersWithoutAReport(t *testing.T) {
 	const self, hanging, down, refusing = 1, 2, 3, 4
 	v := kit.Cluster(t, kit.Members(4), 3).View()
 	table := v.Tables()[0].FullName()
+	parts := emptyParts{down: kit.Node(down)}
 	env := Env{
-		Moved: func() *document.Moved { return nil },
-		Self:  kit.Node(self), Physical: time.Now, Now: time.Now, Panics: kit.Guard(t, panics.Admin, 3),
-		View:      func() *schema.View { return v },
-		Document:  func() *document.Document { return &document.Document{} },
-		Groups:    func() []client.Group { return nil },
-		Peers:     func() []transport.PeerStatus { return nil },
-		Gossip:    func(ring.NodeID) membership.Status { return membership.Status{} },
-		Reachable: func(id ring.NodeID) bool { return id != kit.Node(down) },
+		Catalog: parts, Roster: parts, Transport: parts, Consumers: parts,
+		Self: kit.Node(self), Physical: time.Now, Now: time.Now, Panics: kit.Guard(t, panics.Admin, 3),
+		View: func() *schema.View { return v },
 		Call: func(ctx context.Context, to ring.NodeID, kind string, _ []byte) ([]byte, error) {
 			if to == kit.Node(refusing) {
 				return nil, wire.Refuse("refused", "no")

@@ -64,13 +64,13 @@ func (r *Reporter) localStaleness(body []byte) (*staleness.MemberReport, error) 
 		return nil, unknown
 	}
 	out := r.env.Samples.Report(v.Ring.PlacementName(t.Placement), request.Window)
-	out.DamagedRanges = len(r.env.Quarantined())
+	out.DamagedRanges = len(r.env.Disk.Quarantined())
 	r.addHintAges(out)
 	if r.env.AntiEntropy == nil {
 		out.AntiEntropyOff = true
 		return out, nil
 	}
-	for _, status := range r.env.AntiEntropy().Tables {
+	for _, status := range r.env.AntiEntropy.Status().Tables {
 		if status.Keyspace == request.Keyspace && status.Table == request.Table {
 			out.OldestUnverified = status.OldestUnverified
 			out.NeverVerified = status.Never
@@ -95,7 +95,7 @@ func (r *Reporter) addHintAges(out *staleness.MemberReport) {
 		}
 		out.Hints = append(out.Hints, h)
 	}
-	for _, t := range r.env.Hints() {
+	for _, t := range r.env.Hints.Status() {
 		add(t.Target, t.Plain, false)
 		add(t.Target, t.Counted, true)
 		switch {

@@ -18,7 +18,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/members"
 	"github.com/dunlindb/dunlin/internal/process/panics"
-	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/storage"
 )
 
@@ -35,7 +34,7 @@ const (
 
 // Env is what a Limiter uses of the node around it. Every field is needed.
 type Env struct {
-	Self    ring.NodeID
+	members.Cluster
 	Catalog *catalog.Catalog
 	Store   *storage.Engine
 	// Temporary returns the bytes of the temporary files on the volume.
@@ -52,10 +51,8 @@ type Env struct {
 	// Passed is the latest time by which data may be deleted; zero: none is known.
 	Passed func() time.Time
 	// Lag is how far the clocks are past that time, and LastedLag the part that has lasted for a period of uptime.
-	Lag       func() time.Duration
-	LastedLag func(period time.Duration) time.Duration
-	// Call calls a member's Respond.
-	Call       func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error)
+	Lag        func() time.Duration
+	LastedLag  func(period time.Duration) time.Duration
 	Panics     *panics.Guard
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
@@ -244,12 +241,7 @@ type request struct {
 func (l *Limiter) ask(ctx context.Context, v *schema.View, q request) members.Replies[disk] {
 	body, _ := json.Marshal(q) // it has only numbers
 	poll := members.Poll{Timeout: callTimeout, Panics: l.env.Panics}
-	return members.Ask(ctx, poll, members.Of(v.Ring), func(ctx context.Context, id ring.NodeID) (disk, error) {
-		if id == l.env.Self {
-			return members.Decode[disk](l.Respond(ctx, body))
-		}
-		return members.Decode[disk](l.env.Call(ctx, id, Call, body))
-	})
+	return l.env.AskAll[disk](ctx, poll, v, Call, body, l.Respond)
 }
 
 // Respond handles a member's request. This node must be a member too.

@@ -51,7 +51,7 @@ func newNodes(t *testing.T) (nodes []*node) {
 			Self: kit.Node(i + 1), View: func() *schema.View { return view }, Store: n, Heaviest: n.Heaviest, Wipe: n.wipe,
 			Horizon: func(token.RangeID) int64 { return n.horizon },
 			Blocked: func() []Waiting { return []Waiting{{Node: kit.Node(3), Why: "does not respond"}} },
-			Ask: func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error) {
+			Call: func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error) {
 				other := nodes[to[0]-1]
 				if kind != Call || other.down {
 					return nil, errors.New("nobody is there")

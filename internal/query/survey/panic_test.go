@@ -12,7 +12,7 @@ import (
 func TestAPanicWhileAMemberIsAskedCountsAsSilence(t *testing.T) {
 	n := newNodes(t)[0]
 	n.env.Panics = kit.Guard(t, panics.Admin, 2)
-	n.env.Ask = func(context.Context, ring.NodeID, string, []byte) ([]byte, error) { panic("planted") }
+	n.env.Call = func(context.Context, ring.NodeID, string, []byte) ([]byte, error) { panic("planted") }
 	waiting, err := n.Erased(t.Context(), Deleted{Table: 1, Partition: []byte("p"), At: 1})
 	if err != nil || len(waiting) != 3 {
 		t.Fatalf("%+v, %v", waiting, err)

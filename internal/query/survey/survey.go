@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/format/backfill"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/members"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
@@ -35,8 +34,7 @@ type Store interface {
 
 // Env is what a Surveyor uses of the node around it. Every field is needed unless said otherwise.
 type Env struct {
-	Self  ring.NodeID
-	View  func() *schema.View // nil before this node is a member
+	members.Cluster
 	Store Store
 	// Heaviest lists the partitions of a table that are written most, or of which most is stored.
 	Heaviest func(ctx context.Context, table uint32, written bool, most int) ([]wire.Weight, error)
@@ -64,8 +62,6 @@ type Env struct {
 	Undelivered func(until hlc.Timestamp) (why string, err error)
 	// Alone lets the only member of a cluster erase without tombstone GC. Nil: it waits for the horizon.
 	Alone *Alone
-	// Ask calls a member's Answer, at most until ctx ends.
-	Ask func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error)
 	// Panics recovers a panic while a member is asked. Nil: it is not recovered.
 	Panics *panics.Guard
 }
@@ -86,7 +82,7 @@ type Surveyor struct {
 // New makes a Surveyor.
 func New(env Env) (*Surveyor, error) {
 	if env.Self == (ring.NodeID{}) || env.View == nil || env.Store == nil || env.Heaviest == nil ||
-		env.Wipe == nil || env.Horizon == nil || env.Blocked == nil || env.Ask == nil {
+		env.Wipe == nil || env.Horizon == nil || env.Blocked == nil || env.Call == nil {
 		return nil, errors.New("survey: every field of Env is required")
 	}
 	positions, err := eventscan.NewCipher()
@@ -126,12 +122,7 @@ func ask[A any](ctx context.Context, k *Surveyor, q question) (members.Replies[A
 		return nil, fmt.Errorf("survey: %w", err)
 	}
 	poll := members.Poll{Timeout: askTimeout, Panics: k.env.Panics}
-	return members.Ask(ctx, poll, members.Of(v.Ring), func(ctx context.Context, id ring.NodeID) (A, error) {
-		if id == k.env.Self {
-			return members.Decode[A](k.Answer(ctx, body))
-		}
-		return members.Decode[A](k.env.Ask(ctx, id, Call, body))
-	}), nil
+	return k.env.AskAll[A](ctx, poll, v, Call, body, k.Answer), nil
 }
 
 // Answer answers a member.
