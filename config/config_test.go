@@ -102,6 +102,7 @@ func TestServicesOfKubernetes(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
+	long := strings.Repeat("z", 256)
 	for _, tc := range []struct {
 		name string
 		file string
@@ -124,6 +125,13 @@ func TestRefusals(t *testing.T) {
 		{name: "URL of a member", args: []string{"--join", "http://10.0.0.1:7481"}, want: []string{`join: has "http://10.0.0.1:7481"`, "host:port"}},
 		{name: "half of TLS", args: []string{"--tls-cert-file", "node.pem"}, want: []string{"tls.key_file"}},
 		{name: "advertise any", args: []string{"--listen-host", "0.0.0.0", "--insecure"}, want: []string{"advertise.host"}},
+		{name: "long cluster name", args: []string{"--cluster-name", long}, want: []string{"cluster_name", "256 bytes"}},
+		{name: "long zone", args: []string{"--zone", long}, want: []string{"zone", "256 bytes"}},
+		{name: "long datacenter", args: []string{"--datacenter", long}, want: []string{"datacenter", "256 bytes"}},
+		{name: "long host", args: []string{"--listen-host", long[:251]}, want: []string{"listen.host", "256 bytes"}},
+		{name: "long advertised host", args: []string{"--advertise-host", long[:251]}, want: []string{"advertise.host", "256 bytes"}},
+		{name: "long client host", args: []string{"--advertise-client-host", long[:251]}, want: []string{"advertise.client_host", "256 bytes"}},
+		{name: "bracket in an IPv6 zone", args: []string{"--listen-host", "fe80::1%a]"}, want: []string{"listen.host", "brackets"}},
 		{name: "durability", args: []string{"--storage-durability", "maybe"}, want: []string{"storage.durability", "periodic"}},
 		{name: "level", args: []string{"--log-level", "loud"}, want: []string{"log.level"}},
 		{name: "format", args: []string{"--log-format", "xml"}, want: []string{"log.format"}},

@@ -32,7 +32,7 @@ func TestConfigCommands(t *testing.T) {
 		{"check none.yaml", 2, "none.yaml"},
 		{"check a.yaml --config a.yaml", 2, "not both"},
 		{"check a.yaml --shutdown-delay 5 -o json", 2, `"exit_code":2`},
-		{"check a.yaml --zone " + strings.Repeat("z", 1000), 2, "zone has 1000 bytes"},
+		{"check a.yaml --zone " + strings.Repeat("z", 1000), 2, "zone: has 1000 bytes"},
 		{"check a.yaml --tls-cert-file none --tls-key-file none", 1, "tls.cert_file"},
 		{"show a.yaml", 0, `hints.total_bytes 4GiB file a.yaml, as "4G"`},
 		{"show a.yaml", 0, "log.level info default"},

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/ring"
 )
 
@@ -62,6 +63,7 @@ func (c Config) validateAdvertise(bad func(string, string, ...any)) {
 		bad("advertise.client_host", "%v", err)
 	}
 	addresses := c.addresses()
+	c.validateAddressLengths(addresses, bad)
 	ports := []struct {
 		key     string
 		port    int
@@ -87,9 +89,27 @@ func (c Config) validateAdvertise(bad func(string, string, ...any)) {
 	}
 }
 
+// validateAddressLengths refuses a host that makes an address too long for the catalog.
+func (c Config) validateAddressLengths(a ring.Addresses, bad func(string, string, ...any)) {
+	longest := map[string]int{} // by host
+	for _, address := range []string{a.Internode, a.Gossip, a.HTTP, a.Admin, a.CQL} {
+		host, _, _ := net.SplitHostPort(address) // checkHost reports a host for which this fails
+		longest[host] = max(longest[host], len(address))
+	}
+	for _, h := range []struct{ key, host string }{
+		{"listen.host", c.Listen.Host}, {"advertise.host", c.Advertise.Host}, {"advertise.client_host", c.Advertise.ClientHost},
+	} {
+		if h.host != "" && longest[h.host] > document.NameMax {
+			bad(h.key, "has %d bytes with its port: give at most %d", longest[h.host], document.NameMax)
+		}
+	}
+}
+
 // checkHost refuses a URL, a list, or an address with a port, where a bare host belongs.
 func checkHost(host string) error {
-	if _, err := netip.ParseAddr(host); err != nil && strings.ContainsAny(host, ":/[], \t\r\n") {
+	_, err := netip.ParseAddr(host)
+	isBare := err == nil || !strings.ContainsAny(host, ":/, \t\r\n")
+	if !isBare || strings.ContainsAny(host, "[]") { // ParseAddr allows brackets in the zone of an IPv6 address
 		return fmt.Errorf("is %q: give one name or IP address, without a scheme, brackets or port; ports have their own settings", host)
 	}
 	if strings.ContainsAny(host, "${}()<>") {

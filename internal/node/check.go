@@ -29,8 +29,5 @@ func (c Config) CheckFiles() error {
 // validateComponents reports settings that are valid alone, but that a component would refuse
 // when the node opens.
 func (c Config) validateComponents() error {
-	return errors.Join(
-		c.storage().Validate(), c.catalog().Validate(), c.transport().Validate(), c.membership().Validate(),
-		c.coordinator().Validate(), c.scrub().Validate(), c.httpapi().Validate(),
-	)
+	return errors.Join(c.storage().Validate(), c.transport().Validate(), c.coordinator().Validate())
 }

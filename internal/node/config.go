@@ -8,11 +8,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/cluster/invite"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/model/bulk"
 	"github.com/dunlindb/dunlin/internal/query"
+	"github.com/dunlindb/dunlin/ring"
 )
 
 // Config is everything that a node's operator can choose. Package config
@@ -242,8 +244,8 @@ func (c Config) Validate() error {
 	if c.JoinCount < 1 || c.JoinCount > 64 {
 		bad("join_count", "is %d: give 1 to 64", c.JoinCount)
 	}
-	if c.ReplicationFactor < 1 || c.ReplicationFactor > 15 {
-		bad("replication_factor", "is %d: give 1 to 15", c.ReplicationFactor)
+	if c.ReplicationFactor < 1 || c.ReplicationFactor > ring.FactorMax {
+		bad("replication_factor", "is %d: give 1 to %d", c.ReplicationFactor, ring.FactorMax)
 	}
 	if n := c.Limits.CQLRowBytes; n != 0 && (n < 64<<10 || n > bulk.RowMax) {
 		bad("limits.cql_row_bytes", "is %d bytes: give 64KiB to %dMiB", n, bulk.RowMax>>20)
@@ -254,6 +256,7 @@ func (c Config) Validate() error {
 	if c.MetricsMaxTables < 0 {
 		bad("metrics.max_tables", "is %d: give 0 or more", c.MetricsMaxTables)
 	}
+	c.validateNames(bad)
 	c.validateListen(bad)
 	c.validateAdvertise(bad)
 	c.validateBounds(bad)
@@ -262,6 +265,14 @@ func (c Config) Validate() error {
 		return c.validateComponents()
 	}
 	return errors.Join(errs...)
+}
+
+func (c Config) validateNames(bad func(string, string, ...any)) {
+	for _, n := range []struct{ key, name string }{{"cluster_name", c.ClusterName}, {"zone", c.Zone}, {"datacenter", c.Datacenter}} {
+		if len(n.name) > document.NameMax {
+			bad(n.key, "has %d bytes: give 1 to %d", len(n.name), document.NameMax)
+		}
+	}
 }
 
 func (c Config) validateListen(bad func(string, string, ...any)) {

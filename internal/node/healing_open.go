@@ -30,7 +30,8 @@ func (n *Node) openHealing() error {
 		Cluster: n.cluster, Hints: n.Healing.hints, Batches: n.batches, Store: n.engine.Hints,
 		BeforePending: n.replica.Proposals.Before,
 	})
-	return errors.Join(n.openAntiEntropy(), n.openScrub(), n.openSurvey())
+	n.openScrub()
+	return errors.Join(n.openAntiEntropy(), n.openSurvey())
 }
 
 // openAntiEntropy builds what makes replicas equal in the background.
@@ -54,11 +55,10 @@ func (n *Node) openAntiEntropy() error {
 }
 
 // openScrub builds what reads everything again, slowly.
-func (n *Node) openScrub() (err error) {
-	n.Healing.scrub, err = scrub.New(n.cfg.scrub(), scrub.Env{
+func (n *Node) openScrub() {
+	n.Healing.scrub = scrub.New(n.cfg.scrub(), scrub.Env{
 		Engine: n.engine, Report: n.replica.Quarantine.Note, Bytes: n.rowBytes, Registerer: n.env.Registry,
 	})
-	return err
 }
 
 // openSurvey builds what asks all members about streams.

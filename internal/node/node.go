@@ -195,9 +195,10 @@ func (n *Node) build() error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(n.openAdmission(), n.openHealing(), n.openRebalance()); err != nil {
+	if err := errors.Join(n.openAdmission(), n.openHealing()); err != nil {
 		return err
 	}
+	n.openRebalance()
 	if err := n.openCoordinator(); err != nil {
 		return err
 	}

@@ -13,19 +13,18 @@ const rebalanceEvery = time.Second
 
 // openRebalance builds what carries changes of the layout out. Without anti-entropy
 // nothing can be moved.
-func (n *Node) openRebalance() (err error) {
+func (n *Node) openRebalance() {
 	if n.Healing.antientropy == nil {
-		return nil
+		return
 	}
 	cluster := n.cluster
 	cluster.View = n.replica.View
-	n.rebalance, err = rebalance.New(n.cfg.rebalance(), rebalance.Env{
+	n.rebalance = rebalance.New(n.cfg.rebalance(), rebalance.Env{
 		Cluster: cluster, FrozenFence: n.replica.Fence.Frozen, CleanUp: n.replica.Ownership.CleanUp, InQuarantine: n.replica.Quarantine.Has,
 		Engine: n.engine, Stored: n.rowBytes, Catalog: n.catalog,
 		Verified: n.Healing.antientropy.VerifiedBy, Moved: n.Healing.antientropy.Incoming.Moved, Held: n.custody.Owed, Abstains: n.replica.Abstentions.Until,
 		Logger: n.log, Registerer: n.env.Registry,
 	})
-	return err
 }
 
 // moving reports whether a change of the layout is on its way.

@@ -167,9 +167,9 @@ const connectionBytes = 64 << 10
 func (c Config) catalog() catalog.Config {
 	s := catalog.DefaultConfig()
 	s.Name, s.ReplicationFactor = c.ClusterName, c.ReplicationFactor
-	s.Zone, s.Datacenter, s.Together = c.Zone, c.Datacenter, c.JoinCount
+	s.Zone, s.Datacenter, s.JoinBatchSize = c.Zone, c.Datacenter, c.JoinCount
 	s.FormerZone, s.FormerDatacenter = c.FormerZone, c.FormerDatacenter
-	s.Still = !c.AntiEntropy.Enabled
+	s.CannotMoveRows = !c.AntiEntropy.Enabled
 	s.Exposed = c.exposed()
 	s.Addresses = c.addresses()
 	return s

@@ -70,12 +70,14 @@ func TestEveryBudgetSuitsEveryComponent(t *testing.T) {
 			c.Storage.MemoryBudget = budget
 			c.Limits.ValueBytes = valueBytes
 			for _, component := range []interface{ Validate() error }{
-				c, c.storage(), c.coordinator(), c.transport(), c.catalog(), c.hints(),
-				c.antientropy(), c.scrub(), c.rebalance(), c.membership(), c.httpapi(),
+				c, c.storage(), c.coordinator(), c.transport(), c.hints(), c.antientropy(),
 			} {
 				if err := component.Validate(); err != nil {
 					t.Fatalf("budget %d, values of %d: %v", budget, valueBytes, err)
 				}
+			}
+			if s := c.httpapi(); min(s.Connections, s.Bulk.GrowthBytes) < 1 || s.MemoryBytes < 1<<20 || s.Tail.KeptBytes < 64<<10 {
+				t.Fatalf("budget %d: HTTP has %+v", budget, s)
 			}
 			if s := c.cql(); min(s.Connections, s.Statements) < 1 || s.MemoryBytes < 1<<20 || c.HeapLimit() < budget/4 {
 				t.Fatalf("budget %d: a heap of %d, CQL has %+v", budget, c.HeapLimit(), s)

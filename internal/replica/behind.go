@@ -86,7 +86,7 @@ func (w *catalogQueue) leave(which func(*apply) bool) (gone []*apply) {
 // startLater starts a group when this node's catalog has reached the group's version.
 func (r *Replica) startLater(a *apply) {
 	if a.deadline.IsZero() {
-		a.deadline = time.Now().Add(r.cfg.CatchUpTimeout)
+		a.deadline = time.Now().Add(catchUpTimeout)
 	}
 	if !r.mayWait() {
 		a.end(wire.Verdict{Code: wire.Failed, Detail: "the node is stopping"})

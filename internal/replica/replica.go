@@ -92,19 +92,6 @@ func stallVerdict(stalled func() error) wire.Verdict {
 	return wire.Verdict{}
 }
 
-// validate names the first missing field.
-func (e *Env) validate() error {
-	switch {
-	case e.Engine == nil:
-		return errors.New("replica: Env.Engine is not set")
-	case e.CatchUp == nil:
-		return errors.New("replica: Env.CatchUp is not set")
-	case e.Logger == nil || e.Registerer == nil:
-		return errors.New("replica: Env.Logger and Env.Registerer are needed")
-	}
-	return nil
-}
-
 // Replica writes to this node's store and reads from it. Apply, Read and List have the signatures of
 // transport.Handler.
 type Replica struct {
@@ -164,9 +151,6 @@ type committer struct {
 
 // New makes a replica and adopts Env.View's view, if there is one.
 func New(cfg Config, env Env) (*Replica, error) {
-	if err := errors.Join(cfg.Validate(), env.validate()); err != nil {
-		return nil, err
-	}
 	r := &Replica{
 		cfg: cfg, env: env, engine: env.Engine,
 		started:    time.Now(),

@@ -71,16 +71,6 @@ type Env struct {
 	Registerer prometheus.Registerer
 }
 
-func (e *Env) validate() error {
-	switch {
-	case e.Self == ring.NodeID{} || e.View == nil || e.Fences == nil || e.Rounds == nil || e.Meta == nil:
-		return errors.New("purge: Env.Self, Env.View, Env.Fences, Env.Rounds and Env.Meta are needed")
-	case e.Clock == nil || e.Call == nil || e.Logger == nil || e.Registerer == nil:
-		return errors.New("purge: Env.Clock, Env.Call, Env.Logger and Env.Registerer are needed")
-	}
-	return nil
-}
-
 // Keeper keeps the horizon. Step belongs to one goroutine; the rest is safe for concurrent use.
 type Keeper struct {
 	cfg     Config
@@ -112,9 +102,6 @@ type member struct {
 
 // New makes a Keeper.
 func New(cfg Config, env Env) (*Keeper, error) {
-	if err := errors.Join(cfg.Validate(), env.validate()); err != nil {
-		return nil, err
-	}
 	h, err := loadHorizons(env.Meta)
 	if err != nil {
 		return nil, err

@@ -39,9 +39,6 @@ func TestConfigValidates(t *testing.T) {
 			t.Errorf("%+v is accepted", c)
 		}
 	}
-	if _, err := New(DefaultConfig(), Env{}); err == nil {
-		t.Error("an empty Env is accepted")
-	}
 }
 
 // TestMetricsAreClean: names and help are as promlint wants them.

@@ -3,7 +3,6 @@ package catalog
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -92,18 +91,6 @@ type Env struct {
 	MaxFeatureLevel schema.FeatureLevel
 }
 
-func (e *Env) validate() error {
-	switch {
-	case e.Meta == nil || e.Caller == nil || e.OnAdopt == nil || e.Passed == nil || e.Token == nil:
-		return errors.New("catalog: Env.Meta, Env.Caller, Env.OnAdopt, Env.Passed and Env.Token are required")
-	case e.Store == uuid.Nil || e.Boot == 0 || e.Key == ring.Key{}:
-		return errors.New("catalog: Env.Store, Env.Boot and Env.Key are required")
-	case e.Entropy == nil || e.Rand == nil || e.Logger == nil || e.Registerer == nil:
-		return errors.New("catalog: Env.Entropy, Env.Rand, Env.Logger and Env.Registerer are required")
-	}
-	return nil
-}
-
 // Keys in Meta.
 const (
 	nodeKey     = "catalog/node"      // this node's UUID, as text
@@ -162,9 +149,6 @@ type Catalog struct {
 // UUID. It refuses a document that this version cannot read, and a zone or
 // datacenter other than the one the node joined with.
 func Open(cfg Config, env Env) (*Catalog, error) {
-	if err := errors.Join(cfg.Validate(), env.validate()); err != nil {
-		return nil, err
-	}
 	if env.OnJoin == nil {
 		env.OnJoin = func(ring.Member, error) {}
 	}
@@ -180,7 +164,7 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 	}
 	c := &Catalog{
 		cfg: cfg, env: env, self: id.Node, identity: id, log: env.Logger, metrics: newMetrics(env.Registerer),
-		jitter:     &jitter{min: cfg.BackoffMin, max: cfg.BackoffMax, rand: env.Rand},
+		jitter:     &jitter{rand: env.Rand},
 		refreshing: coalescer{turn: newSlot()}, publishing: coalescer{turn: newSlot()},
 	}
 	c.local = newLocalCopy(c.self, env, c.metrics)
@@ -190,7 +174,7 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 			return nil, err
 		}
 	}
-	c.Identities = &Identities{meta: env.Meta, rememberEvery: cfg.RememberEvery, writing: newSlot(), known: map[ring.NodeID]*peer{}}
+	c.Identities = &Identities{meta: env.Meta, writing: newSlot(), known: map[ring.NodeID]*peer{}}
 	if err := c.Identities.load(c.local.lastDocument()); err != nil {
 		return nil, err
 	}
@@ -198,18 +182,18 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 	return c, nil
 }
 
-// connectParts makes the parts that load nothing. They copy c.cfg, so checkMembership comes first.
+// connectParts makes the parts that load nothing. Some copy c.cfg, so checkMembership comes first.
 func (c *Catalog) connectParts() {
 	env := c.env
 	c.Admission = &Admission{local: c.local, identities: c.Identities, log: c.log, metrics: c.metrics, newerClaimed: make(chan struct{}, 1)}
 	c.Learner = &Learner{
-		cfg: c.cfg, identity: c.identity, local: c.local, acceptor: c.acceptor, admission: c.Admission, identities: c.Identities,
+		identity: c.identity, local: c.local, acceptor: c.acceptor, admission: c.Admission, identities: c.Identities,
 		caller: env.Caller, stalled: env.StalledAdoption, jitter: c.jitter, log: c.log, metrics: c.metrics,
 		pulling: newSlot(), queue: make(chan announcement, announcementsMax),
 		decidedHere: make(chan struct{}, 1), removalClaimed: make(chan struct{}, 1),
 	}
 	c.Proposer = &Proposer{
-		cfg: c.cfg, self: c.self, local: c.local, acceptor: c.acceptor, learner: c.Learner, identities: c.Identities,
+		self: c.self, local: c.local, acceptor: c.acceptor, learner: c.Learner, identities: c.Identities,
 		caller: env.Caller, entropy: env.Entropy, now: env.Now, stalled: env.Stalled, hold: env.Hold, panics: env.Panics,
 		jitter: c.jitter, metrics: c.metrics, proposing: newSlot(),
 	}
@@ -218,7 +202,7 @@ func (c *Catalog) connectParts() {
 		caller: env.Caller, token: env.Token, entropy: env.Entropy, jitter: c.jitter, log: c.log,
 	}
 	c.joins = &joinServer{
-		local: c.local, learner: c.Learner, proposer: c.Proposer, caller: env.Caller, callTimeout: c.cfg.CallTimeout,
+		local: c.local, learner: c.Learner, proposer: c.Proposer, caller: env.Caller,
 		token: env.Token, passed: env.Passed, onJoin: env.OnJoin, log: c.log, queue: joinQueue{turn: newSlot()},
 	}
 	c.Recovery = &Recovery{

@@ -608,7 +608,6 @@ func TestOpenRefuses(t *testing.T) {
 			}, "does not list this node"},
 			{"another zone", func(n *node) { n.config = func(c *Config) { c.Zone = "z9" } }, `is a member in zone "rack1" of "datacenter1": set zone and datacenter to those values, or change`},
 			{"another datacenter", func(n *node) { n.config = func(c *Config) { c.Datacenter = "dc9" } }, "a member cannot change its datacenter"},
-			{"a long zone", func(n *node) { n.config = func(c *Config) { c.Zone = strings.Repeat("z", 999) } }, "zone has 999 bytes"},
 			{"garbage as acceptor", func(n *node) { n.meta.values[acceptorKey] = []byte("1") }, "stored Paxos state"},
 			{"garbage as id", func(n *node) { n.meta.values[nodeKey] = []byte("n1") }, "not a UUID"},
 		} {

@@ -1,15 +1,28 @@
 package catalog
 
 import (
-	"errors"
-	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/ring"
 )
 
-// Config is what this node brings to a cluster, and how patient it is.
+const (
+	// callTimeout limits one call to one node.
+	callTimeout = 2 * time.Second
+	// proposeTimeout limits a proposal whose context has no deadline.
+	proposeTimeout = 10 * time.Second
+	// backoffMin and backoffMax limit the random pauses between tries. The upper
+	// end doubles from one try to the next.
+	backoffMin, backoffMax = 10 * time.Millisecond, time.Second
+	// pullEvery is how often one other member is asked for a newer document even
+	// though nobody told of one.
+	pullEvery = 30 * time.Second
+	// rememberEvery is how often a risen clock ceiling of a peer is stored. A
+	// risen boot number is stored at once.
+	rememberEvery = 10 * time.Second
+)
+
+// Config is what this node brings to a cluster.
 type Config struct {
 	// Exposed says why this node may serve a protected cluster only, such as "listen.host is
 	// 10.0.0.1"; empty: it may serve any.
@@ -26,24 +39,10 @@ type Config struct {
 	Zone, Datacenter string
 	// FormerZone and FormerDatacenter are accepted in their place of a node that is a member already.
 	FormerZone, FormerDatacenter string
-	// Together is how many nodes join a loaded cluster in one step with this one.
-	Together int
-	// Still says that this node cannot move rows: it runs without anti-entropy.
-	Still bool
-
-	// CallTimeout bounds one call to one node.
-	CallTimeout time.Duration
-	// ProposeTimeout bounds a proposal whose context has no deadline.
-	ProposeTimeout time.Duration
-	// BackoffMin and BackoffMax bound the random pauses between tries; the upper
-	// end doubles from one try to the next.
-	BackoffMin, BackoffMax time.Duration
-	// PullEvery is how often one other member is asked for a newer document even
-	// though nobody told of one.
-	PullEvery time.Duration
-	// RememberEvery is how often a risen clock ceiling of a peer is persisted; a
-	// risen boot number is at once.
-	RememberEvery time.Duration
+	// JoinBatchSize is how many nodes join a loaded cluster in one step with this one.
+	JoinBatchSize int
+	// CannotMoveRows is set if this node runs without anti-entropy.
+	CannotMoveRows bool
 }
 
 // DefaultConfig returns the settings of a node that is told nothing else, without
@@ -52,45 +51,5 @@ func DefaultConfig() Config {
 	return Config{
 		Name:              "dunlin",
 		ReplicationFactor: 3,
-		CallTimeout:       2 * time.Second,
-		ProposeTimeout:    10 * time.Second,
-		BackoffMin:        10 * time.Millisecond,
-		BackoffMax:        time.Second,
-		PullEvery:         30 * time.Second,
-		RememberEvery:     10 * time.Second,
 	}
-}
-
-// Validate reports every bad setting.
-func (c Config) Validate() error {
-	var errs []error
-	for _, s := range []struct {
-		what, value string
-		least       int
-	}{{"name", c.Name, 1}, {"zone", c.Zone, 0}, {"datacenter", c.Datacenter, 0}} {
-		if len(s.value) < s.least || len(s.value) > document.NameMax {
-			errs = append(errs, fmt.Errorf("catalog: %s has %d bytes: give 1 to %d", s.what, len(s.value), document.NameMax))
-		}
-	}
-	if c.ReplicationFactor < 1 || c.ReplicationFactor > ring.FactorMax {
-		errs = append(errs, fmt.Errorf("catalog: replication factor is %d: give 1 to %d", c.ReplicationFactor, ring.FactorMax))
-	}
-	if err := document.CheckAddresses(c.Addresses); err != nil {
-		errs = append(errs, fmt.Errorf("catalog: %w", err))
-	}
-	for _, d := range []struct {
-		what  string
-		value time.Duration
-	}{
-		{"call timeout", c.CallTimeout}, {"propose timeout", c.ProposeTimeout}, {"minimum backoff", c.BackoffMin},
-		{"pull interval", c.PullEvery}, {"identity save interval", c.RememberEvery},
-	} {
-		if d.value <= 0 {
-			errs = append(errs, fmt.Errorf("catalog: %s is %s: give more than 0", d.what, d.value))
-		}
-	}
-	if c.BackoffMax < c.BackoffMin {
-		errs = append(errs, fmt.Errorf("catalog: backoff is %s to %s: the minimum must not exceed the maximum", c.BackoffMin, c.BackoffMax))
-	}
-	return errors.Join(errs...)
 }

@@ -23,7 +23,7 @@ func (c *Catalog) ConfirmDead(ctx context.Context, ids []ring.NodeID) error {
 	if err != nil {
 		return fmt.Errorf("catalog: encode %s: %w", callReaches, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	ask := func(ctx context.Context, m ring.Member) (reached []ring.NodeID, err error) {
 		if m.ID == c.self {
@@ -69,7 +69,7 @@ func (c *Catalog) handleReaches(ctx context.Context, from wire.Hello, body []byt
 // reached returns those of some members that are connected, or answer at their address. One
 // that is starting answers there before it connects.
 func (c *Catalog) reached(ctx context.Context, ids []ring.NodeID) (alive []ring.NodeID) {
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout/2)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout/2)
 	defer cancel()
 	members := slices.DeleteFunc(slices.Clone(c.Document().Layout.Members), func(m ring.Member) bool { return !slices.Contains(ids, m.ID) })
 	probe := func(ctx context.Context, m ring.Member) (bool, error) {

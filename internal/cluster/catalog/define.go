@@ -27,11 +27,11 @@ func (c *Catalog) Define(ctx context.Context, change schema.Change) (changed boo
 
 // Enact is Define for any change that Propose takes.
 func (c *Catalog) Enact(ctx context.Context, change func(document.Document) (document.Document, error)) (changed bool, err error) {
-	ctx, cancel := withDefaultTimeout(ctx, c.cfg.ProposeTimeout)
+	ctx, cancel := withDefaultTimeout(ctx, proposeTimeout)
 	defer cancel()
 	p := newProposal(0, func(d document.Document) (document.Document, error) {
 		next, err := change(d)
-		if err == nil && c.cfg.Still && d.Layout.Change == nil && next.Layout.Change != nil {
+		if err == nil && c.cfg.CannotMoveRows && d.Layout.Change == nil && next.Layout.Change != nil {
 			err = document.Conflictf("moving data to other replicas needs anti-entropy: set antientropy.enabled to true on all nodes")
 		}
 		if err != nil {

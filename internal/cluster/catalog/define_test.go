@@ -222,7 +222,7 @@ func TestNoChangeBeginsWithoutAntiEntropy(t *testing.T) {
 		defer stopAll(nodes)
 		c := nodes[0].catalog
 		synctest.Wait() // the background work has read the setting
-		c.cfg.Still = true
+		c.cfg.CannotMoveRows = true
 		anywhere := ring.Placement{Strategy: ring.SimpleStrategy, Factors: map[string]int{"": 2}}
 		alter := schema.AlterKeyspace(schema.BuiltinKeyspace, schema.KeyspaceSettings{Replication: &anywhere})
 		_, err := c.Enact(t.Context(), func(d document.Document) (document.Document, error) { return d.Define(alter) })

@@ -16,9 +16,8 @@ import (
 // Identities remembers the highest boot number and clock ceiling that each member has
 // shown, so that a member started from an older copy of its directory is noticed.
 type Identities struct {
-	meta          Meta
-	rememberEvery time.Duration // see Config
-	writing       slot          // one write to Meta at a time, so that an older state never overwrites a newer
+	meta    Meta
+	writing slot // one write to Meta at a time, so that an older state never overwrites a newer
 
 	mu    sync.Mutex // guards known
 	known map[ring.NodeID]*peer
@@ -106,7 +105,7 @@ func (p *Identities) observe(id Identity) (due bool, err error) {
 	}
 	known.shown.Boot, known.shown.Start, known.shown.Ceiling = id.Boot, id.Start, id.Ceiling
 	rose := known.shown.Ceiling > known.durable.Ceiling
-	return known.shown.Boot > known.durable.Boot || (rose && time.Since(known.written) >= p.rememberEvery), nil
+	return known.shown.Boot > known.durable.Boot || (rose && time.Since(known.written) >= rememberEvery), nil
 }
 
 // state returns what should be durable of a node, and whether it is.

@@ -12,8 +12,6 @@ import (
 
 // jitter is the catalog's source of randomness, which keeps nodes from acting in step.
 type jitter struct {
-	min, max time.Duration // of a pause
-
 	mu   sync.Mutex // guards rand
 	rand *rand.Rand
 }
@@ -21,15 +19,15 @@ type jitter struct {
 // backoff counts the pauses of one operation, each of which may be twice as long as the last.
 type backoff struct{ retries int }
 
-// manyRetries gives a pause the full range up to Config.BackoffMax.
+// manyRetries gives a pause the full range up to backoffMax.
 const manyRetries = 64
 
 // pause waits for a random while; false: ctx ended first.
 func (j *jitter) pause(ctx context.Context, b *backoff) bool {
-	upper := conc.Backoff(2*j.min, j.max, b.retries)
+	upper := conc.Backoff(2*backoffMin, backoffMax, b.retries)
 	b.retries++
 	j.mu.Lock()
-	wait := j.min + time.Duration(j.rand.Int64N(int64(upper)))
+	wait := backoffMin + time.Duration(j.rand.Int64N(int64(upper)))
 	j.mu.Unlock()
 	return conc.Sleep(ctx, wait) == nil
 }

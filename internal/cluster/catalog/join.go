@@ -73,7 +73,7 @@ func (j *Joiner) Join(ctx context.Context, seeds []string) error {
 
 func (j *Joiner) request() *joinRequest {
 	req := &joinRequest{
-		Member: j.member, Together: j.cfg.Together, Format: j.format,
+		Member: j.member, Together: j.cfg.JoinBatchSize, Format: j.format,
 		AnyZone: j.cfg.Zone == "", AnyDatacenter: j.cfg.Datacenter == "",
 	}
 	req.place(document.FormerZone, document.FormerDatacenter)
@@ -154,7 +154,7 @@ func (j *Joiner) joinInTurn(ctx context.Context, seed string, req *joinRequest) 
 		j.log.Info("waiting for its turn to join", "at", seed, "why", refusalText(err))
 		// A member holds a queued request for a while; only a full queue answers at once.
 		wait := backoff{}
-		if time.Since(asked) < j.cfg.BackoffMax {
+		if time.Since(asked) < backoffMax {
 			wait.retries = manyRetries
 		}
 		if !j.jitter.pause(ctx, &wait) {
@@ -232,7 +232,7 @@ func (j *Joiner) requestJoin(ctx context.Context, seed string, request func(thei
 		return err
 	}
 	// The member proposes on our behalf, which takes as long as a proposal may.
-	ctx, cancel := context.WithTimeout(ctx, j.cfg.ProposeTimeout+j.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout+callTimeout)
 	defer cancel()
 	var theirs wire.Hello
 	text, err := j.caller.Knock(ctx, seed, CallJoin, func(h wire.Hello) ([]byte, error) {
@@ -293,7 +293,7 @@ func (j *Joiner) secret() (invite.Secret, error) {
 // checkSeeds refuses to start a node of one cluster with seeds of another. Seeds
 // that do not answer, or belong to no cluster yet, say nothing.
 func (j *Joiner) checkSeeds(ctx context.Context, seeds []string) error {
-	ctx, cancel := context.WithTimeout(ctx, j.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	ours := j.local.lastDocument()
 	errs := make([]error, len(seeds))

@@ -59,7 +59,7 @@ func (js *joinServer) enqueue(ctx context.Context, req *joinRequest) error {
 		return js.errWait()
 	}
 	defer js.queue.remove(req)
-	queued, cancel := context.WithTimeout(ctx, js.callTimeout)
+	queued, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	for {
 		changed := js.local.nextVersion() // before the look, so that no version is missed

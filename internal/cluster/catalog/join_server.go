@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
-	"time"
 
 	"github.com/google/uuid"
 
@@ -21,15 +20,14 @@ import (
 
 // joinServer is a member's side of a join.
 type joinServer struct {
-	local       *localCopy
-	learner     *Learner
-	proposer    *Proposer
-	caller      Caller
-	callTimeout time.Duration
-	token       func() (token string, lasts bool, err error)
-	passed      func(hlc.Timestamp) bool
-	onJoin      func(ring.Member, error)
-	log         *slog.Logger
+	local    *localCopy
+	learner  *Learner
+	proposer *Proposer
+	caller   Caller
+	token    func() (token string, lasts bool, err error)
+	passed   func(hlc.Timestamp) bool
+	onJoin   func(ring.Member, error)
+	log      *slog.Logger
 
 	queue joinQueue
 }
@@ -169,7 +167,7 @@ func (js *joinServer) checkReplaced(ctx context.Context, d *document.Document) e
 		return nil
 	}
 	dead, _ := d.Member(*d.Replacing)
-	ctx, cancel := context.WithTimeout(ctx, js.callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	if h, err := js.caller.Probe(ctx, js.caller.Where(dead)); err != nil || h.Node != *d.Replacing {
 		return nil
@@ -180,7 +178,7 @@ func (js *joinServer) checkReplaced(ctx context.Context, d *document.Document) e
 // checkAddress dials a joiner's advertised address: a node that others cannot reach, or
 // take for another, or that is of another cluster there, must not become a voter.
 func (js *joinServer) checkAddress(ctx context.Context, joiner ring.Member) error {
-	ctx, cancel := context.WithTimeout(ctx, js.callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	h, err := js.caller.Probe(ctx, joiner.Internode)
 	if err != nil {

@@ -21,7 +21,6 @@ const announcementsMax = 64 // that may wait
 // Learner spreads decided documents: it fetches and adopts those of other members, serves their
 // requests for this node's, and announces those that were decided here.
 type Learner struct {
-	cfg        Config
 	identity   Identity
 	local      *localCopy
 	acceptor   *acceptor
@@ -85,7 +84,7 @@ func (l *Learner) LearnOf(from ring.NodeID, version schema.Version, hash documen
 // unasked.
 func (l *Learner) run(ctx context.Context) {
 	l.pullFromAnyone(ctx)
-	ticker := time.NewTicker(l.cfg.PullEvery)
+	ticker := time.NewTicker(pullEvery)
 	defer ticker.Stop()
 	for {
 		select {
@@ -108,7 +107,7 @@ func (l *Learner) run(ctx context.Context) {
 // fetchAnnounced is catchUpTo in the background, without the lock of requests. The sender may
 // have died since, and requests would then wait for that call to time out.
 func (l *Learner) fetchAnnounced(ctx context.Context, h announcement) error {
-	ctx, cancel := withDefaultTimeout(ctx, l.cfg.ProposeTimeout)
+	ctx, cancel := withDefaultTimeout(ctx, proposeTimeout)
 	defer cancel()
 	return l.pullUntil(ctx, h)
 }
@@ -169,7 +168,7 @@ func (l *Learner) catchUpTo(ctx context.Context, h announcement) error {
 			return fmt.Errorf("catalog: cannot store version %s: %w", h.version, err)
 		}
 	}
-	ctx, cancel := withDefaultTimeout(ctx, l.cfg.ProposeTimeout)
+	ctx, cancel := withDefaultTimeout(ctx, proposeTimeout)
 	defer cancel()
 	if err := l.local.awaitAdoption(ctx, h.version); err != nil || l.has(h) {
 		return err
@@ -237,7 +236,7 @@ func (l *Learner) pull(ctx context.Context, m ring.Member) (err error) {
 	if err != nil {
 		return fmt.Errorf("catalog: encode a pull request: %w", err)
 	}
-	call, cancel := context.WithTimeout(ctx, l.cfg.CallTimeout)
+	call, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	text, err := control(call, l.caller, m, callPull, body)
 	if wire.RefusalKind(err) == kindGivenUp { // an operator has said so, to one survivor at first
@@ -309,7 +308,7 @@ func (l *Learner) Announce(ctx context.Context) (unreached []ring.Member) {
 
 // announceTo is Announce for some members, and for those that only a document before has, which may be nil.
 func (l *Learner) announceTo(ctx context.Context, others []ring.Member, before *decided) (unreached []ring.Member) {
-	ctx, cancel := context.WithTimeout(ctx, l.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	e := l.local.current()
 	var gone []ring.Member

@@ -28,7 +28,7 @@ func TestCatchUpDoesNotWaitForTheLearner(t *testing.T) {
 
 		behind.Learner.Learn(silent.Self(), version)
 		synctest.Wait()
-		if err := behind.Learner.CatchUp(within(t, behind.cfg.CallTimeout/2), sender.Self(), version); err != nil {
+		if err := behind.Learner.CatchUp(within(t, callTimeout/2), sender.Self(), version); err != nil {
 			t.Error(err)
 		}
 	})

@@ -109,7 +109,7 @@ func (c *Catalog) statusOf(ctx context.Context, m ring.Member) (*memberStatus, e
 	if m.ID == c.self {
 		return c.status(ctx)
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	text, err := control(ctx, c.env.Caller, m, callStanding, nil)
 	if err != nil {

@@ -39,7 +39,7 @@ func (l *Learner) askParts(ctx context.Context, from string, hashes []document.H
 	if err != nil {
 		return nil, fmt.Errorf("catalog: encode a request for parts: %w", err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, l.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	text, err := l.caller.Control(ctx, from, callParts, body)
 	if err != nil {

@@ -21,7 +21,6 @@ import (
 
 // Proposer has changes of the document decided, as a Paxos proposer.
 type Proposer struct {
-	cfg        Config
 	self       ring.NodeID
 	local      *localCopy
 	acceptor   *acceptor
@@ -106,7 +105,7 @@ func (pr *Proposer) propose(ctx context.Context, p *proposal) error {
 	if err := pr.checkHold(p); err != nil {
 		return err
 	}
-	ctx, cancel := withDefaultTimeout(ctx, pr.cfg.ProposeTimeout)
+	ctx, cancel := withDefaultTimeout(ctx, proposeTimeout)
 	defer cancel()
 	pr.queue.add(p)
 	defer pr.queue.remove(p)
@@ -365,7 +364,7 @@ func (pr *Proposer) ask(ctx context.Context, cur *decided, voter ring.Member, ki
 	if voter.ID == pr.self {
 		return pr.acceptor.vote(ctx, kind, req)
 	}
-	ctx, cancel := context.WithTimeout(ctx, pr.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	body, err := json.Marshal(req)
 	if err != nil {

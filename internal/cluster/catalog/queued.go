@@ -22,7 +22,7 @@ const (
 // runQueued begins the queued changes of replication, a step at a time. It keeps no state, so the
 // queue goes on as long as a majority is up.
 func (c *Catalog) runQueued(ctx context.Context) {
-	if c.cfg.Still {
+	if c.cfg.CannotMoveRows {
 		return
 	}
 	for c.local.await(ctx, func(d *document.Document) bool { return d.QueueDue(document.Everybody) }) {

@@ -118,7 +118,7 @@ func (r *Recovery) newestOf(ctx context.Context, survivors []ring.NodeID) (*deci
 }
 
 func (r *Recovery) catchUpWith(ctx context.Context, m ring.Member) error {
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	at := r.caller.Where(m)
 	h, err := r.caller.Probe(ctx, at)
@@ -189,7 +189,7 @@ func (r *Recovery) arbitrate(ctx context.Context, from ring.NodeID, address stri
 
 // notifySurvivors has the other survivors of a recovery hear of it, and returns who has not.
 func (r *Recovery) notifySurvivors(ctx context.Context, survivors []ring.NodeID) error {
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	e := r.local.current()
 	others := slices.DeleteFunc(slices.Clone(e.doc.Layout.Members), func(m ring.Member) bool {

@@ -42,7 +42,7 @@ func (l *Learner) verifyDecided(ctx context.Context, next *decided) error {
 		return fmt.Errorf("catalog: encode a request: %w", err)
 	}
 	// Whoever brought the document waits: nobody is waited for long.
-	ctx, cancel := context.WithTimeout(ctx, l.cfg.CallTimeout/4)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout/4)
 	defer cancel()
 	voters := cur.doc.Layout.Voters()
 	deny := 0

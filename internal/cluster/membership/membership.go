@@ -89,9 +89,6 @@ type Membership struct {
 // New opens the sockets and starts no goroutine. Run must be called, if only
 // with an ended context: it closes the sockets.
 func New(cfg Config, env Env) (*Membership, error) {
-	if err := cfg.Validate(); err != nil {
-		return nil, err
-	}
 	if env.Self == uuid.Nil || env.Cluster == uuid.Nil {
 		return nil, errors.New("membership: the UUIDs of node and cluster must be known before gossip starts")
 	}
@@ -193,7 +190,7 @@ func (m *Membership) gossipAt(ctx context.Context, address netip.AddrPort) (next
 	m.log.leaving.Store(true)
 	s.mute()
 	endRejoining()
-	if err := list.Leave(m.cfg.LeaveTimeout); err != nil {
+	if err := list.Leave(leaveTimeout); err != nil {
 		m.env.Logger.Info("left gossip without confirmation from a peer", "error", err)
 	}
 	err = list.Shutdown() // ends pending joins

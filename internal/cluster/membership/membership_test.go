@@ -501,10 +501,7 @@ func TestNewRefusesBadInput(t *testing.T) {
 		"key of 5 bytes":    func(_ *membership.Config, e *membership.Env) { e.Key = []byte("short") },
 		"no cluster":        func(_ *membership.Config, e *membership.Env) { e.Cluster = uuid.Nil },
 		"no node":           func(_ *membership.Config, e *membership.Env) { e.Self = uuid.Nil },
-		"no port":           func(c *membership.Config, _ *membership.Env) { c.Listen = "10.0.0.1" },
-		"no host":           func(c *membership.Config, _ *membership.Env) { c.Advertise = ":7482" },
 		"someone's address": func(c *membership.Config, _ *membership.Env) { c.Listen = "10.0.0.7:7482" },
-		"no pauses":         func(c *membership.Config, _ *membership.Env) { c.RejoinMin = 0 },
 	} {
 		cfg, env := membership.DefaultConfig(), good
 		cfg.Listen = "10.0.0.1:7482"

@@ -76,7 +76,7 @@ func (s *schedule) wait(now time.Time) time.Duration {
 
 // rejoin tries to reach the peers that are not alive, until ctx ends.
 func (m *Membership) rejoin(ctx context.Context, list *memberlist.Memberlist) {
-	plan := newSchedule(m.env.Self, m.cfg.RejoinMin, m.cfg.RejoinMax)
+	plan := newSchedule(m.env.Self, rejoinMin, rejoinMax)
 	alive := func(id uuid.UUID) bool { return id == m.env.Self || m.table.status(id).Alive }
 	for pause := time.Duration(0); conc.SleepOrWake(ctx, pause, m.peersSet) == nil; {
 		m.mu.Lock()

@@ -59,15 +59,6 @@ type Env struct {
 	Registerer prometheus.Registerer
 }
 
-func (e *Env) validate() error {
-	if e.Self == (ring.NodeID{}) || e.View == nil || e.FrozenFence == nil || e.CleanUp == nil || e.InQuarantine == nil ||
-		e.Catalog == nil || e.Ask == nil || e.Alive == nil || e.Verified == nil ||
-		e.Moved == nil || e.Held == nil || e.Engine == nil || e.Logger == nil || e.Registerer == nil {
-		return errors.New("rebalance: every field of Env but Abstains is required")
-	}
-	return nil
-}
-
 // Driver takes part in changes of the layout: as a node that takes ranges over, and as
 // the one that drives.
 type Driver struct {
@@ -109,12 +100,8 @@ type plans struct {
 }
 
 // New makes a Driver.
-func New(cfg Config, env Env) (*Driver, error) {
-	if err := errors.Join(cfg.Validate(), env.validate()); err != nil {
-		return nil, err
-	}
-	d := &Driver{cfg: cfg, env: env, metrics: newMetrics(env.Registerer), dead: map[ring.NodeID]time.Time{}}
-	return d, nil
+func New(cfg Config, env Env) *Driver {
+	return &Driver{cfg: cfg, env: env, metrics: newMetrics(env.Registerer), dead: map[ring.NodeID]time.Time{}}
 }
 
 // transfers lists what changes, of placements that have tables.
@@ -281,7 +268,7 @@ func (d *Driver) drives(v *schema.View) bool {
 		return false
 	}
 	rank := d.rank(v, v.Ring.Member(me))
-	return rank >= 0 && time.Since(d.since) >= time.Duration(rank)*d.cfg.TakeOver
+	return rank >= 0 && time.Since(d.since) >= time.Duration(rank)*takeOverAfter
 }
 
 // rank is how many members drive sooner than one; negative: it does not drive.
@@ -345,7 +332,7 @@ func (d *Driver) drive(ctx context.Context, v *schema.View, c *ring.Change) (idl
 // decided and nobody who is left knows: its driver may have died, and a node that
 // leaves have gone.
 func (d *Driver) confirm(ctx context.Context) error {
-	if d.phase.name != ring.Flipped || time.Since(d.confirmed) < max(2*d.cfg.TakeOver, d.confirmed.Sub(d.since)) {
+	if d.phase.name != ring.Flipped || time.Since(d.confirmed) < max(2*takeOverAfter, d.confirmed.Sub(d.since)) {
 		return nil
 	}
 	d.confirmed = time.Now()

@@ -39,8 +39,7 @@ func newWorld(t *testing.T, members, self int) *world {
 		verified: func(token.RangeID, ring.NodeID) bool { return false },
 	}
 	w.adopt(kit.Cluster(t, kit.Members(members), 3))
-	var err error
-	w.d, err = New(DefaultConfig(), Env{
+	w.d = New(DefaultConfig(), Env{
 		Self: kit.Node(self), View: w.View, FrozenFence: w.FrozenFence, CleanUp: w.CleanUp, InQuarantine: w.InQuarantine,
 		Engine: kit.Engine(t), Catalog: w, Call: w.ask,
 		Alive:    func(id ring.NodeID) bool { return !w.down[id] },
@@ -48,9 +47,6 @@ func newWorld(t *testing.T, members, self int) *world {
 		Moved:    func(uint64) (rows, bytes uint64) { return 0, 0 },
 		Held:     func() int64 { return w.held }, Logger: kit.Logger(), Registerer: prometheus.NewRegistry(),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	return w
 }
 

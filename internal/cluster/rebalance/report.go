@@ -74,7 +74,7 @@ func (d *Driver) askAll(ctx context.Context, v *schema.View, of func(*ring.Membe
 			ids = append(ids, m.ID)
 		}
 	}
-	for i, r := range members.Ask(ctx, members.Poll{Timeout: d.cfg.CallTimeout}, ids, d.ask) {
+	for i, r := range members.Ask(ctx, members.Poll{Timeout: callTimeout}, ids, d.ask) {
 		all[i].State, all[i].Err = r.Get()
 	}
 	return all, ctx.Err()

@@ -2,8 +2,6 @@ package cql
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -15,6 +13,9 @@ import (
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
 )
+
+// loginTimeout limits the time from connecting to being ready.
+const loginTimeout = 10 * time.Second
 
 // Config holds the frontend's bounds.
 type Config struct {
@@ -28,8 +29,6 @@ type Config struct {
 	// StatementTimeout bounds the time from a request to its answer. With 0 that goes by the
 	// client's driver, and is ReplicaTimeout at least.
 	StatementTimeout, ReplicaTimeout time.Duration
-	// LoginTimeout bounds the time from connecting to being ready.
-	LoginTimeout time.Duration
 	// StopTimeout bounds the wait for the last answers of a connection that ends.
 	StopTimeout time.Duration
 }
@@ -38,15 +37,8 @@ type Config struct {
 func DefaultConfig() Config {
 	return Config{
 		Connections: 2560, Statements: 256, FrameBytes: 16 << 20, MemoryBytes: 20 << 20,
-		LoginTimeout: 10 * time.Second, StopTimeout: 15 * time.Second,
+		StopTimeout: 15 * time.Second,
 	}
-}
-
-func (c Config) validate() error {
-	if min(c.Connections, c.Statements, c.FrameBytes) < 1 || c.MemoryBytes < 1<<20 || min(c.LoginTimeout, c.StopTimeout) <= 0 {
-		return fmt.Errorf("cql: all bounds must be positive, and MemoryBytes 1 MiB or more: %+v", c)
-	}
-	return nil
 }
 
 // Executor runs statements: *exec.Executor.
@@ -67,11 +59,4 @@ type Env struct {
 	Registerer prometheus.Registerer
 	// Panics recovers the panics of requests. Nil: they are recovered, and logged to Logger.
 	Panics *panics.Guard
-}
-
-func (e *Env) validate() error {
-	if e.Executor == nil || e.Logins == nil || e.Logger == nil || e.Registerer == nil {
-		return errors.New("cql: every field of Env is needed")
-	}
-	return nil
 }

@@ -50,7 +50,7 @@ func newConn(ctx context.Context, s *Server, socket net.Conn) *conn {
 	c.session.Caller = s.env.Logins.Anonymous(socket.RemoteAddr().String())
 	c.session.Warned = new(exec.Warned)
 	c.page.Store(firstPageBytes)
-	socket.SetDeadline(time.Now().Add(s.cfg.LoginTimeout))
+	socket.SetDeadline(time.Now().Add(loginTimeout))
 	return c
 }
 

@@ -51,9 +51,6 @@ func (m memory) cost(bytes int) int64 { return min(int64(bytes), m.size/4*3) }
 
 // New checks the configuration and registers metrics. It starts nothing.
 func New(cfg Config, env Env) (_ *Server, err error) {
-	if err := errors.Join(cfg.validate(), env.validate()); err != nil {
-		return nil, err
-	}
 	if env.Panics == nil {
 		env.Panics = panics.New(env.Logger)
 	}

@@ -100,7 +100,7 @@ func TestStrangersGetLittle(t *testing.T) {
 		want(t, "a large segment", c.outcome(), "protocol")
 		began := time.Now()
 		want(t, "silence", d.started(wire.V4).outcome(), "closed")
-		want(t, "after", time.Since(began).Round(time.Second), d.cfg.LoginTimeout)
+		want(t, "after", time.Since(began).Round(time.Second), loginTimeout)
 		want(t, "statements", d.puppet.started.Load(), 0)
 	})
 }

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -86,18 +85,6 @@ type PrefixErasure interface {
 	PrefixErased(ctx context.Context, d survey.DeletedPrefix) ([]survey.Waiting, error)
 }
 
-func (e *Env) validate() error {
-	switch {
-	case e.Coordinator == nil || e.Changes == nil || e.Erasure == nil || e.View == nil:
-		return errors.New("httpapi: Env.Coordinator, Env.Changes, Env.Erasure and Env.View are needed")
-	case e.Logins == nil || e.Physical == nil || e.IDs == nil:
-		return errors.New("httpapi: Env.Logins, Env.Physical and Env.IDs are needed")
-	case e.Logger == nil || e.Registerer == nil:
-		return errors.New("httpapi: Env.Logger and Env.Registerer are needed")
-	}
-	return nil
-}
-
 // API is the frontend as an http.Handler. Run serves it.
 type API struct {
 	cfg     Config
@@ -127,9 +114,6 @@ const memoryPatience = 5 * time.Second
 
 // New checks the configuration and registers metrics. It starts nothing.
 func New(cfg Config, env Env) (*API, error) {
-	if err := errors.Join(cfg.Validate(), env.validate()); err != nil {
-		return nil, err
-	}
 	a := &API{
 		cfg:         cfg,
 		env:         env,

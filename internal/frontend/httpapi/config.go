@@ -1,8 +1,6 @@
 package httpapi
 
 import (
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
@@ -72,43 +70,4 @@ func DefaultConfig() Config {
 		IdleTimeout:   2 * time.Minute,
 		StopTimeout:   15 * time.Second,
 	}
-}
-
-// keyBytesMax is the longest key of which two fit a partition key.
-const keyBytesMax = 32 << 10
-
-// Validate reports every bound that makes no sense.
-func (c Config) Validate() error {
-	var errs []error
-	count := func(name string, value, most int) {
-		if value < 1 || value > most {
-			errs = append(errs, fmt.Errorf("httpapi: %s is %d: give 1 to %d", name, value, most))
-		}
-	}
-	length := func(name string, value time.Duration) {
-		if value <= 0 || value > 24*time.Hour {
-			errs = append(errs, fmt.Errorf("httpapi: %s is %s: give more than 0 and at most 24h", name, value))
-		}
-	}
-	const bytesMax = 64 << 20
-	count("EventBytes", c.EventBytes, bytesMax)
-	count("ValueBytes", c.ValueBytes, bytesMax)
-	count("KeyBytes", c.KeyBytes, keyBytesMax-16)
-	count("Connections", c.Connections, 1<<20)
-	count("Requests", c.Requests, 1<<20)
-	if c.MemoryBytes < 1<<20 {
-		errs = append(errs, fmt.Errorf("httpapi: MemoryBytes is %d: give 1 MiB or more", c.MemoryBytes))
-	}
-	count("ZstdBodies", c.ZstdBodies, 1<<10)
-	length("WriteTimeout", c.WriteTimeout)
-	length("TimeoutMax", c.TimeoutMax)
-	length("AnswerTimeout", c.AnswerTimeout)
-	length("HeaderTimeout", c.HeaderTimeout)
-	length("BodyTimeout", c.BodyTimeout)
-	length("IdleTimeout", c.IdleTimeout)
-	length("StopTimeout", c.StopTimeout)
-	if c.MaxFuture < 0 {
-		errs = append(errs, fmt.Errorf("httpapi: MaxFuture is %s: give 0 or more", c.MaxFuture))
-	}
-	return errors.Join(append(errs, c.Bulk.Validate(), c.Tail.Validate())...)
 }

@@ -326,19 +326,6 @@ func TestCompressedSingles(t *testing.T) {
 	f.want(f.do("PUT /v1/kv/b/k", packed.String(), "Content-Encoding: gzip"), 413)
 }
 
-func TestConfigIsChecked(t *testing.T) {
-	if err := (Config{}).Validate(); err == nil || !strings.Contains(err.Error(), "Pipeline") {
-		t.Errorf("%v", err)
-	}
-	c := DefaultConfig()
-	if err := c.Validate(); err != nil {
-		t.Error(err)
-	}
-	if _, err := New(c, Env{}); err == nil {
-		t.Error("an empty Env was accepted")
-	}
-}
-
 func TestUnescapedSlashIsExplained(t *testing.T) {
 	f := start(t, newFakeStore(t), nil)
 	for _, path := range []string{"/v1/streams/harbour/tugs/events", "/v1/kv/bucket/a/b"} {

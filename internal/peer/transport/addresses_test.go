@@ -37,13 +37,13 @@ func TestSwappedPeers(t *testing.T) {
 	cluster(t, func(x *fixture) {
 		a, b, c := x.moved(1), x.moved(2), x.moved(3)
 		a.SetPeers([]Peer{{id(2), address(3)}, {id(3), address(2)}})
-		time.Sleep(x.cfg.BackoffMax)
+		time.Sleep(backoffMax)
 		for n := byte(2); n <= 3; n++ { // who was found first need not have been looked for elsewhere
 			if _, err := a.Probe(within(x.T, time.Second), address(n)); err != nil {
 				t.Fatal(err)
 			}
 		}
-		time.Sleep(x.cfg.BackoffMax)
+		time.Sleep(backoffMax)
 		for n, peer := range map[byte]*node{2: b, 3: c} {
 			x.expectConnected(a, n, true)
 			x.expectAt(a, n, address(n))
@@ -110,7 +110,7 @@ func TestWrongWord(t *testing.T) {
 		time.Sleep(time.Minute)
 		x.expectConnected(a, 3, false)
 		a.SetPeers([]Peer{{id(3), address(3)}})
-		time.Sleep(2 * x.cfg.BackoffMax)
+		time.Sleep(2 * backoffMax)
 		x.expectConnected(a, 3, true)
 		c.stop(t)
 	})

@@ -8,6 +8,21 @@ import (
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 )
 
+const (
+	// strangerBytes limits what a stranger says after its hello. It must be less than a large frame.
+	strangerBytes = 16 << 10
+	// dialTimeout limits an attempt to connect, hello included.
+	dialTimeout = 5 * time.Second
+	// greetTimeout limits how long a node that has connected may take for its hello, and a stranger for its call.
+	greetTimeout = 5 * time.Second
+	// onceTimeout limits the work on a call from a node that is no peer, such as one that joins.
+	onceTimeout = 30 * time.Second
+	// backoffMin and backoffMax limit the pause between attempts to connect.
+	backoffMin, backoffMax = 50 * time.Millisecond, time.Second
+	// callTimeout is the deadline of Read, List and Control whose context has none.
+	callTimeout = 10 * time.Second
+)
+
 // Config bounds the transport. The zero value is not valid: use DefaultConfig.
 type Config struct {
 	// Slots is the number of unanswered requests per peer; at most 65,536.
@@ -39,18 +54,7 @@ type Config struct {
 	// Strangers those that have shown another key. At either limit the oldest connection is
 	// closed, so Strangers has to be well above the joiners that the catalog lets wait.
 	Arriving, Strangers int
-	// StrangerBytes bounds what a stranger says after its hello.
-	StrangerBytes int
 
-	// DialTimeout bounds an attempt to connect, hello included; GreetTimeout
-	// bounds how long who has connected may take for the same, and a stranger for its call.
-	DialTimeout, GreetTimeout time.Duration
-	// OnceTimeout bounds the work at a call of who is no peer, such as one that joins.
-	OnceTimeout time.Duration
-	// BackoffMin and BackoffMax bound the pause between attempts to connect.
-	BackoffMin, BackoffMax time.Duration
-	// CallTimeout is the deadline of Read, List and Control whose context has none.
-	CallTimeout time.Duration
 	// DrainTimeout bounds the wait for open requests when Run's context ends.
 	DrainTimeout time.Duration
 }
@@ -58,30 +62,23 @@ type Config struct {
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config {
 	return Config{
-		Slots:         8192,
-		QueueBytes:    4 << 20,
-		FrameBytes:    64 << 10,
-		RequestBytes:  2 << 20,
-		AnswerBytes:   36 << 20, // a page, and at its end a row of 32 MiB
-		ControlBytes:  8 << 20,
-		ControlCalls:  64,
-		Readers:       32,
-		ReadQueue:     1024,
-		LargeBytes:    40 << 20,
-		Arriving:      128,
-		Strangers:     128,
-		StrangerBytes: 16 << 10,
-		DialTimeout:   5 * time.Second,
-		GreetTimeout:  5 * time.Second,
-		OnceTimeout:   30 * time.Second,
-		BackoffMin:    50 * time.Millisecond,
-		BackoffMax:    time.Second,
-		CallTimeout:   10 * time.Second,
-		DrainTimeout:  2 * time.Second,
+		Slots:        8192,
+		QueueBytes:   4 << 20,
+		FrameBytes:   64 << 10,
+		RequestBytes: 2 << 20,
+		AnswerBytes:  36 << 20, // a page, and at its end a row of 32 MiB
+		ControlBytes: 8 << 20,
+		ControlCalls: 64,
+		Readers:      32,
+		ReadQueue:    1024,
+		LargeBytes:   40 << 20,
+		Arriving:     128,
+		Strangers:    128,
+		DrainTimeout: 2 * time.Second,
 	}
 }
 
-// Validate reports the first value out of its range.
+// Validate reports the first size that the frames cannot express, or that contradicts another.
 func (c Config) Validate() error {
 	counts := []struct {
 		name          string
@@ -100,27 +97,11 @@ func (c Config) Validate() error {
 		{"LargeBytes", c.LargeBytes, c.largestFrame(), 1 << 40},
 		{"Arriving", c.Arriving, 1, 1 << 16},
 		{"Strangers", c.Strangers, 1, 1 << 16},
-		{"StrangerBytes", c.StrangerBytes, 1 << 10, largeFrame - wire.LengthSize},
 	}
 	for _, n := range counts {
 		if n.value < n.lo || n.value > n.hi {
 			return fmt.Errorf("transport: %s is %d, must be %d to %d", n.name, n.value, n.lo, n.hi)
 		}
-	}
-	durations := []struct {
-		name  string
-		value time.Duration
-	}{
-		{"DialTimeout", c.DialTimeout}, {"GreetTimeout", c.GreetTimeout}, {"OnceTimeout", c.OnceTimeout},
-		{"BackoffMin", c.BackoffMin}, {"CallTimeout", c.CallTimeout}, {"DrainTimeout", c.DrainTimeout},
-	}
-	for _, d := range durations {
-		if d.value <= 0 || d.value > maxBudget {
-			return fmt.Errorf("transport: %s is %v, must be above 0 and at most %v", d.name, d.value, maxBudget)
-		}
-	}
-	if c.BackoffMax < c.BackoffMin {
-		return fmt.Errorf("transport: BackoffMax is %v, below BackoffMin %v", c.BackoffMax, c.BackoffMin)
 	}
 	return nil
 }

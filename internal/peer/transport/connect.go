@@ -30,7 +30,7 @@ func (l *line) keepOpen(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		if time.Duration(l.t.now()-began) > 2*l.t.cfg.BackoffMax {
+		if time.Duration(l.t.now()-began) > 2*backoffMax {
 			failures = 0
 		}
 		pause := l.t.backoff(failures)
@@ -88,7 +88,7 @@ func (l *line) attempt(ctx context.Context) (admitted bool) {
 // backoff is the pause after a number of failures: doubling, between the
 // configured bounds, spread by a quarter to either side.
 func (t *Transport) backoff(failures int) time.Duration {
-	pause := conc.Backoff(t.cfg.BackoffMin, t.cfg.BackoffMax, failures)
+	pause := conc.Backoff(backoffMin, backoffMax, failures)
 	t.randMu.Lock()
 	defer t.randMu.Unlock()
 	return time.Duration(float64(pause) * (0.75 + 0.5*t.env.Rand.Float64()))
@@ -101,7 +101,7 @@ func (l *line) open(parent context.Context, address string) (admitted bool, err 
 	if err != nil {
 		return false, err
 	}
-	ctx, cancel := context.WithTimeout(parent, l.t.cfg.DialTimeout)
+	ctx, cancel := context.WithTimeout(parent, dialTimeout)
 	defer cancel()
 	c, theirs, err := l.t.dialWith(ctx, permit, address, l.purpose, l.to.ID)
 	permit.done()

@@ -19,7 +19,7 @@ import (
 const kindFailed = "failed"
 
 // ControlTo makes a control call to a peer. ctx should have a deadline; without one
-// Config.CallTimeout is used. An error of the peer's handler, and why the peer does not let
+// callTimeout is used. An error of the peer's handler, and why the peer does not let
 // this node in, is a *ControlError; that no answer came is an *Error.
 func (t *Transport) ControlTo(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error) {
 	p := t.peer(to)
@@ -234,5 +234,5 @@ func (t *Transport) withDeadline(ctx context.Context) (context.Context, context.
 	if _, ok := ctx.Deadline(); ok {
 		return ctx, func() {}
 	}
-	return context.WithTimeout(ctx, t.cfg.CallTimeout)
+	return context.WithTimeout(ctx, callTimeout)
 }

@@ -131,7 +131,7 @@ func TestOneCallMayTakeLong(t *testing.T) {
 		a, b := x.add(1), x.add(2)
 		b.handler.control = func(ctx context.Context, _ wire.Hello, _ string, _ []byte) ([]byte, error) {
 			select {
-			case <-time.After(x.cfg.OnceTimeout - time.Second):
+			case <-time.After(onceTimeout - time.Second):
 				return []byte("done"), nil
 			case <-ctx.Done():
 				return nil, context.Cause(ctx)

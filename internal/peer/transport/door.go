@@ -67,7 +67,7 @@ func (t *Transport) refusedConnection(remote net.Addr, reason string, err error)
 func (t *Transport) welcome(ctx context.Context, under *visitor, place *bounds.Guest) {
 	defer under.Close()
 	defer place.Leave()
-	if err := under.SetDeadline(time.Now().Add(t.cfg.GreetTimeout)); err != nil {
+	if err := under.SetDeadline(time.Now().Add(greetTimeout)); err != nil {
 		return // it is gone already
 	}
 	channel, err := t.env.Handshake.Accept(under)
@@ -114,7 +114,7 @@ func (t *Transport) answerHello(c *conn, member bool) (wire.Hello, error) {
 	known := member && t.isMember(theirs)
 	if !known {
 		ours = ours.ToStrangers()
-		ours.Limits.RequestBytes = uint32(t.cfg.StrangerBytes)
+		ours.Limits.RequestBytes = uint32(strangerBytes)
 	}
 	if err != nil {
 		t.metrics.refusedHellos.WithLabelValues("listener").Inc()
@@ -189,10 +189,10 @@ func (t *Transport) serveLine(c *conn, theirs wire.Hello, round int) {
 // serveOnce answers a single control call. A stranger has to make it within the time for
 // greetings, and may say little.
 func (t *Transport) serveOnce(c *conn, from wire.Hello, member bool) {
-	limit := t.cfg.StrangerBytes
+	limit := strangerBytes
 	if member {
 		limit = t.cfg.ControlBytes + frameSlack
-		_ = c.SetDeadline(time.Now().Add(t.cfg.CallTimeout))
+		_ = c.SetDeadline(time.Now().Add(callTimeout))
 	}
 	frame, err := c.readFrame(limit, t.onceRoom)
 	if err != nil {
@@ -212,7 +212,7 @@ func (t *Transport) serveOnce(c *conn, from wire.Hello, member bool) {
 		c.linger()
 		return
 	}
-	budget = min(budget, t.cfg.OnceTimeout)
+	budget = min(budget, onceTimeout)
 	_ = c.SetDeadline(time.Now().Add(budget + farewellTimeout))
 	ctx, cancel := context.WithTimeout(c.ctx, budget)
 	defer cancel()

@@ -2,7 +2,6 @@ package transport
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"math/rand/v2"
 	"net"
@@ -99,23 +98,6 @@ type Env struct {
 	Registerer prometheus.Registerer
 	// Panics recovers the panics of handlers, except Handler.Apply. Nil: they are not recovered.
 	Panics *panics.Guard
-}
-
-// validate names the first missing field.
-func (e *Env) validate() error {
-	switch {
-	case e.Self == ring.NodeID{}:
-		return errors.New("transport: Env.Self is not set")
-	case e.Listener == nil || e.Dial == nil || e.Handshake == nil:
-		return errors.New("transport: Env.Listener, Env.Dial and Env.Handshake are required")
-	case e.Handler == nil || e.Member == nil || e.Admit == nil || e.Hello == nil:
-		return errors.New("transport: Env.Handler, Env.Member, Env.Admit and Env.Hello are required")
-	case e.Clock == nil || e.CatalogVersion == nil || e.Rand == nil:
-		return errors.New("transport: Env.Clock, Env.CatalogVersion and Env.Rand are required")
-	case e.Logger == nil || e.Registerer == nil:
-		return errors.New("transport: Env.Logger and Env.Registerer are required")
-	}
-	return nil
 }
 
 // Peer is a node to keep a connection to.

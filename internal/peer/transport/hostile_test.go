@@ -238,7 +238,7 @@ func TestBrokenAnswersEndTheStream(t *testing.T) {
 					p.answer <- []wire.Item{it}
 					sink.expect(1, wire.Unreachable, 0)
 					x.expectValue(a, "refused_frames_total", 1)
-					time.Sleep(2 * x.cfg.BackoffMax)
+					time.Sleep(2 * backoffMax)
 					x.expectConnected(a, 2, true) // it tries again
 				})
 			})
@@ -362,7 +362,7 @@ func TestBadHellosAreRefused(t *testing.T) {
 		if _, err := silent.receive(); err == nil {
 			x.Error("silence was answered")
 		}
-		if d := time.Since(began); d != x.cfg.GreetTimeout {
+		if d := time.Since(began); d != greetTimeout {
 			x.Errorf("silence was refused after %v", d)
 		}
 		silent.Close()

@@ -117,7 +117,7 @@ func (l *line) openWhenWanted(ctx context.Context) {
 		if l.to.width() > 1 {
 			l.attempt(ctx)
 		}
-		if conc.Sleep(ctx, max(l.t.cfg.BackoffMax, l.t.handshakePause())) != nil {
+		if conc.Sleep(ctx, max(backoffMax, l.t.handshakePause())) != nil {
 			return
 		}
 		drain(l.demand)

@@ -157,7 +157,7 @@ func TestTheFirstLineTakesWhatALaneCannot(t *testing.T) {
 		x.expectConnected(a, 2, true)
 		x.warmUp(a, b)
 		x.expectLanes(a, 0) // not dialled again for each request
-		time.Sleep(x.cfg.BackoffMax)
+		time.Sleep(backoffMax)
 		x.warmUp(a, b)
 		x.expectLanes(a, 3)
 	})

@@ -141,7 +141,7 @@ func TestRestartOfAPeer(t *testing.T) {
 		again := x.add(2)
 		again.hello.Boot = 2
 		x.run(again)
-		time.Sleep(x.cfg.BackoffMax * 5 / 4)
+		time.Sleep(backoffMax * 5 / 4)
 		x.expectConnected(a, 2, true)
 		if h := a.Status()[0].Hello; h.Boot != 2 || a.Status()[0].Err != nil {
 			x.Errorf("status %+v", a.Status()[0])
@@ -173,7 +173,7 @@ func TestSilentNetwork(t *testing.T) {
 		sink.expect(1, wire.Unreachable, 0)
 		time.Sleep(time.Minute)
 		heal()
-		time.Sleep(x.cfg.DialTimeout + 2*x.cfg.BackoffMax)
+		time.Sleep(dialTimeout + 2*backoffMax)
 		x.expectConnected(a, 2, true)
 		sink.began = time.Now()
 		a.Apply(id(2), group("row"), in(time.Second), sink, 1)
@@ -237,7 +237,7 @@ func TestAdmissionHeals(t *testing.T) {
 		time.Sleep(time.Minute)
 		x.expectConnected(a, 2, false)
 		known.Store(true)
-		time.Sleep(x.cfg.BackoffMax * 5 / 4)
+		time.Sleep(backoffMax * 5 / 4)
 		x.expectConnected(a, 2, true)
 	})
 }
@@ -425,22 +425,13 @@ func TestNewRefusesBadInput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		x := &fixture{T: t, network: newNetwork(), cfg: DefaultConfig()}
 		env := x.add(1).env
-		for name, change := range map[string]func(*Config, *Env){
-			"Slots":         func(c *Config, _ *Env) { c.Slots = 1<<16 + 1 },
-			"QueueBytes":    func(c *Config, _ *Env) { c.QueueBytes = c.RequestBytes - 1 },
-			"LargeBytes":    func(c *Config, _ *Env) { c.LargeBytes = c.ControlBytes },
-			"BackoffMax":    func(c *Config, _ *Env) { c.BackoffMax = c.BackoffMin - 1 },
-			"DrainTimeout":  func(c *Config, _ *Env) { c.DrainTimeout = 0 },
-			"Env.Self":      func(_ *Config, e *Env) { e.Self = ring.NodeID{} },
-			"Env.Listener":  func(_ *Config, e *Env) { e.Listener = nil },
-			"Env.Handshake": func(_ *Config, e *Env) { e.Handshake = nil },
-			"Env.Member":    func(_ *Config, e *Env) { e.Member = nil },
-			"Env.Handler":   func(_ *Config, e *Env) { e.Handler = nil },
-			"Env.Clock":     func(_ *Config, e *Env) { e.Clock = nil },
-			"Env.Logger":    func(_ *Config, e *Env) { e.Logger = nil },
+		for name, change := range map[string]func(*Config){
+			"Slots":      func(c *Config) { c.Slots = 1<<16 + 1 },
+			"QueueBytes": func(c *Config) { c.QueueBytes = c.RequestBytes - 1 },
+			"LargeBytes": func(c *Config) { c.LargeBytes = c.ControlBytes },
 		} {
-			cfg, env := DefaultConfig(), env
-			change(&cfg, &env)
+			cfg := DefaultConfig()
+			change(&cfg)
 			if _, err := New(cfg, env); err == nil || !strings.Contains(err.Error(), name) {
 				t.Errorf("%s: error %v does not name it", name, err)
 			}
@@ -471,7 +462,7 @@ func TestBackoffGrowsAndIsSpread(t *testing.T) {
 			t.Fatal(err)
 		}
 		for failures := range 100 {
-			middle := min(x.cfg.BackoffMax, x.cfg.BackoffMin<<min(failures, 10))
+			middle := min(backoffMax, backoffMin<<min(failures, 10))
 			if d := tr.backoff(failures); d < middle*3/4 || d > middle*5/4 {
 				t.Errorf("after %d failures: %v", failures, d)
 			}

@@ -74,7 +74,7 @@ type stub[Q, A any] struct {
 // from it reaches the caller as it is, and any other error as wire.Failed. An error has no payload,
 // so a refusal that carries data is a response.
 //
-// A call uses Config.CallTimeout if its context has no deadline. Its error is a *wire.Error, unless
+// A call uses callTimeout if its context has no deadline. Its error is a *wire.Error, unless
 // the context was canceled. It also matches wire.ErrNotSent if the request never left this node.
 func Register[Q, A any](
 	t *Transport, m Method[Q, A], handle func(ctx context.Context, from ring.NodeID, request *Q) (A, error),

@@ -138,7 +138,7 @@ func TestReadDeadlineAndCancel(t *testing.T) {
 		// Without a deadline, the configured one; the answers come by then too.
 		began = time.Now()
 		_, err = a.Read(context.Background(), id(2), new(wire.ReadRequest))
-		if d := time.Since(began); !errors.Is(err, context.DeadlineExceeded) || d != x.cfg.CallTimeout {
+		if d := time.Since(began); !errors.Is(err, context.DeadlineExceeded) || d != callTimeout {
 			x.Errorf("%v after %v", err, d)
 		}
 		time.Sleep(time.Minute)

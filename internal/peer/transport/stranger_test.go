@@ -144,7 +144,7 @@ func TestStrangersSayLittle(t *testing.T) {
 		slow := x.caller(100, helloOf(100, wire.Once))
 		slow.hello()
 		began := time.Now()
-		if _, err := io.Copy(io.Discard, slow); err != nil || time.Since(began) > x.cfg.GreetTimeout {
+		if _, err := io.Copy(io.Discard, slow); err != nil || time.Since(began) > greetTimeout {
 			x.Errorf("ended after %v: %v", time.Since(began), err)
 		}
 	})
@@ -178,7 +178,7 @@ func TestFloodsKeepNobodyOut(t *testing.T) {
 		x.run(a)
 		a.SetPeers([]Peer{{id(2), address(2)}})
 		flood(5)
-		time.Sleep(x.cfg.BackoffMin)
+		time.Sleep(backoffMin)
 		x.expectConnected(a, 2, true)
 		flood(100)
 		time.Sleep(time.Minute)

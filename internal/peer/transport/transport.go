@@ -85,9 +85,6 @@ func New(cfg Config, env Env) (*Transport, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	if err := env.validate(); err != nil {
-		return nil, err
-	}
 	if env.Wall == nil {
 		env.Wall = env.Clock.Physical
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/internal/query/survey/eventscan"
-	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage"
 )
@@ -81,10 +80,6 @@ type Surveyor struct {
 
 // New makes a Surveyor.
 func New(env Env) (*Surveyor, error) {
-	if env.Self == (ring.NodeID{}) || env.View == nil || env.Store == nil || env.Heaviest == nil ||
-		env.Wipe == nil || env.Horizon == nil || env.Blocked == nil || env.Call == nil {
-		return nil, errors.New("survey: every field of Env is required")
-	}
 	positions, err := eventscan.NewCipher()
 	if err != nil {
 		return nil, fmt.Errorf("survey: %w", err)

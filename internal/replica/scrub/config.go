@@ -1,9 +1,6 @@
 package scrub
 
-import (
-	"fmt"
-	"time"
-)
+import "time"
 
 // Config says how fast a scrub goes.
 type Config struct {
@@ -20,12 +17,4 @@ type Config struct {
 // DefaultConfig reads everything once a week.
 func DefaultConfig() Config {
 	return Config{Pass: 7 * 24 * time.Hour, LeastRate: 64 << 10, Piece: 1 << 20, Persist: time.Minute}
-}
-
-// Validate reports the first setting that makes no sense.
-func (c Config) Validate() error {
-	if c.Pass <= 0 || c.LeastRate < 1 || c.Piece < 1 || c.Persist <= 0 {
-		return fmt.Errorf("scrub: Pass is %s, LeastRate %d, Piece %d and Persist %s: give more than 0", c.Pass, c.LeastRate, c.Piece, c.Persist)
-	}
-	return nil
 }

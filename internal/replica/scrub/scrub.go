@@ -54,11 +54,8 @@ type Status struct {
 }
 
 // New makes a Scrub.
-func New(cfg Config, env Env) (*Scrub, error) {
-	if env.Engine == nil || env.Report == nil || env.Bytes == nil || env.Registerer == nil {
-		return nil, errors.New("scrub: every field of Env is needed")
-	}
-	return &Scrub{cfg: cfg, env: env, metrics: newMetrics(env.Registerer), status: Status{Started: time.Now()}}, cfg.Validate()
+func New(cfg Config, env Env) *Scrub {
+	return &Scrub{cfg: cfg, env: env, metrics: newMetrics(env.Registerer), status: Status{Started: time.Now()}}
 }
 
 // Step reads one piece. idle means that the pace wants a pause.

@@ -41,14 +41,10 @@ func TestScrubReadsEverythingOnce(t *testing.T) {
 		total := fill(t, e, 500)
 		cfg := Config{Pass: time.Hour, LeastRate: 1, Piece: 4 << 10, Persist: time.Second}
 		make := func() *Scrub {
-			s, err := New(cfg, Env{
+			return New(cfg, Env{
 				Engine: e, Report: func(id token.RangeID, err error) { t.Errorf("range %d: %v", id, err) },
 				Bytes: func() uint64 { return uint64(total) }, Registerer: prometheus.NewRegistry(),
 			})
-			if err != nil {
-				t.Fatal(err)
-			}
-			return s
 		}
 		run := func(s *Scrub, d time.Duration) float64 {
 			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(max(time.Second, s.Pause())) {
@@ -72,14 +68,4 @@ func TestScrubReadsEverythingOnce(t *testing.T) {
 			t.Errorf("%v, %v and %v bytes were read of %d", first, rest, again, total)
 		}
 	})
-}
-
-// TestConfigValidates names what makes no sense.
-func TestConfigValidates(t *testing.T) {
-	if err := DefaultConfig().Validate(); err != nil {
-		t.Error(err)
-	}
-	if err := (Config{}).Validate(); err == nil {
-		t.Error("nothing is accepted")
-	}
 }

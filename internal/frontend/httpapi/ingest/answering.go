@@ -45,7 +45,7 @@ func (b *bulk) answerAll() {
 	r := b.report
 	var ticks <-chan time.Time
 	if r.form == Errors { // no other form reports progress
-		ticker := time.NewTicker(b.g.cfg.ReportPeriod)
+		ticker := time.NewTicker(reportPeriod)
 		defer ticker.Stop()
 		ticks = ticker.C
 	}
@@ -130,7 +130,7 @@ func (b *bulk) note(x *batch) {
 			err = x.outcome.Row(x.lines[i].row).Err
 		}
 	}
-	patience := 2 * b.g.cfg.Pipeline
+	patience := 2 * pipelineDepth
 	switch {
 	case b.request.Form != Summary:
 		patience = 0

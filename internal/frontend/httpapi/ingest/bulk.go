@@ -87,7 +87,7 @@ func (b *bulk) run(body io.Reader) error {
 	if b.report.cutOff {
 		b.g.metrics.cutOffs.Inc()
 		b.g.env.Logger.Warn("bulk request aborted: the client did not read the response; it should use ?ack=errors or the default summary",
-			"waited", b.g.cfg.AnswerTimeout, "lines", b.lines)
+			"waited", answerTimeout, "lines", b.lines)
 	}
 	if b.report.broken {
 		panic(http.ErrAbortHandler) // so that the client does not take this for the end

@@ -65,12 +65,6 @@ type Ingester struct {
 
 // New checks the configuration and registers metrics.
 func New(cfg Config, limits rows.Limits, env Env) (*Ingester, error) {
-	if err := cfg.Validate(); err != nil {
-		return nil, err
-	}
-	if env.Coordinator == nil || env.Physical == nil || env.IDs == nil || env.Memory == nil || env.Logger == nil || env.Registerer == nil {
-		return nil, errors.New("ingest: every field of Env is needed")
-	}
 	if env.Space == nil {
 		env.Space = extsort.TempSpace()
 	}
@@ -191,8 +185,8 @@ func (g *Ingester) Serve(w http.ResponseWriter, r *http.Request, body io.ReadClo
 	b := &bulk{
 		g: g, request: request, raw: r.Body, rc: http.NewResponseController(w), report: newReport(&request, w, r, g),
 		split:    loosejson.Lines(g.limits.LineBytes()),
-		queue:    make(chan *batch, g.cfg.Pipeline),
-		pipeline: make(chan struct{}, g.cfg.Pipeline),
+		queue:    make(chan *batch, pipelineDepth),
+		pipeline: make(chan struct{}, pipelineDepth),
 		trouble:  trouble{giveUp: make(chan error, 1)},
 
 		contentLength: r.ContentLength,

@@ -262,7 +262,7 @@ func (r *report) lineFailed(l *line, err error) *client.Problem {
 func (r *report) progress(now time.Time) {
 	cfg := &r.g.cfg
 	if r.form != Errors || r.said == r.through ||
-		r.through-r.said < cfg.ReportLines && now.Sub(r.saidAt) < cfg.ReportPeriod {
+		r.through-r.said < cfg.ReportLines && now.Sub(r.saidAt) < reportPeriod {
 		return
 	}
 	r.sayThrough(now)
@@ -298,7 +298,7 @@ func (r *report) spill() {
 func (r *report) write() {
 	if len(r.buf) > 0 && !r.broken {
 		start := time.Now()
-		r.rc.SetWriteDeadline(start.Add(r.g.cfg.AnswerTimeout))
+		r.rc.SetWriteDeadline(start.Add(answerTimeout))
 		r.writing.Store(true)
 		_, err := r.w.Write(r.buf)
 		r.writing.Store(false)
@@ -318,7 +318,7 @@ func (r *report) flush() {
 // leave sends what the connection has gathered.
 func (r *report) leave() {
 	start := time.Now()
-	r.rc.SetWriteDeadline(start.Add(r.g.cfg.AnswerTimeout))
+	r.rc.SetWriteDeadline(start.Add(answerTimeout))
 	r.writing.Store(true)
 	err := r.rc.Flush()
 	r.writing.Store(false)
@@ -332,7 +332,7 @@ func (r *report) check(start time.Time, err error) {
 		return
 	}
 	r.broken = true
-	r.cutOff = time.Since(start) >= r.g.cfg.AnswerTimeout
+	r.cutOff = time.Since(start) >= answerTimeout
 }
 
 // finish ends the answer. err is why the body was not read on after so many

@@ -2,7 +2,6 @@ package tail
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net/http"
 	"runtime"
@@ -75,12 +74,6 @@ type Tailer struct {
 
 // New checks the configuration and registers metrics. It starts nothing.
 func New(cfg Config, env Env) (*Tailer, error) {
-	if err := cfg.Validate(); err != nil {
-		return nil, err
-	}
-	if env.Source == nil || env.View == nil || env.Logger == nil || env.Registerer == nil {
-		return nil, errors.New("tail: every field of Env is needed")
-	}
 	if env.Space == nil {
 		env.Space = extsort.TempSpace()
 	}
