@@ -17,7 +17,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/cql/roles"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/system"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/node/cqlports"
 )
 
 // cqlFrontend is the port for Cassandra's drivers, and what tells them of the cluster.
@@ -27,7 +26,7 @@ type cqlFrontend struct {
 	executor *exec.Executor
 	tables   *system.Tables
 	listener net.Listener
-	ports    *cqlports.Ports
+	ports    *cqlPorts
 
 	// These belong to tellNodes.
 	view  *schema.View
@@ -46,7 +45,7 @@ func (n *Node) openCQL(keeper *certs.Keeper) (*cqlFrontend, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &cqlFrontend{n: n, listener: keeper.Listen(listener), ports: cqlports.New(n.transport)}
+	d := &cqlFrontend{n: n, listener: keeper.Listen(listener), ports: newCQLPorts(n.transport)}
 	d.tables = n.systemTables(func() []system.Client { return d.server.Clients() })
 	d.executor, err = n.openExecutor(d.tables)
 	if err != nil {

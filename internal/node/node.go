@@ -25,7 +25,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/erasures"
 	"github.com/dunlindb/dunlin/internal/frontend/login"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/node/crashes"
 	"github.com/dunlindb/dunlin/internal/node/credentials"
 	"github.com/dunlindb/dunlin/internal/node/custody"
 	"github.com/dunlindb/dunlin/internal/node/expiry"
@@ -69,7 +68,7 @@ type Node struct {
 	panics  *panics.Guard
 	started time.Time
 	dataDir string // absolute
-	crashes *crashes.Record
+	crashes *crashRecord
 
 	diskWatch    *diskwatch.Watch
 	figures      figures
@@ -146,9 +145,7 @@ func Open(cfg Config, env Env) (*Node, error) {
 		return nil, err
 	}
 	n.sortSpace = newSortSpace(n.engine.Disk, cfg.Storage.MemoryBudget)
-	n.crashes = crashes.Open(crashes.Env{
-		Dir: n.dataDir, SetOutput: env.SetCrashOutput, Disk: watch, Panics: n.panics, Logger: n.log, Registerer: env.Registry,
-	})
+	n.crashes = n.openCrashRecord()
 	if err := n.build(); err != nil {
 		return nil, errors.Join(err, n.closeStores())
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/cluster/rebalance"
 	"github.com/dunlindb/dunlin/internal/erasures"
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/node/cqlports"
 	"github.com/dunlindb/dunlin/internal/node/custody"
 	"github.com/dunlindb/dunlin/internal/node/fitness"
 	"github.com/dunlindb/dunlin/internal/node/reopen"
@@ -33,7 +32,7 @@ type server struct {
 	catalog     *catalog.Catalog
 	antientropy *antientropy.AntiEntropy // nil: switched off
 	rebalance   *rebalance.Driver        // the same
-	cqlPorts    *cqlports.Ports
+	cqlPorts    *cqlPorts
 	memberCalls map[string]responder // by their kinds
 }
 
@@ -89,8 +88,8 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 		return s.serveRebalance(from)
 	case s.memberCalls[kind] != nil:
 		return s.serveMember(ctx, from, kind, body)
-	case kind == cqlports.CallAccepts || kind == cqlports.CallCloses:
-		s.cqlPorts.Hear(from, kind == cqlports.CallCloses)
+	case kind == callCQLAccepts || kind == callCQLCloses:
+		s.cqlPorts.Hear(from, kind == callCQLCloses)
 		return nil, nil
 	case kind == wire.ChangesKind:
 		return s.serveChanges(ctx, from, body)

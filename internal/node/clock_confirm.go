@@ -1,6 +1,4 @@
-// Package clockplan shows what the machines' time would delete, and then has the members accept that time (ADR 95).
-// A plan may list more than is then deleted, but no less than the asked node's catalog has.
-package clockplan
+package node
 
 import (
 	"context"
@@ -9,40 +7,23 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/internal/cluster/catalog"
 	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/node/fitness"
+	"github.com/dunlindb/dunlin/internal/query/survey"
 )
 
-// Clocks is *fitness.Monitor.
-type Clocks interface {
-	MachinesTime(context.Context) (time.Time, error)
-	Accept(ctx context.Context, previewed time.Time) (accepted int, err error)
-	Confirmed() time.Time
-}
-
-// Catalog is *catalog.Catalog.
-type Catalog interface {
-	View() *schema.View
-}
-
-// Sizes is *survey.Surveyor.
-type Sizes interface {
-	WindowSizes(ctx context.Context, table, below uint32) (sizes map[uint32]uint64, missing int, err error)
-}
-
-// Confirmer serves "dunlin clock confirm". It needs no majority, since a node that is alone may wait for it.
-type Confirmer struct {
-	clocks  Clocks
-	catalog Catalog
-	sizes   Sizes
-}
-
-// New makes a Confirmer.
-func New(clocks Clocks, catalog Catalog, sizes Sizes) *Confirmer {
-	return &Confirmer{clocks: clocks, catalog: catalog, sizes: sizes}
+// clockConfirmer serves "dunlin clock confirm": it shows what the machines' time would delete, and then has the
+// members accept that time (ADR 95). A plan may list more than is then deleted, but no less than this node's
+// catalog has. It needs no majority, since a node that is alone may wait for it.
+type clockConfirmer struct {
+	clocks  *fitness.Monitor
+	catalog *catalog.Catalog
+	sizes   *survey.Surveyor
 }
 
 // ConfirmClock returns the plan, and carries it out unless the request is a dry run.
-func (c *Confirmer) ConfirmClock(ctx context.Context, q client.ClockConfirmation) (client.ClockPlan, error) {
+func (c *clockConfirmer) ConfirmClock(ctx context.Context, q client.ClockConfirmation) (client.ClockPlan, error) {
 	v := c.catalog.View()
 	if v == nil {
 		return client.ClockPlan{}, coordinator.ErrNoCatalog
@@ -64,7 +45,7 @@ func (c *Confirmer) ConfirmClock(ctx context.Context, q client.ClockConfirmation
 	return plan, err
 }
 
-func (c *Confirmer) addTable(ctx context.Context, plan *client.ClockPlan, t *schema.TableView) error {
+func (c *clockConfirmer) addTable(ctx context.Context, plan *client.ClockPlan, t *schema.TableView) error {
 	if t.Offline != nil {
 		if ends := t.Offline.Until; !ends.IsZero() && !ends.After(plan.Time) {
 			plan.OfflineTables = append(plan.OfflineTables, t.ClientName())
