@@ -156,11 +156,9 @@ func (r *releaseCluster) checkErasures(upgraded, old *node) {
 			erase := exec.Command(program, "event", "erase", fmt.Sprintf(`{stream=%q} |= "salt & tea"`, stream), "--yes", "--http", n.url())
 			erase.Env = append(os.Environ(), "DUNLIN_USER="+n.login.User, "DUNLIN_PASSWORD="+n.login.Password)
 			out, err := erase.CombinedOutput()
-			// This version's command exits with 1, because only an upgraded cluster finishes an erasure.
-			failed := err != nil && program == r.release
 			// The writers that run meanwhile may have a hint or a conditional write under way.
 			skipsAMember := strings.Count(string(out), "Not searched") > strings.Count(string(out), "has hints, logged batches")
-			if failed || skipsAMember {
+			if err != nil || skipsAMember {
 				r.t.Errorf("%s erases through %s: %v\n%s", program, n.host, err, out)
 			}
 			var left []string
