@@ -70,7 +70,7 @@ func (w *world) appendSequence(stream string, events int) []*draft {
 	r := w.streamRequest(http.MethodPost, stream, "/events")
 	p := w.withWriteOptions(r, w.tables[eventsTable])
 	if r.query.Has("receipt") { // which needs this form
-		r.header.Set("Accept", "application/x-ndjson")
+		r.query.Set("ack", "each")
 	}
 	w.setLines(r, drafts, false)
 	w.settleLines(r, drafts, p)
