@@ -62,6 +62,10 @@ func TestTimesAreAWrongSettingOnlyIfNoneOfSeveralIsUsable(t *testing.T) {
 			if (c.setAside == 0) != isWrongSetting || (c.setAside > 0 && r.StatusCode/100 != 2) {
 				t.Errorf("%s with %q: %d %s", route.request, c.times, r.StatusCode, r.body)
 			}
+			advisesParameters := strings.Contains(r.body, "the parameters time,")
+			if isWrongSetting && advisesParameters != strings.Contains(route.request, "time=") {
+				t.Errorf("%s: the advice does not fit the route: %s", route.request, r.body)
+			}
 			stored += c.stored
 			setAside += c.setAside
 			got := int(f.metric("dunlin_httpapi_bulk_lines_total", "stored"))

@@ -85,16 +85,21 @@ func (b *bulk) holdTimeless(r Record, l *line) error {
 	err := s.timeless.add(b.g.env.Space, spooled{number: l.number, data: r.Text})
 	b.giveHeld()
 	if s.timeless.bytes > refusedBytes {
-		return s.wrongTimes()
+		return b.wrongTimes()
 	}
 	return err
 }
 
 func (b *bulk) putTimeless(r spooled) error { return b.put(Record{Text: r.data}, r.number) }
 
-func (s *shipment) wrongTimes() error {
+func (b *bulk) wrongTimes() error {
+	s := &b.shipment
+	setting := "the parameters time, time_format and tz"
+	if b.request.TimeField == "" { // as in Loki's pushes and OTLP, which have no such parameters
+		setting = "the format of its times"
+	}
 	return problem.BadInput("time", fmt.Sprintf("is unusable in all %d records, so none was stored: correct the sender's clock, "+
-		"or the parameters time, time_format and tz. In the last record, %s", s.badTimes, problem.Of(s.lastTimeError).Detail))
+		"or %s. In the last record, %s", s.badTimes, setting, problem.Of(s.lastTimeError).Detail))
 }
 
 // endShipment writes what was held back, unless the sender will repeat the request. stopped is why the
@@ -110,7 +115,7 @@ func (b *bulk) endShipment(stopped error) error {
 	case stopped != nil:
 		return stopped
 	case s.doubtsTimes && s.badTimes > 1:
-		return s.wrongTimes()
+		return b.wrongTimes()
 	}
 	s.doubtsTimes = false
 	if err := s.timeless.drain(b.putTimeless); err != nil {
