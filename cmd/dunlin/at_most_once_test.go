@@ -62,3 +62,17 @@ func TestNoPositionIsSavedBehindAPipe(t *testing.T) {
 		}
 	}
 }
+
+func TestCursorFlagsNeedACursorFile(t *testing.T) {
+	for flag, want := range map[string]string{
+		"--at-most-once":   "apply only with --cursor-file",
+		"--cursor-idle=1s": "apply only with --cursor-file",
+		"--cursor-file=":   "--cursor-file",
+	} {
+		var out, loud strings.Builder
+		code := run(t.Context(), []string{"event", "tail", flag}, &out, &loud)
+		if code != 2 || !strings.Contains(loud.String(), want) {
+			t.Errorf("%s: exit code %d:\n%s", flag, code, &loud)
+		}
+	}
+}

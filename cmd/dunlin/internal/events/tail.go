@@ -108,8 +108,10 @@ func (c *cursorFlags) add(cmd *cobra.Command) {
 // open gives the follower its cursor file, if any, and has the tail start there.
 func (c *cursorFlags) open(cmd *cobra.Command, f *follower, o *client.TailOptions) (err error) {
 	switch {
-	case c.path == "" && slices.ContainsFunc([]string{"cursor-file", "cursor-idle", "at-most-once"}, cmd.Flags().Changed):
+	case c.path == "" && cmd.Flags().Changed("cursor-file"):
 		return cli.Usage(errors.New("--cursor-file needs the name of a file"))
+	case c.path == "" && slices.ContainsFunc([]string{"cursor-idle", "at-most-once"}, cmd.Flags().Changed):
+		return cli.Usage(errors.New("--at-most-once and --cursor-idle apply only with --cursor-file: add it, or omit them"))
 	case c.path == "":
 		return nil
 	case c.idle < 0:
