@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
@@ -134,6 +135,12 @@ func (s suspectStore) Slice(ctx context.Context, q *wire.ReadRequest) (answer wi
 	q.Version = s.version
 	answer.Verdict = s.r.read(ctx, ring.NodeID{}, q, &answer)
 	return answer
+}
+
+func (s suspectStore) NoteDamage(key []byte, err error) {
+	table, _ := record.KeyTable(key)
+	at, _ := record.KeyToken(key)
+	s.r.reads.failure("write", table, at.Range(), err)
 }
 
 func (s suspectStore) NewestAppend(ctx context.Context, table uint32, partition []byte, after int64) (newest int64, known bool, err error) {

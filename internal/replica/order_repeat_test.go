@@ -91,16 +91,63 @@ func TestRepeatedBatchIsCheckedByTwoReads(t *testing.T) {
 	}
 }
 
-func TestCheckThatCannotReadNamesNothing(t *testing.T) {
+func TestCheckThatIsLateNamesNothing(t *testing.T) {
 	f, entries := start(t, 1, nil), attempt(1, 0, blockRows, 10, 10)
 	f.mustApply(t, group(entries...))
 	late := &apply{r: f.Replica, view: f.View(), group: group(entries...), deadline: time.Now().Add(-time.Second)}
 	if v := late.checkSuspects(suspectsOf(entries)); v.Code != wire.Failed || v.Newer != "" {
 		t.Errorf("after the deadline: %+v", v)
 	}
-	everything := storage.Gaps{{Lower: []byte{0}, Upper: []byte{0xff}}}
-	if newer, err := order.Check(t.Context(), suspectsOf(entries), suspectStore{f.Replica, 1}, everything); err == nil || newer != "" {
-		t.Errorf("in damaged data: %q, %v", newer, err)
+}
+
+// TestWritesContinueInDamagedData: a sole replica would otherwise refuse each retry until its gap is closed.
+func TestWritesContinueInDamagedData(t *testing.T) {
+	f := start(t, 1, nil)
+	f.mustApply(t, group(kit.Rows.Entry("bad", 1, 30, "v")))
+	f.addGap(t, gap(storage.Dropped, rowsLeaf("bad")))
+	for _, c := range []struct {
+		name  string
+		entry []byte
+		want  hlc.Timestamp
+	}{
+		{"an older write", kit.Rows.Entry("bad", 1, 10, "v"), 30},
+		{"an older delete", deletion(kit.Rows.ID, "bad"), 30},
+		{"a first attempt", kit.Rows.Entry("bad", 2, 40, "v"), 0},
+		{"its retry, which clients know by their own timestamp", kit.Rows.Entry("bad", 2, 40, "v"), 40},
+	} {
+		if got := f.newerThan(t, c.entry); got != c.want {
+			t.Errorf("%s: the acknowledgement names %d, want %d", c.name, got, c.want)
+		}
+	}
+}
+
+// corruptOnce is a store whose first cursor meets damage.
+type corruptOnce struct {
+	suspectStore
+	noted [][]byte
+}
+
+func (s *corruptOnce) Cursor(lower, upper []byte) (*storage.Cursor, error) {
+	if s.noted == nil {
+		return nil, storage.ErrCorrupt
+	}
+	return s.suspectStore.Cursor(lower, upper)
+}
+
+func (s *corruptOnce) NoteDamage(key []byte, _ error) { s.noted = append(s.noted, key) }
+
+func TestCheckReportsDamageAndReadsOn(t *testing.T) {
+	f, entries := start(t, 1, nil), attempt(1, 0, 3, 10, 10)
+	f.mustApply(t, group(entries...))
+	suspects := suspectsOf(entries)
+	for i := range suspects {
+		suspects[i].Bound = 99
+	}
+	store := &corruptOnce{suspectStore: suspectStore{f.Replica, 1}}
+	newer, err := order.Check(t.Context(), suspects, store, nil)
+	want := map[wire.RowID]hlc.Timestamp{wire.RowIDOf(suspects[0].Key): 99}
+	if got := maps.Collect(newer.All()); err != nil || !maps.Equal(got, want) || len(store.noted) != 1 {
+		t.Errorf("the check names %v, want %v, and has reported %d keys: %v", got, want, len(store.noted), err)
 	}
 }
 

@@ -95,7 +95,8 @@ func (s *staging) stageRow(row plannedRow) {
 func (s *staging) noteOrder(row plannedRow) {
 	doubt := s.state.bounds.Note(row.key, row.value)
 	if doubt != order.NoDoubt && s.a.group.Ordered {
-		s.suspects = append(s.suspects, order.Suspect{Key: row.key, Fragment: row.value, Doubt: doubt})
+		bound := s.state.bounds.Of(row.key)
+		s.suspects = append(s.suspects, order.Suspect{Key: row.key, Fragment: row.value, Doubt: doubt, Bound: bound})
 	}
 }
 

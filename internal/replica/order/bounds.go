@@ -70,6 +70,17 @@ func (b *Bounds) Note(key, fragment []byte) Doubt {
 	return doubt
 }
 
+// Of bounds all that may supersede a fragment with a key.
+func (b *Bounds) Of(key []byte) int64 {
+	row := uint64(wire.RowIDOf(key))
+	rows, tombstones := partitionHashes(key)
+	bound := max(b.unseen(key), b.slots.at(row).bound(row), min(b.newestTombstone, b.slots.at(tombstones).bound(tombstones)))
+	if space, _ := record.KeySpace(key); space == record.SpaceHeads {
+		bound = max(bound, b.slots.at(rows).bound(rows))
+	}
+	return bound
+}
+
 // unseen bounds the rows and tombstones of a key's partition that the slots do not have.
 func (b *Bounds) unseen(key []byte) int64 { return max(b.base, b.future.bound(key)) }
 

@@ -16,6 +16,7 @@ import (
 type Suspect struct {
 	Key, Fragment []byte
 	Doubt         Doubt
+	Bound         int64 // at least every timestamp that can supersede it
 }
 
 // Store is what Check reads of a replica.
@@ -26,6 +27,8 @@ type Store interface {
 	// NewestAppend returns the greatest timestamp of a partition's rows if that is after a time, and else 0. It
 	// skips older files, which is possible only if the table is append-only: known says whether it is.
 	NewestAppend(ctx context.Context, table uint32, partition []byte, after int64) (newest int64, known bool, err error)
+	// NoteDamage hears why the stored data of a key cannot be read.
+	NoteDamage(key []byte, err error)
 }
 
 // rowsPerLook is how many rows are read between two looks at the context.
@@ -34,8 +37,9 @@ const rowsPerLook = 64
 // Check reads what is stored of the suspects, after they were merged with it, and names those that are
 // superseded. It sorts the suspects.
 //
-// It names only timestamps that it has read, and fails if it cannot read. A bound would not do in their place:
-// that of a repeated write includes the write's own first attempt.
+// It fails if it runs out of time. A bound would not do then, because that of a repeated write includes the
+// write's own first attempt. It names a bound only for damaged data: no retry could read that either, and writes
+// must continue.
 func Check(ctx context.Context, suspects []Suspect, store Store, gaps storage.Gaps) (_ wire.Newer, err error) {
 	slices.SortFunc(suspects, func(a, b Suspect) int { return bytes.Compare(a.Key, b.Key) })
 	c := checker{store: store, gaps: gaps, first: suspects[0].Key, last: suspects[len(suspects)-1].Key}
@@ -47,6 +51,9 @@ func Check(ctx context.Context, suspects []Suspect, store Store, gaps storage.Ga
 			return "", ctx.Err()
 		}
 		timestamp, err := c.superseding(ctx, s)
+		if isDamage(err) {
+			timestamp, err = s.Bound, c.passDamage(s.Key, err)
+		}
 		if err != nil {
 			return "", err
 		}
@@ -82,6 +89,26 @@ func (c *checker) close() (err error) {
 		if cursor != nil {
 			err = errors.Join(err, cursor.Close())
 		}
+	}
+	return err
+}
+
+func isDamage(err error) bool {
+	kinds := [...]error{storage.ErrGap, storage.ErrCorrupt, record.ErrCorrupt, record.ErrPoison, errSliceFailed}
+	return err != nil && slices.ContainsFunc(kinds[:], func(kind error) bool { return errors.Is(err, kind) })
+}
+
+// passDamage reports the damage at a key, and prepares the checker for the next key.
+func (c *checker) passDamage(key []byte, damage error) error {
+	c.headKey = c.headKey[:0] // c.head may be incomplete
+	if errors.Is(damage, storage.ErrGap) || errors.Is(damage, errSliceFailed) {
+		return nil // the store knows of it, and no cursor has met it
+	}
+	c.store.NoteDamage(key, damage)
+	err := c.close()
+	c.walker, c.finder, c.walking = nil, nil, false
+	if isDamage(err) {
+		return nil
 	}
 	return err
 }

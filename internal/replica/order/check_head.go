@@ -2,10 +2,21 @@ package order
 
 import (
 	"context"
+	"errors"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 )
+
+// errSliceFailed marks the error of a slice that the replica has tried, and has found unreadable.
+var errSliceFailed = errors.New("the partition is unreadable")
+
+func sliceError(v wire.Verdict) error {
+	if v.Code == wire.Failed {
+		return errors.Join(errSliceFailed, v.Err())
+	}
+	return v.Err()
+}
 
 // supersedingHead looks for a newer static row, and for rows that have survived the head's tombstones.
 func supersedingHead(ctx context.Context, store Store, k *record.Key, fragment []byte) (newest int64, err error) {
@@ -61,7 +72,7 @@ func newestSurvivor(ctx context.Context, store Store, written *record.Head, requ
 		}
 		request.Start = successor(last)
 		page = store.Slice(ctx, request)
-		if err := page.Verdict.Err(); err != nil {
+		if err := sliceError(page.Verdict); err != nil {
 			return 0, err
 		}
 	}
@@ -88,7 +99,7 @@ func oldestTombstone(h *record.Head) int64 {
 }
 
 func headOf(answer *wire.ReadAnswer) (head record.Head, err error) {
-	if err := answer.Verdict.Err(); err != nil || len(answer.Head) == 0 {
+	if err := sliceError(answer.Verdict); err != nil || len(answer.Head) == 0 {
 		return head, err
 	}
 	err = record.DecodeHead(answer.Head, &head)
