@@ -17,6 +17,8 @@ type summary struct {
 	Failed   int          `json:"failed"`
 	Errors   []failedLine `json:"errors"`
 	Error    *Problem     `json:"error"` // why the rest was not read
+
+	SupersededLines []int `json:"superseded_lines"`
 }
 
 type failedLine struct {
@@ -57,20 +59,73 @@ func (c *Client) AppendBatch(ctx context.Context, events []Event, level string) 
 	setLevel(query, "w", level)
 	r := &request{
 		method: http.MethodPost, path: "/v1/events", query: query, body: body,
-		header: contentType("application/x-ndjson"), first: c.pickForBatch(len(body)),
+		header: contentType("application/x-ndjson"), first: c.pickForBatch(len(body)), isBatch: true,
 	}
-	answer, err := c.doAppend(ctx, r)
-	var p *Problem
-	switch {
-	case err == nil:
-		var s summary
-		return len(events), answer.decode(&s)
-	case errors.Is(err, ErrSuperseded):
+	response, err := c.doAppend(ctx, r)
+	if !r.hasLost(err) {
+		return batchResult(response, err, len(events))
+	}
+	superseded := supersededIndexes(response, err, len(events))
+	if r.mayBeStored || len(superseded) == 0 {
 		return c.findSuperseded(ctx, r, len(events))
-	case errors.As(err, &p) && p.body != nil:
+	}
+	accepted, err = batchResult(response, err, len(events))
+	rewritten, rewriteErr := c.rewriteEvents(ctx, r, events, superseded)
+	return accepted - len(superseded) + rewritten, earlierFailure(err, rewriteErr)
+}
+
+func batchResult(response *answer, err error, events int) (int, error) {
+	if err == nil {
+		return events, response.decode(new(summary))
+	}
+	if p, ok := errors.AsType[*Problem](err); ok && p.body != nil {
 		return readSummary(p, err)
 	}
 	return 0, err
+}
+
+// supersededIndexes returns the events that a summary lists as superseded. It lists none if they are too many, or
+// if its node runs release 0.8.
+func supersededIndexes(response *answer, err error, events int) (indexes []int) {
+	if p, ok := errors.AsType[*Problem](err); ok {
+		response = &answer{body: p.body}
+	}
+	var s summary
+	if response.decode(&s) != nil {
+		return nil
+	}
+	for _, line := range s.SupersededLines {
+		if line < 1 || line > events {
+			return nil
+		}
+		indexes = append(indexes, line-1)
+	}
+	return indexes
+}
+
+// rewriteEvents sends the superseded events of a first attempt once more. The other events have taken effect, and
+// somebody may have deleted them since, so they must not get the higher timestamp.
+func (c *Client) rewriteEvents(ctx context.Context, r *request, events []Event, indexes []int) (accepted int, err error) {
+	r.body = nil
+	for _, i := range indexes {
+		r.body = appendLine(r.body, &events[i])
+	}
+	response, err := c.overrule(ctx, r)
+	accepted, err = batchResult(response, err, len(indexes))
+	if failed, ok := errors.AsType[*BatchError](err); ok && failed.Index >= 0 && failed.Index < len(indexes) {
+		failed.Index = indexes[failed.Index]
+	}
+	return accepted, err
+}
+
+// earlierFailure chooses between the errors of a batch and of its rewrite.
+func earlierFailure(first, rewrite error) error {
+	a, firstHasIndex := errors.AsType[*BatchError](first)
+	b, rewriteHasIndex := errors.AsType[*BatchError](rewrite)
+	if rewrite == nil || (firstHasIndex && rewriteHasIndex && a.Index < b.Index) {
+		return first
+	}
+	return rewrite
 }
 
 // readSummary reads the summary of a batch that was not accepted whole.
@@ -104,11 +159,11 @@ func mayHaveStoredAny(err error) bool {
 	return mayHaveApplied(err) || s.Accepted > 0 || omitsErrors || slices.ContainsFunc(s.Errors, inDoubt)
 }
 
-// findSuperseded returns the result of a batch whose retry was superseded. A summary does not say which events
-// that concerns. So the batch is repeated with the same timestamp, which changes nothing, for a result of each.
+// findSuperseded returns the result of a superseded batch that must keep its timestamp. A summary does not say
+// what has superseded each event. So the batch is repeated as it is, which changes nothing, for a result of each.
 func (c *Client) findSuperseded(ctx context.Context, r *request, events int) (accepted int, err error) {
 	r.query.Set("ack", "each")
-	r.stamped, r.pinned = false, true
+	r.stamped, r.pinned, r.mayBeStored = false, true, true
 	r.appends = false // the lines show whether a node has responded
 	response, err := c.failOver(ctx, r)
 	if err != nil {

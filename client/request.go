@@ -30,6 +30,7 @@ type request struct {
 	stamped      bool // a write with one timestamp for all its attempts
 	pinned       bool // a write whose header has a timestamp that must not change
 	appends      bool // events, whether stamped or not
+	isBatch      bool // its caller sees to the events that are superseded
 	inDoubt      bool // an attempt has failed that may have written
 	clock        bool // a question for the time: nothing else of the answer counts
 

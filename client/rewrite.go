@@ -54,10 +54,15 @@ func readSuperseded(h http.Header) int64 {
 // do serves a request, and sees to a write that a newer timestamp has superseded.
 func (c *Client) do(ctx context.Context, r *request) (*answer, error) {
 	a, err := c.failOver(ctx, r)
-	if !r.stamped || r.rewrite != nil || !r.isSupersededBy(r.superseded) || !acknowledgesAny(err) {
+	if r.isBatch || !r.hasLost(err) {
 		return a, err
 	}
 	return c.overrule(ctx, r)
+}
+
+// hasLost reports whether the first write of a call, which has ended with err, is stored and superseded.
+func (r *request) hasLost(err error) bool {
+	return r.stamped && r.rewrite == nil && r.isSupersededBy(r.superseded) && acknowledgesAny(err)
 }
 
 // overrule sends a superseded write once more, if that undoes nothing. The second response needs no check,

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -48,9 +49,9 @@ func rewritesOf(t *testing.T, given struct {
 		sent = append(sent, r.Header)
 		switch outcome := script[len(sent)-1]; {
 		case outcome == "superseded":
-			return reply(201, "{}", fmt.Sprint("Dunlin-Superseded: ", farAhead)), nil
+			return reply(201, `{"superseded_lines":[1,2]}`, fmt.Sprint("Dunlin-Superseded: ", farAhead)), nil
 		case outcome == "own":
-			return reply(201, "{}", "Dunlin-Superseded: "+r.Header.Get("Dunlin-Timestamp")), nil
+			return reply(201, `{"superseded_lines":[1,2]}`, "Dunlin-Superseded: "+r.Header.Get("Dunlin-Timestamp")), nil
 		case outcome == "ok" && r.Header.Get("Dunlin-Timestamp") == "":
 			return reply(201, "{}", fmt.Sprint("Dunlin-Clock: ", farAhead+1)), nil
 		default:
@@ -104,14 +105,19 @@ func namingReply(r *http.Request, named []string) *http.Response {
 	timestamps := map[string]int64{"newer": farAhead, "own": own}
 	var lines strings.Builder
 	var greatest int64
+	var superseded []string
 	for i, name := range named {
 		fmt.Fprintf(&lines, `{"line":%d,"status":"ok","superseded":%d}`+"\n", i+1, timestamps[name])
 		greatest = max(greatest, timestamps[name])
+		if timestamps[name] > 0 {
+			superseded = append(superseded, strconv.Itoa(i+1))
+		}
 	}
 	if r.URL.Query().Get("ack") == "each" {
 		return reply(200, lines.String())
 	}
-	return reply(200, fmt.Sprintf(`{"accepted":%d}`, len(named)), fmt.Sprint("Dunlin-Superseded: ", greatest))
+	summary := fmt.Sprintf(`{"accepted":%d,"superseded_lines":[%s]}`, len(named), strings.Join(superseded, ","))
+	return reply(200, summary, fmt.Sprint("Dunlin-Superseded: ", greatest))
 }
 
 func resultsOfBatch(t *testing.T, given struct {
@@ -201,16 +207,61 @@ func labelTimestamps(sent []http.Header) (labels []string) {
 
 // TestPartlyAcceptedBatchIsRewritten: the count of a failed batch must not include hidden events.
 func TestPartlyAcceptedBatchIsRewritten(t *testing.T) {
-	const partly = `{"accepted":1,"errors":[{"line":2,"error":{"type":"urn:dunlin:problem:bad-input","status":400}}]}`
+	const partly = `{"accepted":1,"superseded_lines":[1],"errors":[{"line":2,"error":{"type":"urn:dunlin:problem:bad-input","status":400}}]}`
 	var sent []http.Header
 	c := virtual(t, telling(func(r *http.Request) (*http.Response, error) {
 		sent = append(sent, r.Header)
+		if len(sent) > 1 {
+			return reply(200, `{"accepted":1}`), nil
+		}
 		return reply(422, partly, "Content-Type: application/json", fmt.Sprint("Dunlin-Superseded: ", farAhead)), nil
 	}))
 	accepted, err := c.AppendBatch(t.Context(), []Event{{Stream: "s", Data: []byte("1")}, {Data: []byte("2")}}, "")
 	bad, ok := errors.AsType[*BatchError](err)
 	if got := fmt.Sprint(labelTimestamps(sent)); got != "[first above]" || accepted != 1 || !ok || bad.Index != 1 {
 		t.Errorf("the timestamps are %s, and the result is %d, %v", got, accepted, err)
+	}
+}
+
+// TestOnlySupersededEventsAreRaised: the others have taken effect, and a higher timestamp would undo their delete.
+func TestOnlySupersededEventsAreRaised(t *testing.T) {
+	const failed = `{"failed":1,"errors":[{"line":1,"error":{"type":"urn:dunlin:problem:bad-input","status":400}}]}`
+	for name, c := range map[string]struct {
+		summary, rewrite string
+		want             string
+	}{
+		"the rewrite is stored":  {`{"accepted":3,"superseded_lines":[2]}`, "", "raised [hidden], accepted 3, failed -1"},
+		"the rewrite fails":      {`{"accepted":3,"superseded_lines":[2]}`, failed, "raised [hidden], accepted 2, failed 1"},
+		"the node lists no line": {`{"accepted":3}`, "", "raised [], accepted 2, failed 1"},
+	} {
+		raised := []string{}
+		db := virtual(t, telling(func(r *http.Request) (*http.Response, error) {
+			if r.URL.Query().Get("ack") == "each" {
+				return namingReply(r, []string{"none", "newer", "none"}), nil
+			}
+			if labelTimestamps([]http.Header{r.Header})[0] == "first" {
+				return reply(200, c.summary, fmt.Sprint("Dunlin-Superseded: ", farAhead)), nil
+			}
+			var ev Event
+			for lines := json.NewDecoder(r.Body); lines.Decode(&ev) == nil; {
+				raised = append(raised, ev.Stream)
+			}
+			if c.rewrite != "" {
+				return reply(422, c.rewrite, "Content-Type: application/json"), nil
+			}
+			return reply(200, `{"accepted":1}`), nil
+		}))
+		data := []byte("1")
+		accepted, err := db.AppendBatch(t.Context(), []Event{{Stream: "a", Data: data}, {Stream: "hidden", Data: data}, {Stream: "b", Data: data}}, "")
+		index := -1
+		if bad, ok := errors.AsType[*BatchError](err); ok && bad.Problem.MayHaveApplied {
+			index = bad.Index
+		} else if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if got := fmt.Sprintf("raised %v, accepted %d, failed %d", raised, accepted, index); got != c.want {
+			t.Errorf("%s: %s, want %s", name, got, c.want)
+		}
 	}
 }
 

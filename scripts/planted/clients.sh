@@ -15,7 +15,7 @@ plant 'client: a busy client sends few events of each stream in a request' \
 
 plant 'rewrites: go takes a superseded write for a success' \
   --test ./client TestRewriteVectors \
-  --edit client/rewrite.go 's/!r.isSupersededBy(r.superseded) ||/true ||/'
+  --edit client/rewrite.go 's/|| !r.hasLost(err) {/|| true {/'
 
 plant "life: a client's retry undoes what happened since its first attempt" \
   --test ./internal/test/sim/life TestRetriesUndoNothing \

@@ -2311,6 +2311,11 @@ components:
         type_missing: {type: integer, description: "accepted events that lacked the field named in `type`, and have no type"}
         warnings: {$ref: "#/components/schemas/Warnings"}
         may_double: {type: integer, description: "with `key`: events that have no time, and are stored again if the request is repeated"}
+        superseded_lines:
+          type: array
+          maxItems: 65536
+          items: {type: integer}
+          description: "the accepted lines that `Dunlin-Superseded` is about, unless they are too many. Send only these with a higher timestamp"
         errors:
           type: array
           maxItems: 100

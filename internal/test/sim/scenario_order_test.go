@@ -99,6 +99,13 @@ func TestStreamedResponseNamesSupersededLines(t *testing.T) {
 				t.Errorf("ack=%s: %s", ack, body)
 			}
 		}
+		summary := string(o.unrelated(request{
+			method: http.MethodPost, path: "/v1/events", contentType: "application/x-ndjson",
+			timestamp: time.Now().UnixMicro(), body: []byte(`{"stream":"other","data":1}` + "\n" + `{"stream":"deleted","data":2}`),
+		}).body)
+		if !strings.Contains(summary, `"superseded_lines":[2]`) {
+			t.Errorf("the summary is %s", summary)
+		}
 	})
 }
 

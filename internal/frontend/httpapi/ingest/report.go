@@ -23,6 +23,9 @@ import (
 // HeaderSuperseded has the newer timestamp that a write with the client's own timestamp has lost to.
 const HeaderSuperseded = "Dunlin-Superseded"
 
+// supersededLinesMax limits the memory of a summary, since a request may have any number of lines.
+const supersededLinesMax = 1 << 16
+
 // lineError is a line that was not stored, in a summary.
 type lineError struct {
 	Line  int             `json:"line"`
@@ -49,6 +52,8 @@ type Result struct {
 	// MayDouble is how many of those accepted are stored again if the request is repeated.
 	MayDouble int         `json:"may_double,omitempty"`
 	Errors    []lineError `json:"errors"`
+	// SupersededLines are those accepted that HeaderSuperseded is about. It is empty if they are too many.
+	SupersededLines []int `json:"superseded_lines,omitempty"`
 	// Warnings name parameters that are probably missing, or have no effect.
 	Warnings []string `json:"warnings,omitempty"`
 	// Error is why the body was not read to its end.
@@ -128,7 +133,9 @@ func (r *report) take(x *batch) (stored, refused, failed int) {
 		}
 		if err == nil {
 			stored++
-			r.superseded = max(r.superseded, x.outcome.Superseded(l.row))
+			if newer := x.outcome.Superseded(l.row); newer > 0 {
+				r.noteSuperseded(l, newer)
+			}
 			r.clock = max(r.clock, x.outcome.Clock)
 			r.warnIfFirstInRepeatedHour(l)
 			r.summary.countStored(l)
@@ -151,6 +158,13 @@ func (r *report) take(x *batch) (stored, refused, failed int) {
 	r.summary.Accepted += stored
 	r.summary.Failed += refused + failed
 	return stored, refused + invalid, failed
+}
+
+func (r *report) noteSuperseded(l *line, newer hlc.Timestamp) {
+	r.superseded = max(r.superseded, newer)
+	if r.form == Summary && len(r.summary.SupersededLines) <= supersededLinesMax {
+		r.summary.SupersededLines = append(r.summary.SupersededLines, l.number)
+	}
 }
 
 func (r *report) warnIfFirstInRepeatedHour(l *line) {
@@ -361,6 +375,9 @@ func (r *report) finish(lines int, err error) error {
 // finishSummary writes the summary. Its status is what most clients look at, and
 // nothing else: 200 only if all lines are stored, or decided where Request.Refuse asks for that.
 func (r *report) finishSummary(err error) error {
+	if len(r.summary.SupersededLines) > supersededLinesMax {
+		r.summary.SupersededLines = nil // a part would pass for all
+	}
 	status := http.StatusOK
 	if r.summary.Failed > 0 {
 		status = http.StatusUnprocessableEntity
