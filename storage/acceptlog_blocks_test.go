@@ -12,7 +12,6 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
-	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // startAfterLoss kills an engine, damages the log record that has some bytes, and accepts the log. The
@@ -90,7 +89,7 @@ func TestSynopsesOfACloseDependOnNoLog(t *testing.T) {
 		var e *Engine
 		var once sync.Once
 		fs := newFaultyFS(disk, func(op errorfs.Op) error {
-			if op.Kind == errorfs.OpCreate && strings.HasSuffix(op.Path, tablefile.Trailer) { // for the first window's filter
+			if op.Kind == errorfs.OpCreate && strings.HasSuffix(op.Path, runs.TrailerSuffix) { // for the first window's filter
 				once.Do(func() { want.purge(t, e, edit, 0) })
 			}
 			return nil

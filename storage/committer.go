@@ -45,7 +45,7 @@ type committer struct {
 	batches []committed   // that are not answered
 	rows    []entry       // an array for the next batch
 	counter writeCounter
-	syncs   uint64 // batches that have asked for Sync, in all starts: see synccount
+	syncs   uint64 // batches that have asked for Sync, in all starts: see syncedFile
 
 	mu     sync.Mutex // guards the fields below
 	queue  []queued

@@ -114,7 +114,7 @@
 //     crash it refuses only damage to what was provably synced, and never an unsynced tail: see checkLogs.
 //   - Open refuses a row store that has lost anything from before a Meta.SetAfterRows.
 //   - A log that has lost a batch with Batch.Sync is noticed at the next start, unless the power failed
-//     within a second of that batch: see synccount. Only Paxos state and a few other writes ask for
+//     within a second of that batch: see syncedFile. Only Paxos state and a few other writes ask for
 //     Batch.Sync. A disk that loses ordinary synced writes is found by the node's peers: see LogPosition.
 //   - After a failed write or sync of a log nothing is acknowledged any more, and
 //     Env.Fatal ends the node. Before a full disk could cause that, writes are
@@ -128,5 +128,5 @@
 // A Workspace reads the directories of stopped nodes, of older formats too, and never writes to them.
 //
 // Goroutines: the committers, the reclaimer, the keeper of hot keys, the workers of runs and the
-// syncers of "periodic" and of synccount, owned by the Engine and ended by Close, and Pebble's own.
+// syncers of "periodic" and of syncedFile, owned by the Engine and ended by Close, and Pebble's own.
 package storage

@@ -15,7 +15,6 @@ import (
 	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage/internal/pebblefs"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
-	"github.com/dunlindb/dunlin/storage/internal/synccount"
 )
 
 // The stores' directories.
@@ -56,7 +55,7 @@ type Engine struct {
 	readers           sync.Pool // of *slicer
 	committers        []*committer
 	syncer            *syncer
-	counts            *synccount.File // nil in a Workspace
+	counts            *syncedFile // nil in a Workspace
 	countSyncer       *syncer
 	position          LogPosition
 	pressure          pressureGuard
@@ -113,7 +112,7 @@ func newEngine(cfg Config, env Env) *Engine {
 		env.Logger.Warn("storage: compactions or sealing are behind", "writes_refused", shedding, "sublevels", sublevels)
 	}
 	e.damaged.logger, e.damaged.corruption = env.Logger, e.metrics.corruption
-	e.counts = synccount.New(env.FS, filepath.Join(cfg.Dir, metaDir), e.fault.raise)
+	e.counts = newSyncedFile(env.FS, filepath.Join(cfg.Dir, metaDir), e.fault.raise)
 	e.reclaimer = newReclaimer(e)
 	e.hot = newHotKeys(e)
 	e.heads = newHeadCache(e)
@@ -243,7 +242,7 @@ func (e *Engine) begin(tentative bool) error {
 	}
 	counts := syncCounts{e.rows}
 	if err := e.counts.Open(counts.atStart, e.recovery.recordLostWrites); err != nil {
-		return fmt.Errorf("storage: check the log against %s: %w", synccount.Name, err)
+		return fmt.Errorf("storage: check the log against %s: %w", syncedName, err)
 	}
 	for number := range e.cfg.committers() {
 		syncs, err := counts.atStart(number)
@@ -272,7 +271,7 @@ func (e *Engine) begin(tentative bool) error {
 	e.startPressure()
 	e.syncer = newSyncer(func() error { return e.rows.LogData(nil, pebble.Sync) }, e.cfg.SyncInterval)
 	e.running.Go(e.syncer.run)
-	e.countSyncer = newSyncer(e.counts.Sync, synccount.Interval)
+	e.countSyncer = newSyncer(e.counts.Sync, syncedInterval)
 	e.running.Go(e.countSyncer.run)
 	for _, c := range e.committers {
 		e.running.Go(c.run)

@@ -5,8 +5,6 @@ import (
 	"errors"
 
 	"github.com/cockroachdb/pebble/v2"
-
-	"github.com/dunlindb/dunlin/storage/internal/synccount"
 )
 
 const (
@@ -50,7 +48,7 @@ func (s *Stopped) lacksSyncedBatch() (bool, error) {
 	case err != nil:
 		return false, err
 	}
-	behind, err := synccount.IsBehind(e.dir.of(metaDir), syncCounts{e.rows}.of)
+	behind, err := isLogBehind(e.dir.of(metaDir), syncCounts{e.rows}.of)
 	if errors.Is(err, ErrCorrupt) {
 		return false, nil
 	}

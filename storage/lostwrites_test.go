@@ -11,10 +11,9 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/storage/internal/stopmark"
-	"github.com/dunlindb/dunlin/storage/internal/synccount"
 )
 
-// commitSynced commits a batch that synccount counts.
+// commitSynced commits a batch that syncedFile counts.
 func commitSynced(t *testing.T, e *Engine) {
 	t.Helper()
 	item := &increment{key: rowKey(t, &plainShape, []byte("p"), 1), done: make(chan error, 1)}
@@ -65,7 +64,7 @@ func TestWorkspaceAsksTheSyncCounts(t *testing.T) {
 		t.Error("the loss of a synced batch is not reported")
 	}
 
-	succeed(t, os.Remove(filepath.Join(cfg.Dir, metaDir, synccount.Name)))
+	succeed(t, os.Remove(filepath.Join(cfg.Dir, metaDir, syncedName)))
 	if lostRows() {
 		t.Error("a directory without the file, as of an older release, has lost rows")
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/cli"
-	"github.com/dunlindb/dunlin/cmd/dunlin/internal/flagvalue"
 	"github.com/dunlindb/dunlin/config"
 )
 
@@ -75,9 +74,9 @@ func checkGivenFlags(flags, settings *pflag.FlagSet) (first error) {
 		switch {
 		case !recorded:
 		case !takesSettings || settings.Lookup(f.Name) == nil:
-			first = cmp.Or(first, checkRepeats(f, r.given), flagvalue.CheckPlace(f.Name, r.given), cli.CheckPaths(f.Name, r.given))
+			first = cmp.Or(first, checkRepeats(f, r.given), checkPlaceFlag(f.Name, r.given), cli.CheckPaths(f.Name, r.given))
 		case cli.NamesPath(f.Name): // package config checks the values of settings, and adds up lists
-			first = cmp.Or(first, checkRepeats(f, r.given), flagvalue.CheckPlace(f.Name, r.given))
+			first = cmp.Or(first, checkRepeats(f, r.given), checkPlaceFlag(f.Name, r.given))
 		}
 	})
 	return first

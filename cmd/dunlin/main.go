@@ -48,7 +48,6 @@ import (
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/consent"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/erase"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/events"
-	"github.com/dunlindb/dunlin/cmd/dunlin/internal/flagvalue"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/groups"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/health"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/kv"
@@ -84,7 +83,7 @@ func run(ctx context.Context, args []string, out, loud io.Writer) int {
 	root.SetOut(out)
 	root.SetErr(loud)
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
-		if err := flagvalue.CheckSwallowed(cmd.Flags(), args); err != nil {
+		if err := checkSwallowedFlags(cmd.Flags(), args); err != nil {
 			return cli.Usage(err)
 		}
 		return nil

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/internal/logql/distinct"
 	"github.com/dunlindb/dunlin/internal/logql/quantile"
 )
 
@@ -23,7 +22,7 @@ type Cells struct {
 
 	// A function may keep one of these, by the index of the cell.
 	positions  []position
-	sets       []distinct.Set
+	sets       []distinctSet
 	histograms []quantile.Histogram
 	fineBins   int // how many more bins the histograms have than their coarsest forms
 
@@ -106,7 +105,7 @@ func (c *Cells) addTo(index uint32, p partial, at position) bool {
 	case f.ordered():
 		return c.addOrdered(index, p, at)
 	case f.distinct:
-		return c.growSet(index, 1, func(s *distinct.Set) { s.Add(p.value) })
+		return c.growSet(index, 1, func(s *distinctSet) { s.Add(p.value) })
 	case f.quantile:
 		// A label such as 1e999 is infinite. Its sample only carries the event's error to Evaluate.
 		finite := min(max(p.value, -math.MaxFloat64), math.MaxFloat64)

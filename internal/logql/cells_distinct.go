@@ -4,7 +4,6 @@ import (
 	"math/bits"
 
 	"github.com/dunlindb/dunlin/internal/format/varint"
-	"github.com/dunlindb/dunlin/internal/logql/distinct"
 )
 
 // This file has what cells do for approx_count_distinct: each cell has a set of its values.
@@ -13,10 +12,10 @@ import (
 const setBytes = 32
 
 // growSet changes the set of a cell by so many samples.
-func (c *Cells) growSet(index uint32, samples uint64, grow func(*distinct.Set)) bool {
+func (c *Cells) growSet(index uint32, samples uint64, grow func(*distinctSet)) bool {
 	size := 0
 	if int(index) == len(c.sets) {
-		c.sets = append(c.sets, distinct.Set{})
+		c.sets = append(c.sets, distinctSet{})
 		size += setBytes
 	}
 	s := &c.sets[index]
@@ -28,11 +27,11 @@ func (c *Cells) growSet(index uint32, samples uint64, grow func(*distinct.Set)) 
 
 // mergeSet reads the set of a cell with so many samples.
 func (c *Cells) mergeSet(d *varint.Reader, index uint32, samples uint64) error {
-	other := distinct.Read(d)
+	other := readDistinctSet(d)
 	if d.Failed() {
 		return ErrMalformed
 	}
-	c.growSet(index, samples, func(s *distinct.Set) { s.Merge(other) })
+	c.growSet(index, samples, func(s *distinctSet) { s.Merge(other) })
 	return c.Err()
 }
 
@@ -50,14 +49,14 @@ type distinctSeries struct {
 func (e *evaluation) distinctCounts(c *Cells, cells []cell) ([]Point, error) {
 	first, last := cells[0].id.bucket.first, cells[len(cells)-1].id.bucket.last
 	levels := 1 + bits.Len16(last-first)
-	e.windowBytes = max(e.windowBytes, levels*distinct.SketchBytes)
+	e.windowBytes = max(e.windowBytes, levels*sketchBytes)
 	s := distinctSeries{evaluation: e, of: c}
-	err := s.add(first, last, distinct.Set{}, cells)
+	err := s.add(first, last, distinctSet{}, cells)
 	return s.points, err
 }
 
 // add appends the points from first to last. Each has the values of a union, and those of the cells that cover it.
-func (s *distinctSeries) add(first, last uint16, union distinct.Set, cells []cell) error {
+func (s *distinctSeries) add(first, last uint16, union distinctSet, cells []cell) error {
 	var partly []cell
 	owned := false
 	for _, cell := range cells {

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"math"
 	"testing"
-
-	"github.com/dunlindb/dunlin/internal/logql/distinct"
 )
 
 const day = 86400e9
@@ -34,7 +32,7 @@ func TestAYearOfDailyUsersFitsTheLimits(t *testing.T) {
 	for point := range uint16(g.Points()) {
 		round := NewCells(p, g)
 		index, _ := round.find(nil, bucket{point, point})
-		round.growSet(index, users, func(s *distinct.Set) { s.Merge(oneDay.sets[0]) })
+		round.growSet(index, users, func(s *distinctSet) { s.Merge(oneDay.sets[0]) })
 		if err := total.Merge(round.Append(nil)); err != nil {
 			t.Fatalf("day %d: %v", point, err)
 		}
@@ -67,7 +65,7 @@ func TestSlidingWindowsCountEachUserOnce(t *testing.T) {
 	}
 	for d, got := range series[0].Points {
 		want := float64(500*(min(d, days-1)-max(d-6, 0)) + 1000)
-		if math.Abs(got.Value/want-1) > 0.025 || (want <= distinct.MaxExact && got.Value != want) {
+		if math.Abs(got.Value/want-1) > 0.025 || (want <= maxExactValues && got.Value != want) {
 			t.Errorf("day %d has %v users, want %v", d, got.Value, want)
 		}
 	}

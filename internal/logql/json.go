@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 
 	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
-	"github.com/dunlindb/dunlin/internal/logql/jsonpath"
 )
 
 // object returns the line if it is a JSON object. Otherwise it sets the error label and returns nil.
@@ -58,7 +57,7 @@ func (s *flatStage) listFields(r *Runner, object []byte) {
 
 // pathStage is json with parameters.
 type pathStage struct {
-	paths jsonpath.Paths // their ids are slots
+	paths jsonPaths // their ids are slots
 	slots []int
 }
 

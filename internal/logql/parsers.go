@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
-	"github.com/dunlindb/dunlin/internal/logql/capture"
 	"github.com/dunlindb/dunlin/internal/logql/logfmt"
 	"github.com/dunlindb/dunlin/internal/logql/pattern"
 	"github.com/dunlindb/dunlin/internal/logql/syntax"
@@ -133,7 +132,7 @@ func (s *logfmtKeysStage) run(r *Runner) bool {
 
 // patternStage is pattern.
 type patternStage struct {
-	expression *capture.Expression
+	expression *captureExpression
 	slots      []int // by named capture
 }
 
@@ -143,7 +142,7 @@ func (b *builder) patternStage(t syntax.Token) (stage, error) {
 		return nil, err
 	}
 	s := &patternStage{}
-	if s.expression, err = capture.Parse(text); err != nil {
+	if s.expression, err = parseCaptures(text); err != nil {
 		return nil, syntax.Errorf(t.Pos, "the pattern is invalid: %v", err)
 	}
 	for _, name := range s.expression.Names() {

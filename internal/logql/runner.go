@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
-	"github.com/dunlindb/dunlin/internal/logql/jsonpath"
 	"github.com/dunlindb/dunlin/internal/logql/template"
 )
 
@@ -57,7 +56,7 @@ type Runner struct {
 
 	scratch  []byte
 	walker   jsonwalk.Walker
-	paths    jsonpath.Walker
+	paths    pathWalker
 	machine  template.Machine
 	name     []byte   // of the current logfmt field
 	assigned [][]byte // the right sides of a label_format

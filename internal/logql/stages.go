@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/dunlindb/dunlin/internal/logql/distinct"
 	"github.com/dunlindb/dunlin/internal/logql/quantity"
 	"github.com/dunlindb/dunlin/internal/logql/syntax"
 )
@@ -139,7 +138,7 @@ func (s unwrapStage) run(r *Runner) bool {
 		return len(r.values[errorSlot]) > 0
 	}
 	if s.hashes {
-		r.sample = distinct.Sample(text)
+		r.sample = distinctSample(text)
 		return true
 	}
 	var ok bool

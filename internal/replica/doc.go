@@ -17,7 +17,7 @@
 //	Quarantine   damaged and missing spans                                      package quarantine
 //	Directory    the index of names                                             package directory
 //	Indexes      secondary indexes                                              package index
-//	Abstentions  ranges in which the replica does not vote                      package abstain
+//	Abstentions  ranges in which the replica does not vote                      abstentions.go
 //	Proposals    conditional writes that are accepted, and not finished         package pending
 //
 // What a write touches is kept for each committer, and belongs to that committer's goroutine. So a write

@@ -19,9 +19,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
-	"github.com/dunlindb/dunlin/internal/replica/abstain"
 	"github.com/dunlindb/dunlin/internal/replica/directory"
-	"github.com/dunlindb/dunlin/internal/replica/hot"
 	"github.com/dunlindb/dunlin/internal/replica/index"
 	"github.com/dunlindb/dunlin/internal/replica/late"
 	"github.com/dunlindb/dunlin/internal/replica/names"
@@ -107,7 +105,7 @@ type Replica struct {
 	Quarantine  *quarantine.Set
 	Directory   *directory.Directory
 	Indexes     *index.Store
-	Abstentions abstain.Set
+	Abstentions Abstentions
 	Proposals   pending.Set
 
 	cfg     Config
@@ -146,7 +144,7 @@ type committer struct {
 	bounds  *order.Bounds
 	names   *names.Writer
 	indexes index.Writer
-	hot     *hot.Sampler
+	hot     *hotSampler
 }
 
 // New makes a replica and adopts Env.View's view, if there is one.
@@ -169,7 +167,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 		return nil, fmt.Errorf("replica: register metrics: %w", err)
 	}
 	for i := range r.committers {
-		r.committers[i].hot = hot.New(len(r.committers), hotMost)
+		r.committers[i].hot = newHotSampler(len(r.committers), hotMost)
 		r.committers[i].names = names.NewWriter(cfg.NameSlots / len(r.committers))
 		if cfg.NameSlotsGrow {
 			r.committers[i].names.BorrowFrom(env.Engine.Allowance)

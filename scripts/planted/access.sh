@@ -47,7 +47,7 @@ plant 'monitoring: the metrics need no login' \
 
 plant 'monitoring: the parameter overrides the tenant header' \
   --test ./internal/frontend/httpapi TestScrapeNamesItsTenant \
-  --edit internal/frontend/httpapi/scrape/scrape.go 's/inHeader != "" && tenant != inHeader/false/'
+  --edit internal/frontend/httpapi/scrape_format.go 's/inHeader != "" && tenant != inHeader/false/'
 
 plant 'idempotency: two users share their keys' \
   --test ./internal/frontend/httpapi TestAnIdempotencyKeyMergesOnlyRepeatedRequests \

@@ -20,7 +20,6 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
-	"github.com/dunlindb/dunlin/internal/frontend/httpapi/readset"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -61,7 +60,7 @@ func (a *API) readMany(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	reads := make([]readset.Read, len(wanted))
+	reads := make([]pointRead, len(wanted))
 	planner := readPlanner{answer: w, checked: map[access.Scope]error{}}
 	for i := range wanted {
 		reads[i] = planner.planRead(&wanted[i], opts)
@@ -70,7 +69,7 @@ func (a *API) readMany(w *answer, r *http.Request) error {
 	if err := w.hold(r.Context(), atOnce*each); err != nil {
 		return err
 	}
-	runner := readset.Runner{
+	runner := readRunner{
 		Coordinator: a.env.Coordinator, Workers: &a.workers, Panics: a.env.Panics,
 		AtOnce: atOnce, Bytes: pageBytes, BeginWithin: cmp.Or(q.timeout, readsBeginWithin),
 	}
@@ -88,7 +87,7 @@ func (a *API) readMany(w *answer, r *http.Request) error {
 }
 
 // readsAtOnce returns how many of some reads may run at the same time, and the memory that each is taken to need.
-func (a *API) readsAtOnce(reads []readset.Read) (count, each int) {
+func (a *API) readsAtOnce(reads []pointRead) (count, each int) {
 	each = readBytes
 	for i := range reads {
 		if reads[i].Err == nil { // a read has both its row and its result in memory
@@ -166,8 +165,8 @@ func (w *readPlanner) mayRead(scope access.Scope) error {
 }
 
 // planRead checks an item and the caller's right to it. A read that may not run has its error.
-func (w *readPlanner) planRead(wanted *wantedRow, opts coordinator.ReadOptions) readset.Read {
-	read := readset.Read{Request: coordinator.ReadRequest{MaxRows: 1, MaxBytes: pageBytes, Options: opts}}
+func (w *readPlanner) planRead(wanted *wantedRow, opts coordinator.ReadOptions) pointRead {
+	read := pointRead{Request: coordinator.ReadRequest{MaxRows: 1, MaxBytes: pageBytes, Options: opts}}
 	isEvent := wanted.Stream != "" || wanted.ID != ""
 	isValue := wanted.Bucket != "" || wanted.Key != ""
 	switch {
@@ -181,7 +180,7 @@ func (w *readPlanner) planRead(wanted *wantedRow, opts coordinator.ReadOptions) 
 	return read
 }
 
-func (w *readPlanner) planEventRead(read *readset.Read, wanted *wantedRow) error {
+func (w *readPlanner) planEventRead(read *pointRead, wanted *wantedRow) error {
 	stream := []byte(wanted.Stream)
 	if err := w.api.limits.CheckName("stream", stream); err != nil {
 		return err
@@ -216,7 +215,7 @@ func (w *readPlanner) planEventRead(read *readset.Read, wanted *wantedRow) error
 	return nil
 }
 
-func (w *readPlanner) planValueRead(read *readset.Read, wanted *wantedRow) (err error) {
+func (w *readPlanner) planValueRead(read *pointRead, wanted *wantedRow) (err error) {
 	if err := w.mayRead(valuesScope); err != nil {
 		return err
 	}
@@ -263,9 +262,9 @@ func failedResult(p client.Problem, warning string) []byte {
 // problemOfRead is the problem of one item.
 func (a *API) problemOfRead(err error) client.Problem {
 	switch {
-	case errors.Is(err, readset.ErrFull):
+	case errors.Is(err, errResultsFull):
 		return problem.New("overloaded", http.StatusServiceUnavailable, "the response has reached its limit of 4 MiB: ask for this item again")
-	case errors.Is(err, readset.ErrLate):
+	case errors.Is(err, errReadLate):
 		return problem.New("timeout", http.StatusGatewayTimeout, "the reads before this one took too long: ask for this item again")
 	}
 	p := problem.Of(err)
@@ -276,7 +275,7 @@ func (a *API) problemOfRead(err error) client.Problem {
 }
 
 // writeResults writes {"results":[…]}, or a result on each line.
-func (a *API) writeResults(w *answer, r *http.Request, reads []readset.Read) (err error) {
+func (a *API) writeResults(w *answer, r *http.Request, reads []pointRead) (err error) {
 	w.jsonHeader()
 	start, between, end := `{"results":[`, ",", "]}\n"
 	lines := accepts(r.Header, ingest.MediaType)

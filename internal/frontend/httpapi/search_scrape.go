@@ -8,7 +8,6 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
-	"github.com/dunlindb/dunlin/internal/frontend/httpapi/scrape"
 	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/logql/causes"
 	"github.com/dunlindb/dunlin/internal/peer/round"
@@ -34,7 +33,7 @@ func (s *search) isScrape() bool { return s.r.Pattern == scrapeRoute }
 
 // confineScrape applies the parameter tenant, which is for the versions of Prometheus that send no header.
 func (s *search) confineScrape(form url.Values) error {
-	tenant, err := scrape.Tenant(form, s.w.tenant.Name())
+	tenant, err := scrapeTenant(form, s.w.tenant.Name())
 	if err == nil {
 		s.w.tenant = tenancy.Named(tenant)
 	}
@@ -43,10 +42,10 @@ func (s *search) confineScrape(form url.Values) error {
 
 // prepareScrape follows prepare and warnOfCutoff.
 func (s *search) prepareScrape() (err error) {
-	if s.gauge, err = scrape.Name(s.form); err != nil {
+	if s.gauge, err = scrapeGaugeName(s.form); err != nil {
 		return err
 	}
-	if s.Timeout, err = scrape.Timeout(s.r.Header.Get(scrape.TimeoutHeader), s.form, s.Timeout); err != nil {
+	if s.Timeout, err = scrapeTimeout(s.r.Header.Get(headerScrapeTimeout), s.form, s.Timeout); err != nil {
 		return err
 	}
 	if mistake := causes.Mistake(s.Texts[0], s.Tenant); mistake != "" {
@@ -74,6 +73,6 @@ func (s *search) checkReadsAny(program *logql.Program) error {
 }
 
 func (s *search) gaugeResult(series []logql.Series, warnings []string) *searchResult {
-	write := func(w *bufio.Writer) { scrape.Write(w, s.gauge, s.Texts[0], series, warnings) }
-	return &searchResult{media: scrape.MediaType, write: write}
+	write := func(w *bufio.Writer) { writeGauge(w, s.gauge, s.Texts[0], series, warnings) }
+	return &searchResult{media: typeScrape, write: write}
 }

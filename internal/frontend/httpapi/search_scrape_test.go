@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/frontend/httpapi/scrape"
 	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/quorum"
 )
@@ -24,7 +23,7 @@ func TestScrapeKeepsTenantsAndRights(t *testing.T) {
 		f.storePushed("shop", "cart", "own", time.Time{})
 		time.Sleep(5 * time.Second)
 		got := f.do(scrapeOf(cartLines), "", asShop)
-		if !strings.HasSuffix(got.body, "# TYPE errors gauge\nerrors{app=\"cart\"} 1\n") || got.Header.Get("Content-Type") != scrape.MediaType {
+		if !strings.HasSuffix(got.body, "# TYPE errors gauge\nerrors{app=\"cart\"} 1\n") || got.Header.Get("Content-Type") != typeScrape {
 			t.Errorf("got %v, %s", got.Header, got.body)
 		}
 		if got := f.do(scrapeOf(`sum by (stream) (count_over_time({stream=~".+"}[5m]))`), "", asShop); strings.Contains(got.body, "vault") {
@@ -116,7 +115,7 @@ func TestScrapeJudgesEachSelector(t *testing.T) {
 			{`absent_over_time({app="cart"}[5m])`, "", "gauge"},
 			{cart + ` > 10`, "", "gauge"},
 		} {
-			got := f.do(scrapeOf(c.query), "", asShop, scrape.TimeoutHeader+": 1")
+			got := f.do(scrapeOf(c.query), "", asShop, headerScrapeTimeout+": 1")
 			f.wantText(got, 200, c.warning)
 			if counted := strings.Contains(got.body, "\ndunlin_scrape_warnings 1\n"); counted != (c.warning != "") || !strings.HasSuffix(got.body, c.last+"\n") {
 				t.Errorf("%s: %s", c.query, got.body)
@@ -129,7 +128,7 @@ func TestIncompleteScrapeFails(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *front, _ *pipeListener) {
 		f.api.env.Queries = taking(20 * time.Second)
 		began := time.Now()
-		f.want(f.do(scrapeOf(cartLines), "", scrape.TimeoutHeader+": 10"), 504)
+		f.want(f.do(scrapeOf(cartLines), "", headerScrapeTimeout+": 10"), 504)
 		if took := time.Since(began); took >= 10*time.Second {
 			t.Errorf("the error came after %s", took)
 		}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/bulk"
-	"github.com/dunlindb/dunlin/internal/peer/transport/compress"
 	"github.com/dunlindb/dunlin/internal/peer/transport/slot"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/conc"
@@ -101,7 +100,7 @@ func (s *asker) receive() error {
 	var items []wire.Item
 	for {
 		frame, err := s.conn.readExpanded(int(s.limits.RequestBytes)+frameSlack, s.t.requestsRoom)
-		if errors.Is(err, errTooLong) || errors.Is(err, compress.ErrDamaged) {
+		if errors.Is(err, errTooLong) || errors.Is(err, errDamagedItem) {
 			s.t.metrics.refusedFrames.Inc()
 		}
 		if err != nil {
@@ -296,7 +295,7 @@ func (s *asker) answerWith(id uint32, kind wire.Kind, call string, payload []byt
 	}
 	var compressed []byte
 	if s.t.compresses(len(payload), call) {
-		encoder := compress.NewEncoder()
+		encoder := newCompressor()
 		defer encoder.Release()
 		compressed = encoder.EncodeOnce(payload)
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/dunlindb/dunlin/internal/peer/transport/compress"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 )
 
@@ -14,10 +13,10 @@ import (
 
 // compresses reports whether to try to compress a payload. call is as for Env.Compresses.
 func (t *Transport) compresses(size int, call string) bool {
-	return compress.Suits(size) && t.env.Compresses != nil && t.env.Compresses(call)
+	return isCompressible(size) && t.env.Compresses != nil && t.env.Compresses(call)
 }
 
-func compressGroup(e *compress.Encoder, g wire.Group) []byte {
+func compressGroup(e *compressor, g wire.Group) []byte {
 	entries := g.Entries
 	g.Entries = nil
 	return e.Encode(wire.AppendGroup(make([]byte, 0, 64), &g), entries)
@@ -27,7 +26,7 @@ func compressGroup(e *compress.Encoder, g wire.Group) []byte {
 func (t *Transport) queueCompressed(q *wire.Queue, now int64, it wire.Item, size int) {
 	q.CloseFrame()
 	f := q.Room(now, len(it.Payload))
-	*f.Buf = append(wire.AppendItem(*f.Buf, it.Kind|compress.Flag, it.ID, it.Arg, len(it.Payload)), it.Payload...)
+	*f.Buf = append(wire.AppendItem(*f.Buf, it.Kind|compressedFlag, it.ID, it.Arg, len(it.Payload)), it.Payload...)
 	t.metrics.savedBytes.Add(float64(size - len(it.Payload)))
 }
 
@@ -57,7 +56,7 @@ func (c *conn) readExpanded(limit int, room *room) (*[]byte, error) {
 	return frame, nil
 }
 
-// peekGrowth returns the size of the next frame, and its compress.Growth. A frame that is too long or
+// peekGrowth returns the size of the next frame, and its frameGrowth. A frame that is too long or
 // too short counts as plain: its further bytes may never come.
 func (c *conn) peekGrowth(limit int) (size, growth int, err error) {
 	prefix, err := c.in.Peek(wire.LengthSize)
@@ -65,14 +64,14 @@ func (c *conn) peekGrowth(limit int) (size, growth int, err error) {
 		return 0, 0, err
 	}
 	length := int64(binary.BigEndian.Uint32(prefix))
-	if length > int64(limit) || wire.LengthSize+length < compress.PrefixSize {
+	if length > int64(limit) || wire.LengthSize+length < growthPrefixSize {
 		return 0, 0, nil
 	}
-	prefix, err = c.in.Peek(compress.PrefixSize)
+	prefix, err = c.in.Peek(growthPrefixSize)
 	if err != nil {
 		return 0, 0, err
 	}
-	growth, err = compress.Growth(prefix)
+	growth, err = frameGrowth(prefix)
 	return wire.LengthSize + int(length), growth, err
 }
 
@@ -84,5 +83,5 @@ func (c *conn) expandInto(plain []byte, size int) error {
 		return err
 	}
 	c.t.metrics.receivedBytes.Add(float64(size))
-	return compress.Expand(plain, *frame)
+	return expandFrame(plain, *frame)
 }

@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/peer/transport/compress"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -77,8 +76,8 @@ func TestOnlyResponsesWithRowsAreCompressed(t *testing.T) {
 }
 
 func compressedGroup(id uint32, size int) wire.Item {
-	payload := compressGroup(new(compress.Encoder), *group(strings.Repeat("x", size)))
-	return wire.Item{Kind: wire.KindApply | compress.Flag, ID: id, Arg: 1e6, Payload: payload}
+	payload := compressGroup(new(compressor), *group(strings.Repeat("x", size)))
+	return wire.Item{Kind: wire.KindApply | compressedFlag, ID: id, Arg: 1e6, Payload: payload}
 }
 
 func TestCompressedFrameWaitsForRoomForItsPlainSize(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/internal/model/bulk"
-	"github.com/dunlindb/dunlin/internal/peer/transport/compress"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/conc"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
@@ -205,7 +204,7 @@ func (l *line) receive(c *conn, theirs wire.Hello) error {
 	d := answerDecoder{line: l, version: theirs.Version, start: theirs.Start}
 	for {
 		frame, err := c.readExpanded(int(l.limits.AnswerBytes)+frameSlack, l.t.answersRoom)
-		if errors.Is(err, compress.ErrDamaged) {
+		if errors.Is(err, errDamagedItem) {
 			l.t.metrics.refusedFrames.Inc()
 		}
 		if err != nil {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/bulk"
-	"github.com/dunlindb/dunlin/internal/peer/transport/compress"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -36,7 +35,7 @@ func (t *Transport) Apply(to ring.NodeID, g *wire.Group, deadline time.Time, sin
 		head.Entries, payload.tail = nil, g.Entries
 	case len(g.Blocks) > 0 && 2*len(g.Entries) < payload.size: // most of it is compressed already
 	case t.compresses(payload.size, ""):
-		encoder := compress.NewEncoder()
+		encoder := newCompressor()
 		defer encoder.Release()
 		payload.compressed = compressGroup(encoder, *g)
 	}

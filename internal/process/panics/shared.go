@@ -16,7 +16,7 @@ import (
 
 // stores both read and change a node's rows. They count as changing them, except within Recoverable.
 var stores = []string{
-	"internal/replica", "internal/replica/abstain", "internal/replica/directory", "internal/replica/late",
+	"internal/replica", "internal/replica/directory", "internal/replica/late",
 	"internal/replica/order", "internal/replica/pending", "internal/replica/quarantine",
 	"storage", "storage/internal/runs", "storage/internal/runs/rowlog",
 }

@@ -10,7 +10,7 @@ import (
 // path prefix. An empty list means any package.
 var libraryOf = map[string][]string{
 	"github.com/alecthomas/participle/v2":     {"internal/logql/syntax"},
-	"github.com/axiomhq/hyperloglog":          {"internal/logql/distinct"},
+	"github.com/axiomhq/hyperloglog":          {"internal/logql"},
 	"github.com/prometheus/common/model":      {"internal/logql"},
 	"github.com/prometheus/common/expfmt":     {"internal/frontend/admin"},
 	"github.com/buraksezer/consistent":        {"ring"},
@@ -37,7 +37,7 @@ var libraryOf = map[string][]string{
 	"google.golang.org/protobuf":              {"internal/frontend/httpapi"},
 	"golang.org/x/text":                       {},
 	"golang.org/x/sync":                       {},
-	"github.com/cespare/xxhash/v2":            {"internal/replica", "internal/peer/wire", "internal/peer/round", "internal/logql/distinct", "storage/internal/runs"},
+	"github.com/cespare/xxhash/v2":            {"internal/replica", "internal/peer/wire", "internal/peer/round", "internal/logql", "storage/internal/runs"},
 	"github.com/google/uuid":                  {},
 	"github.com/prometheus/client_golang":     {},
 	"github.com/prometheus/client_model":      {"internal/frontend/admin", "internal/diagnose/traffic", "internal/diagnose/diskwatch"},

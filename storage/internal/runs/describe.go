@@ -6,7 +6,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/format/synopsis"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
-	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // This file makes the synopses of new packs. synopses.go says what must hold for them.
@@ -94,8 +93,8 @@ const synopsisBlockSize = 32 << 10
 // newSynopsisTable compresses synopses that have details. Keys, names and dictionaries recur in a
 // block, and removing them pays for most of the details. The filters do not shrink, so the whole
 // block may gain too little for Pebble's own threshold.
-func (j *job) newSynopsisTable() *tablefile.Writer {
-	t := j.store.tables.New(tablefile.Piece)
+func (j *job) newSynopsisTable() *tableWriter {
+	t := j.store.tables.New(pieceSuffix)
 	t.BlockSize = synopsisBlockSize
 	if j.store.SynopsisVersion() >= synopsis.Version2 {
 		t.Compression = new(*sstable.FastestCompression)

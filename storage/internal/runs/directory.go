@@ -8,8 +8,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // Directory reads single table files of a database, beside Pebble and its caches. A file that a
@@ -92,6 +90,3 @@ func (d Directory) Changes(ctx context.Context, info *pebble.SSTableInfo, yield 
 	})
 	return errors.Join(err, ctx.Err())
 }
-
-// IsPiece reports whether a file in the database's directory holds rows or synopses that wait to be ingested.
-func IsPiece(name string) bool { return tablefile.IsPiece(name) }

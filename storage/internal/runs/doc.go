@@ -42,8 +42,8 @@
 // A Store reads and removes rows itself, and has these parts for the rest. Each uses only those above it,
 // and none points to the Store:
 //
-//	dirformat.Features  what the directory's format lets the store write
-//	tablefile.Dir       the files that wait to be ingested
+//	Features            what the directory's format lets the store write
+//	tableDir            the files that wait to be ingested
 //	shapes.Cache        the shapes of the rows that searches have read
 //	sourceList          the sources, and the mutex for their changing fields
 //	moments             the buffers that a reader sees, and when these and their logs may be freed

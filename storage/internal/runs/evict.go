@@ -14,7 +14,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/process/elastic"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
-	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // evictor is the goroutine that frees buffers and logs.
@@ -26,7 +25,7 @@ type evictor struct {
 	cfg         *Config
 	env         *Env
 	db          *pebble.DB
-	tables      *tablefile.Dir
+	tables      *tableDir
 	moments     *moments
 	gens        *generations
 	jobs        *scheduler
@@ -183,8 +182,8 @@ type eviction struct {
 // attempt returns errEdited if rows are removed from the buffer while it writes the blocks.
 func (e *eviction) attempt(ctx context.Context, exclusively func(func() error) error) error {
 	v, view := e.evictor, e.buffer.View()
-	table := v.tables.New(tablefile.Piece)
-	trailer := v.tables.New(tablefile.Trailer)
+	table := v.tables.New(pieceSuffix)
+	trailer := v.tables.New(TrailerSuffix)
 	table.Compression = v.env.Table.Compression // for the rows that blocks hold themselves
 	defer table.Discard()
 	defer trailer.Discard()
@@ -210,7 +209,7 @@ func (e *eviction) attempt(ctx context.Context, exclusively func(func() error) e
 }
 
 // write makes the generation's table files, and returns the bytes of its blocks.
-func (e *eviction) write(ctx context.Context, table, trailer *tablefile.Writer, view *rowlog.View) (state *evicted, size int64, err error) {
+func (e *eviction) write(ctx context.Context, table, trailer *tableWriter, view *rowlog.View) (state *evicted, size int64, err error) {
 	v, g := e.evictor, e.source
 	var physical []byte
 	times, tokens, err := rowlog.Evict(view, &e.places, func(key, block []byte) error {
@@ -240,7 +239,7 @@ func (e *eviction) write(ctx context.Context, table, trailer *tablefile.Writer, 
 }
 
 // install switches from the buffer to the pointer blocks. Store.editLock is held.
-func (e *eviction) install(state *evicted, size int64, tables ...*tablefile.Writer) error {
+func (e *eviction) install(state *evicted, size int64, tables ...*tableWriter) error {
 	v, g := e.evictor, e.source
 	if err := v.tables.IngestInPlaceOf(pebble.KeyRange{Start: g.prefix, End: nextPrefix(g.prefix)}, tables...); err != nil {
 		return err

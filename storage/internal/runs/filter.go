@@ -12,7 +12,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/ring/token"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
-	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // A run's filters divide the tokens of each window among them. A filter's key ends with the
@@ -24,7 +23,7 @@ const (
 
 // filterWriter writes the filters of a run, whose rows it sees in order.
 type filterWriter struct {
-	table  *tablefile.Writer
+	table  *tableWriter
 	prefix []byte
 	last   []byte // window and token of the last row
 	tokens []token.Token

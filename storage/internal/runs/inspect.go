@@ -10,7 +10,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
-	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // Stats describes a Store. Bytes are raw unless they are called packed.
@@ -221,7 +220,7 @@ const sampledPacks = 16
 func (s *Store) EstimateRows(part Part) (uint64, error) {
 	if InLogged(part.Lower) {
 		onDisk, err := s.db.EstimateDiskUsage(part.Lower, part.Upper)
-		return (onDisk - min(onDisk, tablefile.BlockSize)) / rowlog.PointerSize, err // the estimate has a whole block too many
+		return (onDisk - min(onDisk, tableBlockSize)) / rowlog.PointerSize, err // the estimate has a whole block too many
 	}
 	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: part.Lower, UpperBound: part.Upper})
 	if err != nil {

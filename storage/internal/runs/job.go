@@ -11,7 +11,6 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/process/elastic"
 	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
-	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // job copies the merged rows of some sources into a new run, and then drops them.
@@ -67,7 +66,7 @@ func (j *job) invalidate(span Span) {
 }
 
 func (j *job) run(ctx context.Context) error {
-	trailer := j.store.tables.New(tablefile.Trailer)
+	trailer := j.store.tables.New(TrailerSuffix)
 	defer trailer.Discard()
 	j.filters = filterWriter{table: trailer, prefix: j.output.prefix}
 
@@ -200,7 +199,7 @@ func (j *job) install(p *piece) error {
 
 // finish stores the sums, the filters and the summary. Filters may have partitions of a piece that was
 // not installed, but lack none. The summary comes last, since a run without one is copied.
-func (j *job) finish(trailer *tablefile.Writer) error {
+func (j *job) finish(trailer *tableWriter) error {
 	if err := j.finishSums(); err != nil {
 		return err
 	}

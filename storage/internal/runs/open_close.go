@@ -14,7 +14,6 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/format/synopsis"
 	"github.com/dunlindb/dunlin/internal/process/conc"
-	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // This file closes open runs. A close reads no pack, so damage cannot hold it up.
@@ -145,7 +144,7 @@ func (r *openRun) close(ctx context.Context) error {
 		return err
 	}
 
-	trailer := s.tables.New(tablefile.Trailer)
+	trailer := s.tables.New(TrailerSuffix)
 	defer trailer.Discard()
 	j.filters = filterWriter{table: trailer, prefix: j.output.prefix}
 	leaves := slices.SortedFunc(maps.Keys(r.leaves), func(a, b leafKey) int { return bytes.Compare(a[:], b[:]) })
@@ -213,7 +212,7 @@ func (j *job) renumber(spans []blockSpan) error {
 	return s.tables.IngestInPlaceOf(pebble.KeyRange{Start: all.Lower, End: all.Upper}, table)
 }
 
-func (j *job) copyRenumbered(table *tablefile.Writer, spans []blockSpan) (count int, err error) {
+func (j *job) copyRenumbered(table *tableWriter, spans []blockSpan) (count int, err error) {
 	all := j.output.synopses(Ordinary())
 	iter, err := j.store.db.NewIter(&pebble.IterOptions{LowerBound: all.Lower, UpperBound: all.Upper})
 	if err != nil {

@@ -9,17 +9,16 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/model/bulk"
 	"github.com/dunlindb/dunlin/internal/process/elastic"
-	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // piece is consecutive rows of a job's inputs, ready to be installed.
 type piece struct {
 	job      *job
 	worker   *elastic.Worker
-	table    *tablefile.Writer
-	synopses *tablefile.Writer // of the table's packs
-	bulk     *pebble.Batch     // rows that have grown too large for a pack, as ordinary keys
-	rows     tally             // in the table
+	table    *tableWriter
+	synopses *tableWriter  // of the table's packs
+	bulk     *pebble.Batch // rows that have grown too large for a pack, as ordinary keys
+	rows     tally         // in the table
 	sums     pieceSums
 	end      []byte // the logical key before which it has all rows
 
@@ -36,7 +35,7 @@ type piece struct {
 
 func (j *job) newPiece(worker *elastic.Worker) *piece {
 	s := j.store
-	return &piece{job: j, worker: worker, table: s.tables.New(tablefile.Piece), synopses: j.newSynopsisTable(), bulk: s.db.NewBatch(), ordinal: j.packs}
+	return &piece{job: j, worker: worker, table: s.tables.New(pieceSuffix), synopses: j.newSynopsisTable(), bulk: s.db.NewBatch(), ordinal: j.packs}
 }
 
 // build reads the piece from the job's inputs. No snapshot is held during the file's sync.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/model/bulk"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
-	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // ErrBadPack is a pack from another store that no job can have written.
@@ -37,7 +36,7 @@ func FirstKey(encoded []byte) ([]byte, error) {
 // rows of a span that was removed since they were read.
 type Reception struct {
 	job     *job
-	trailer *tablefile.Writer
+	trailer *tableWriter
 	piece   *piece
 
 	last []byte // the logical key of the last row
@@ -50,7 +49,7 @@ func (s *Store) Receive() *Reception {
 	j := &job{store: s, output: s.create(run), pieceSize: receivedPieces * s.cfg.Piece}
 	j.output.job = j
 	s.mu.Unlock()
-	r := &Reception{job: j, trailer: s.tables.New(tablefile.Trailer)}
+	r := &Reception{job: j, trailer: s.tables.New(TrailerSuffix)}
 	j.filters = filterWriter{table: r.trailer, prefix: j.output.prefix}
 	r.piece = j.newPiece(nil)
 	return r

@@ -10,7 +10,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
-	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // Salvage removes the unreadable blocks of a span, and leaves all that is readable there. Nobody may
@@ -111,7 +110,7 @@ type salvaged struct {
 	keep   func(logical []byte) bool
 	whole  bool // no damaged block is skipped
 	empty  bool // the span must show nothing, and its deleted rows, which may be gigabytes, are not read
-	tables []*tablefile.Writer
+	tables []*tableWriter
 	size   int    // of the last table
 	last   []byte // the logical key of the last pack or pointer block
 }
@@ -190,7 +189,7 @@ func (o *salvaged) add(key []byte, operands [][]byte) error {
 		o.size = 0
 	}
 	if o.size == 0 {
-		o.tables = append(o.tables, o.store.tables.New(tablefile.Piece))
+		o.tables = append(o.tables, o.store.tables.New(pieceSuffix))
 	}
 	o.size += len(key) + len(value)
 	return o.tables[len(o.tables)-1].Set(key, value)

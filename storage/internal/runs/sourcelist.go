@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/process/panics"
-	"github.com/dunlindb/dunlin/storage/internal/runs/dirformat"
 )
 
 // sourceList is the sources of a store. It does no I/O.
@@ -16,7 +15,7 @@ import (
 // The parts that choose among sources embed it, and so share its mutex. They must: a generation takes
 // a writer, or is closed and given to a job, in one step.
 type sourceList struct {
-	features *dirformat.Features
+	features *Features
 	sources  atomic.Pointer[[]*source] // replaced under mu; older ones first
 
 	mu     panics.Mutex // guards lastID, some of each source, and some of generations and scheduler

@@ -14,10 +14,8 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/process/elastic"
 	"github.com/dunlindb/dunlin/storage/internal/logfile"
-	"github.com/dunlindb/dunlin/storage/internal/runs/dirformat"
 	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
 	"github.com/dunlindb/dunlin/storage/internal/runs/shapes"
-	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // Env is what a Store uses of the engine around it. One that only reads needs Logs and Charge.
@@ -64,7 +62,7 @@ type Env struct {
 
 // Store is the sources in a database. It is safe for concurrent use. The package's comment lists its parts.
 type Store struct {
-	dirformat.Features
+	Features
 	sourceList
 	OpenRuns OpenRuns
 	Shapes   shapes.Cache
@@ -74,7 +72,7 @@ type Store struct {
 	env  Env
 	wake wakeups
 
-	tables     tablefile.Dir
+	tables     tableDir
 	moments    moments
 	loader     loader
 	gens       generations
@@ -100,7 +98,7 @@ func assemble(db *pebble.DB, cfg Config, env Env) *Store {
 	s := &Store{db: db, cfg: cfg, env: env, wake: wake, editLock: make(chan struct{}, 1), stop: func() {}}
 	s.sourceList = sourceList{features: &s.Features}
 	s.Shapes.Config = env.Shapes
-	s.tables = tablefile.Dir{DB: db, FS: env.FS, Path: env.Dir, Options: env.Table, Wrote: env.Wrote}
+	s.tables = tableDir{DB: db, FS: env.FS, Path: env.Dir, Options: env.Table, Wrote: env.Wrote}
 	s.moments = moments{wake: wake}
 	s.moments.reset()
 	s.loader = loader{db: db, env: &s.env, moments: &s.moments}

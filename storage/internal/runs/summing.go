@@ -7,7 +7,6 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
-	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // A job makes the sums of its output. A seal hashes each row. A merge adds up the sums of its inputs,
@@ -220,7 +219,7 @@ func (j *job) finishSums() error {
 // storeSums stores the first pending sums. Store.editLock is held throughout, since the file would
 // bring back a sum that an edit had deleted in between.
 func (j *job) storeSums(count int) error {
-	table := j.store.tables.New(tablefile.Trailer)
+	table := j.store.tables.New(TrailerSuffix)
 	defer table.Discard()
 	var value []byte
 	var err error

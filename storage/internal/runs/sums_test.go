@@ -12,7 +12,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
-	"github.com/dunlindb/dunlin/storage/internal/runs/dirformat"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 )
 
@@ -214,7 +213,7 @@ func TestRemovalCostsOneSumUntilAMerge(t *testing.T) {
 
 func TestMergeGivesSumsToOldRuns(t *testing.T) {
 	s := newSummed(t)
-	s.Features = dirformat.Features{}
+	s.Features = Features{}
 	s.Seal()
 	s.fill()
 	s.drain(true)

@@ -2,16 +2,14 @@ package runs
 
 import (
 	"testing"
-
-	"github.com/dunlindb/dunlin/storage/internal/runs/tablefile"
 )
 
 // A pack's key is that of its last row, so a seek for any other row has a key between two blocks.
 func TestSeekBetweenPacksReadsOneBlock(t *testing.T) {
 	s := newStore(t)
-	table := s.tables.New(tablefile.Piece)
+	table := s.tables.New(pieceSuffix)
 	defer table.Discard()
-	const packSize = 2 * tablefile.BlockSize
+	const packSize = 2 * tableBlockSize
 	for _, key := range []string{"a-last", "m-last", "x-last"} {
 		must(t, table.Set([]byte(key), make([]byte, packSize)))
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/cli"
-	"github.com/dunlindb/dunlin/cmd/dunlin/internal/health/repairnow"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
@@ -52,7 +51,7 @@ func printRepair(out io.Writer, r admin.Repair) error {
 	}
 	fmt.Fprintf(out, "complete rounds: %d; this round: %d of %d ranges (by keyspace and peer) verified, remaining: %s\n\n",
 		r.Round, r.Verified, r.Ranges, left)
-	if left := repairnow.Left(r); left > 0 {
+	if left := rangesLeft(r); left > 0 {
 		fmt.Fprintf(out, "\"repair now\" has %s left to compare\n\n", text.Count(left, "range", "ranges"))
 	}
 	return printRepairDetails(out, r)

@@ -12,7 +12,6 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/client/nodehttp"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/cli"
-	"github.com/dunlindb/dunlin/cmd/dunlin/internal/health/repairnow"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/lookup"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
 )
@@ -63,13 +62,13 @@ func (r *repairNow) run(cmd *cobra.Command, c *client.Admin) error {
 	if err != nil {
 		return err
 	}
-	summary := repairnow.Started(started)
+	summary := describeStartedRepair(started)
 	if r.wait {
 		poll := func(ctx context.Context) (admin.Repair, error) {
 			raw, err = c.Repair(ctx)
 			return nodehttp.Decode[admin.Repair](raw, err)
 		}
-		if summary, err = repairnow.Wait(ctx, cmd.ErrOrStderr(), started, poll, r.timeout); err != nil {
+		if summary, err = waitForRepair(ctx, cmd.ErrOrStderr(), started, poll, r.timeout); err != nil {
 			return fmt.Errorf("repair now: %w", err)
 		}
 	}

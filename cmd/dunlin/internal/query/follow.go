@@ -9,11 +9,10 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/eventread"
-	"github.com/dunlindb/dunlin/cmd/dunlin/internal/query/queryfollow"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
 )
 
-// followedOutput is the queryfollow.Output of dunlin query --follow.
+// followedOutput is the matchOutput of dunlin query --follow.
 type followedOutput struct {
 	*matchPrinter
 	run      *queryRun
@@ -24,7 +23,7 @@ type followedOutput struct {
 // printFollowed ends without an error at Ctrl-C.
 func (r *queryRun) printFollowed(ctx context.Context, c *client.Client, out *bufio.Writer, progress *eventread.Progress) error {
 	output := &followedOutput{matchPrinter: r.newPrinter(out), run: r, progress: progress}
-	err := queryfollow.Run(ctx, c, r.logql, r.options, output)
+	err := searchAndFollow(ctx, c, r.logql, r.options, output)
 	if errors.Is(err, context.Canceled) {
 		err = nil
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/client/nodehttp"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/cli"
-	"github.com/dunlindb/dunlin/cmd/dunlin/internal/query/synopses"
 	"github.com/dunlindb/dunlin/internal/format/backfill"
 	"github.com/dunlindb/dunlin/internal/input/units"
 )
@@ -25,7 +24,7 @@ all synopses until they are merged, or "dunlin synopses build" rewrites them.
 Two kinds of events are neither shown nor rewritten, and may lack synopses until their run
 is merged: recent events in small runs, and the events near repaired damage.`,
 		Example: "  dunlin synopses\n  dunlin synopses build",
-	}, (*client.Admin).Synopses, synopses.Print)
+	}, (*client.Admin).Synopses, printSynopses)
 	cmd.AddCommand(newSynopsesBuild())
 	return cmd
 }
@@ -51,7 +50,7 @@ its current file. Run the command again to rewrite the rest.`,
 				return cli.Usage(fmt.Errorf("--rate is %s: give at least %s/s", rateText, units.FormatSize(backfill.LeastRate)))
 			}
 			return port.With(cmd, func(c *client.Admin) error {
-				return synopses.Build(cmd.Context(), cmd.OutOrStdout(), func(ctx context.Context) (backfill.Report, error) {
+				return buildSynopses(cmd.Context(), cmd.OutOrStdout(), func(ctx context.Context) (backfill.Report, error) {
 					return nodehttp.Decode[backfill.Report](c.BuildSynopses(ctx, rate))
 				})
 			})

@@ -12,7 +12,6 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/cli"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
-	"github.com/dunlindb/dunlin/cmd/dunlin/internal/topology/rollout"
 	"github.com/dunlindb/dunlin/internal/process/resolver"
 )
 
@@ -23,7 +22,7 @@ ready, upgrade again with --set updateStrategy=RollingUpdate.`
 func newCheckRolloutCommand() *cobra.Command {
 	var nodes cli.NodeFlag
 	dial := resolver.System.Dialer(new(net.Dialer).DialContext)
-	check := rollout.Check{Client: &http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}}
+	check := rolloutCheck{Client: &http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}}
 	cmd := &cobra.Command{
 		Use:   "check-rollout",
 		Short: "Check that Kubernetes can restart the pods without taking two down",
@@ -58,7 +57,7 @@ is nothing to check. Outside Kubernetes, use "dunlin doctor --safe-to-stop".`,
 	return cmd
 }
 
-func runRolloutCheck(cmd *cobra.Command, check *rollout.Check) error {
+func runRolloutCheck(cmd *cobra.Command, check *rolloutCheck) error {
 	out := cmd.OutOrStdout()
 	resolver.System.Await(cmd.Context(), check.Pods...) // or a pod that is not found yet would count as down
 	obstacles, err := check.Await(cmd.Context())
