@@ -96,16 +96,23 @@ type API struct {
 	tails   *tail.Tailer
 	limits  rows.Limits
 
+	erasures *erasureHandler
+	groups   *groupHandler
+	values   *valueHandler
+	queries  *queryHandler
+
+	// The handlers share these with the routes of events and streams, which API serves itself.
+	input    *requestReader
+	store    *rowStore
 	searches *searchLimiter
-	workers  workers.Pool // for the reads of POST /v1/read; open during Run
+
+	workers workers.Pool // for the reads of POST /v1/read; open during Run
 
 	draining atomic.Bool // responses close their connections
 
 	connections, requests, zstd, memory *bounds.Bound
 	pages                               *bounds.Bound // of memory: what large pages may have
-	eventSize, valueSize, nameSize      rowSize
-	makers                              sync.Pool // of *rows.Maker
-	rooms                               sync.Pool // of *[]byte with pieceBytes, empty
+	rooms                               sync.Pool     // of *[]byte with pieceBytes, empty
 }
 
 // memoryPatience is how long a request waits for memory. Those before it are at work, or are
@@ -126,16 +133,18 @@ func New(cfg Config, env Env) (*API, error) {
 		memory:      bounds.New("bytes of bodies and answers", cfg.MemoryBytes, memoryPatience),
 		pages:       bounds.New("bytes of large pages", cfg.MemoryBytes/4*3, memoryPatience),
 	}
-	a.eventSize.bytes.Store(512)
-	a.nameSize.bytes.Store(64)
-	routes := a.routes()
+	a.input = &requestReader{cfg: &a.cfg, limits: &a.limits, zstd: a.zstd, memory: a.memory}
+	a.store = newRowStore(env.Coordinator)
 	var err error
 	if a.searches, err = newSearchLimiter(env.Registerer, cfg.MemoryBytes, env.Running); err != nil {
 		return nil, fmt.Errorf("httpapi: register metrics: %w", err)
 	}
+	a.makeHandlers()
+	routes := a.routes()
 	if a.metrics, err = newMetrics(env.Registerer, a, routes); err != nil {
 		return nil, fmt.Errorf("httpapi: register metrics: %w", err)
 	}
+	a.store.pauses = a.metrics.pauses
 	a.bulk, err = ingest.New(cfg.Bulk, a.limits, ingest.Env{
 		Coordinator: env.Coordinator, Physical: env.Physical, IDs: env.IDs, Memory: a.memory, Logger: env.Logger, Registerer: env.Registerer,
 		Space: env.SortSpace, Panics: env.Panics,
@@ -152,6 +161,21 @@ func New(cfg Config, env Env) (*API, error) {
 	}
 	a.register(routes)
 	return a, nil
+}
+
+// makeHandlers gives each handler the part of the Env that it uses.
+func (a *API) makeHandlers() {
+	env := &a.env
+	a.erasures = &erasureHandler{
+		streams: env.Erasure, prefixes: env.Prefixes, matches: env.Matches, finisher: env.Finisher, self: env.Self,
+		engine: env.Queries, searches: a.searches, input: a.input, store: a.store, view: env.View,
+	}
+	a.groups = &groupHandler{store: env.Groups, logins: env.Logins, input: a.input, view: env.View}
+	a.values = &valueHandler{valueBytes: a.cfg.ValueBytes, input: a.input, store: a.store, view: env.View}
+	a.queries = &queryHandler{
+		engine: env.Queries, rejections: env.Rejections, searches: a.searches,
+		lister: env.Coordinator, changes: env.Changes, input: a.input, view: env.View, physical: env.Physical, panics: env.Panics,
+	}
 }
 
 // ServeHTTP answers one request.

@@ -1,17 +1,13 @@
 package httpapi
 
 import (
-	"context"
 	"net/http"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
-	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
-	"github.com/dunlindb/dunlin/internal/process/hlc"
 )
 
 const repeatedHourWarning = "a time " + timeparse.RepeatedHourWarning
@@ -31,7 +27,7 @@ func (a *API) postStreamEvents(w *answer, r *http.Request) error {
 	if media == ingest.MediaType {
 		return a.ingest(w, r)
 	}
-	q, err := a.request(r, "w", "sloppy", "receipt", "key", "sender", "time_format", "tz")
+	q, err := a.input.request(r, "w", "sloppy", "receipt", "key", "sender", "time_format", "tz")
 	if err != nil {
 		return err
 	}
@@ -47,7 +43,7 @@ func (a *API) postStreamEvents(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	body, err := a.readEvent(w, r)
+	body, err := a.input.readEvent(w, r)
 	if err != nil {
 		return err
 	}
@@ -72,7 +68,7 @@ func (a *API) postStreamEvents(w *answer, r *http.Request) error {
 	if ev.InRepeatedHour {
 		w.warn(repeatedHourWarning)
 	}
-	out, err := a.write(r.Context(), w, opts, func(wr *coordinator.Write, m *rows.Maker) error {
+	out, err := a.store.write(r.Context(), w, opts, func(wr *coordinator.Write, m *rows.Maker) error {
 		m.Restricted = rows.ChoosesID(&ev) && w.restrictedOn(q.stream)
 		_, err := m.AppendUntil(wr, ev.Expires, q.stream, id, ev.Type, ev.Data)
 		return err
@@ -82,54 +78,4 @@ func (a *API) postStreamEvents(w *answer, r *http.Request) error {
 	}
 	out.ID, out.Time, out.MayDouble = id.String(), string(event.AppendTime(nil, id.Time())), mayDouble
 	return w.written(http.StatusCreated, out)
-}
-
-// write makes one write of one row, which add adds.
-func (a *API) write(ctx context.Context, w *answer, opts coordinator.WriteOptions, add func(*coordinator.Write, *rows.Maker) error) (*client.Appended, error) {
-	if err := w.allowed(); err != nil {
-		return nil, err
-	}
-	wr, err := a.env.Coordinator.NewWrite(ctx, opts)
-	if err != nil {
-		return nil, err
-	}
-	defer wr.Release()
-	timestamp := wr.Timestamp()
-	m, ok := a.makers.Get().(*rows.Maker)
-	if !ok {
-		m = &rows.Maker{}
-	}
-	defer a.makers.Put(m)
-	if err := add(wr, m); err != nil {
-		return nil, err
-	}
-	w.usage.Charge(wr.Rows(), wr.Bytes())
-	// From here on the write may be applied, whatever its outcome: a retry with
-	// this timestamp changes nothing that came later.
-	w.clock = timestamp
-	w.Header().Set(headerTimestamp, clockText(timestamp))
-	result, err := rows.Commit(ctx, a.env.Coordinator, wr, opts.Timeout, a.metrics.pauses.Inc)
-	if err != nil {
-		return nil, err
-	}
-	var superseded hlc.Timestamp
-	for row := range wr.Rows() {
-		if err == nil {
-			err = result.Row(row).Err
-		}
-		timestamp = max(timestamp, result.Timestamp(row))
-		superseded = max(superseded, result.Superseded(row))
-	}
-	if timestamp != wr.Timestamp() { // also after an error, since the second round may be applied
-		w.seen(result.Clock)
-		w.Header().Set(headerTimestamp, clockText(timestamp))
-	}
-	if err != nil {
-		return nil, err
-	}
-	if superseded > 0 {
-		w.Header().Set(ingest.HeaderSuperseded, clockText(superseded))
-	}
-	group := result.Row(0)
-	return &client.Appended{Timestamp: int64(timestamp), Behind: w.behind, Acks: group.Acks, Replicas: group.Replicas, Receipt: problem.NewReceipt(group.Receipt)}, nil
 }

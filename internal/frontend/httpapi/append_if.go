@@ -54,7 +54,7 @@ func (e *newEvent) ownID() event.ID { return cmp.Or(e.keyed, e.id) }
 // appendIf appends JSON or NDJSON with a precondition.
 func (a *API) appendIf(w *answer, r *http.Request, media string) (err error) {
 	c := &conditionalAppend{api: a}
-	if c.conditionalRequest, err = a.conditionalRequest(w, r, "time_format", "tz"); err != nil {
+	if c.conditionalRequest, err = a.input.conditionalRequest(w, r, "time_format", "tz"); err != nil {
 		return err
 	}
 	if err := c.parseVersions(); err != nil {
@@ -96,7 +96,7 @@ func (a *API) appendIf(w *answer, r *http.Request, media string) (err error) {
 
 // store succeeds if it has applied the append, or an earlier request has stored the same events.
 func (c *conditionalAppend) store(w *answer, r *http.Request) (decision, *client.Appended, error) {
-	o, out, err := c.api.update(w, r, &c.update)
+	o, out, err := c.api.store.update(w, r, &c.update)
 	if err != nil || o.applied {
 		return o, out, err
 	}
@@ -136,13 +136,13 @@ func (c *conditionalAppend) parseVersions() error {
 
 func (c *conditionalAppend) readEvents(w *answer, r *http.Request, media string) error {
 	if media != ingest.MediaType {
-		body, err := c.api.readEvent(w, r)
+		body, err := c.api.input.readEvent(w, r)
 		if err != nil {
 			return err
 		}
 		return c.addEvent(body)
 	}
-	body, err := c.api.readText(w, r, "body", max(conditionalBytes, c.api.cfg.EventBytes+len("\r\n")))
+	body, err := c.api.input.readText(w, r, "body", max(conditionalBytes, c.api.cfg.EventBytes+len("\r\n")))
 	if err != nil {
 		return err
 	}

@@ -42,19 +42,19 @@ type unfolding struct {
 // that is large inside takes no memory, and little time.
 // The errors of its Read are for clients, or io.EOF. What it reads from is r.Body in
 // some form; r.Body itself stays, since net/http looks at how far it was read.
-func (a *API) bodyReader(w *answer, r *http.Request, from io.ReadCloser, u unfolding) (io.ReadCloser, error) {
+func (rr *requestReader) bodyReader(w *answer, r *http.Request, from io.ReadCloser, u unfolding) (io.ReadCloser, error) {
 	coding := strings.ToLower(strings.Join(r.Header.Values("Content-Encoding"), ", "))
-	return a.unfold(w, r, from, coding, u)
+	return rr.unfold(w, r, from, coding, u)
 }
 
-func (a *API) unfold(w *answer, r *http.Request, from io.ReadCloser, coding string, u unfolding) (io.ReadCloser, error) {
+func (rr *requestReader) unfold(w *answer, r *http.Request, from io.ReadCloser, coding string, u unfolding) (io.ReadCloser, error) {
 	plain := coding == "" || coding == "identity"
 	if plain && !u.sniff && !u.text {
 		return typedBody{from}, nil
 	}
 	sent := &countedBody{ReadCloser: from}
 	unpack := func(coding string, packed io.Reader) (io.Reader, error) {
-		inside, err := a.decompress(r.Context(), w, coding, packed)
+		inside, err := rr.decompress(r.Context(), w, coding, packed)
 		return &unfoldedBody{Reader: inside, sent: sent, free: u.free, client: r.Context()}, err
 	}
 	body := io.Reader(sent)
@@ -210,17 +210,17 @@ type whole struct {
 }
 
 // readBody reads a body of limited size; what it is called is for the error.
-func (a *API) readBody(w *answer, r *http.Request, what string, limit int) ([]byte, error) {
-	return a.readWhole(w, r, whole{what: what, limit: limit}, unfolding{free: unfoldFree})
+func (rr *requestReader) readBody(w *answer, r *http.Request, what string, limit int) ([]byte, error) {
+	return rr.readWhole(w, r, whole{what: what, limit: limit}, unfolding{free: unfoldFree})
 }
 
 // readText is readBody for a JSON object, which may come as a file that was saved in any way.
-func (a *API) readText(w *answer, r *http.Request, what string, limit int) ([]byte, error) {
-	body, err := a.readBody(w, r, what, limit)
+func (rr *requestReader) readText(w *answer, r *http.Request, what string, limit int) ([]byte, error) {
+	body, err := rr.readBody(w, r, what, limit)
 	if err != nil || (bytes.HasPrefix(body, []byte(`{"`)) && !needsDecoding(r.Header)) {
 		return body, err
 	}
-	text, err := a.unfold(w, r, io.NopCloser(bytes.NewReader(body)), "", unfolding{free: unfoldFree, sniff: true, text: true})
+	text, err := rr.unfold(w, r, io.NopCloser(bytes.NewReader(body)), "", unfolding{free: unfoldFree, sniff: true, text: true})
 	if err != nil {
 		return nil, err
 	}
@@ -228,18 +228,18 @@ func (a *API) readText(w *answer, r *http.Request, what string, limit int) ([]by
 }
 
 // readEvent reads the body of a single event, which may be as long as a line of an export.
-func (a *API) readEvent(w *answer, r *http.Request) ([]byte, error) {
-	body, err := a.readText(w, r, "event", a.limits.LineBytes())
+func (rr *requestReader) readEvent(w *answer, r *http.Request) ([]byte, error) {
+	body, err := rr.readText(w, r, "event", rr.limits.LineBytes())
 	if tooLarge, ok := errors.AsType[*rows.TooLargeError](err); ok {
-		tooLarge.Limit = a.cfg.EventBytes // the limit that users know
+		tooLarge.Limit = rr.cfg.EventBytes // the limit that users know
 	}
 	return body, err
 }
 
 // readWhole reads a body of limited size. Its deadline (ServeHTTP) is lifted only when it has
 // been read: net/http reads on what a refused body still has.
-func (a *API) readWhole(w *answer, r *http.Request, want whole, u unfolding) ([]byte, error) {
-	body, err := a.bodyReader(w, r, w.holder.Body(r.Body), u)
+func (rr *requestReader) readWhole(w *answer, r *http.Request, want whole, u unfolding) ([]byte, error) {
+	body, err := rr.bodyReader(w, r, w.holder.Body(r.Body), u)
 	if err != nil {
 		return nil, err
 	}
@@ -324,16 +324,16 @@ const (
 )
 
 // likelySize returns how much memory readAll will probably take for a request's body.
-func (a *API) likelySize(r *http.Request) int {
+func (rr *requestReader) likelySize(r *http.Request) int {
 	size := int64(likelyBytes)
 	switch {
 	case r.ContentLength < 0:
 	case r.Header.Get("Content-Encoding") == "":
 		return int(r.ContentLength) + 1
 	default:
-		size = likelyRatio * min(r.ContentLength, a.cfg.MemoryBytes)
+		size = likelyRatio * min(r.ContentLength, rr.cfg.MemoryBytes)
 	}
-	return int(min(size, a.cfg.MemoryBytes/4))
+	return int(min(size, rr.cfg.MemoryBytes/4))
 }
 
 // withUnpacked adds whole.unpacked to the size of a buffer that begins with head. It adds nothing for a

@@ -32,7 +32,7 @@ func (a *API) postEvents(w *answer, r *http.Request) error {
 
 // ingest stores the lines of a body.
 func (a *API) ingest(w *answer, r *http.Request) error {
-	q, err := a.request(r, "w", "sloppy", "receipt", "ack", "key", "sender", "time_format", "tz", "year")
+	q, err := a.input.request(r, "w", "sloppy", "receipt", "ack", "key", "sender", "time_format", "tz", "year")
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (a *API) serveText(w *answer, r *http.Request, q *request, free int64, bulk
 		return err
 	}
 	var text *textfile.Reader
-	body, err := a.bodyReader(w, r, r.Body, unfolding{free: free, sniff: true, text: true, decoder: &text})
+	body, err := a.input.bodyReader(w, r, r.Body, unfolding{free: free, sniff: true, text: true, decoder: &text})
 	if err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func (a *API) prepareBulk(w *answer, r *http.Request, q *request, bulk *ingest.R
 
 // serveBulk stores what a body holds, or the request's records.
 func (a *API) serveBulk(w *answer, r *http.Request, body io.ReadCloser, bulk ingest.Request) error {
-	bulk.LikelyBytes = max(bulk.LikelyBytes, a.likelySize(r))
+	bulk.LikelyBytes = max(bulk.LikelyBytes, a.input.likelySize(r))
 	err := a.bulk.Serve(w, r, body, bulk)
 	if clock := w.session(); err == nil && bulk.Form != ingest.Summary && clock > 0 {
 		w.Header().Set(http.TrailerPrefix+headerClock, clockText(clock)) // the header went out before anything was written

@@ -98,7 +98,7 @@ func allowWebhook(w *answer, r *http.Request) error {
 // readBinaryEvent reads a CloudEvent in binary mode. Its body is read whole, since only then is it
 // known which form keeps it.
 func (a *API) readBinaryEvent(w *answer, r *http.Request) (ingest.Record, error) {
-	from, err := a.bodyReader(w, r, w.holder.Body(r.Body), unfolding{free: unfoldShipped})
+	from, err := a.input.bodyReader(w, r, w.holder.Body(r.Body), unfolding{free: unfoldShipped})
 	if err != nil {
 		return ingest.Record{}, err
 	}

@@ -225,7 +225,7 @@ func TestLargePagesLeaveRoom(t *testing.T) {
 		for range 200 {
 			f.want(f.do("GET /v1/streams/s/events", ""), 200)
 		}
-		if size := f.api.eventSize.bytes.Load(); size > 64 {
+		if size := f.api.store.eventSize.bytes.Load(); size > 64 {
 			t.Errorf("rows with nothing in them are taken to have %d bytes", size)
 		}
 	})

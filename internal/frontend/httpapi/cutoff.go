@@ -60,7 +60,7 @@ func (w *answer) warnOfTailCutoff(f *tail.Request) string {
 // cutoffWarnings is for a group whose cursors were set to a position. It sets no header, because the
 // change of the group may yet be repeated or fail.
 func (c *groupCall) cutoffWarnings(prefix, position string, now time.Time) []string {
-	t, err := rows.Table(c.w.api.env.View(), schema.EventsTable)
+	t, err := rows.Table(c.view(), schema.EventsTable)
 	if err != nil {
 		return nil
 	}

@@ -23,16 +23,16 @@ import (
 const windowMax = 8 << 20
 
 // decompress returns what is inside a body. Nothing is read until that is.
-func (a *API) decompress(ctx context.Context, w *answer, coding string, packed io.Reader) (io.Reader, error) {
+func (rr *requestReader) decompress(ctx context.Context, w *answer, coding string, packed io.Reader) (io.Reader, error) {
 	switch coding {
 	case "gzip", "x-gzip":
 		return &members{in: bufio.NewReader(packed), open: openGzip}, nil
 	case "deflate", "zlib":
 		return &members{in: bufio.NewReader(packed), open: openDeflate}, nil
 	case "snappy", "x-snappy-framed":
-		return lazily(packed, func(b io.Reader) (io.Reader, error) { return a.openSnappy(ctx, w, b) }), nil
+		return lazily(packed, func(b io.Reader) (io.Reader, error) { return rr.openSnappy(ctx, w, b) }), nil
 	case "zstd":
-		return lazily(packed, openZstd), a.zstd.Take(ctx, w.holder, 1) // for the rest of the request
+		return lazily(packed, openZstd), rr.zstd.Take(ctx, w.holder, 1) // for the rest of the request
 	}
 	return nil, &problem.MediaTypeError{Header: "Content-Encoding", Value: coding, Want: "gzip, zstd, deflate, snappy or identity"}
 }

@@ -6,6 +6,9 @@
 // contract is openapi.yaml, which every node serves and a test keeps equal to the
 // routes.
 //
+// API admits each request, and serves events, streams and tails. Erasures, groups, values and
+// queries have a handler type each. They share a requestReader and a rowStore, and none points to API.
+//
 // Invariants:
 //   - A write is answered only when its level is reached. Every answer carries
 //     Dunlin-Clock, and every error is application/problem+json, made in one place. Only

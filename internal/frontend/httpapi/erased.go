@@ -13,9 +13,9 @@ import (
 	"github.com/dunlindb/dunlin/internal/query/survey"
 )
 
-// getErased tells who may still have events on disk that a stream had when it was deleted.
-func (a *API) getErased(w *answer, r *http.Request) error {
-	q, err := a.request(r, "at")
+// checkStream tells who may still have events on disk that a stream had when it was deleted.
+func (h *erasureHandler) checkStream(w *answer, r *http.Request) error {
+	q, err := h.input.request(r, "at")
 	if err != nil {
 		return err
 	}
@@ -23,13 +23,13 @@ func (a *API) getErased(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	t, err := rows.Table(a.env.View(), schema.EventsTable)
+	t, err := rows.Table(h.view(), schema.EventsTable)
 	if err != nil {
 		return err
 	}
-	waiting, err := a.env.Erasure.Erased(r.Context(), survey.Deleted{Table: t.ID, Partition: rows.StreamPartition(q.stream), At: at})
+	waiting, err := h.streams.Erased(r.Context(), survey.Deleted{Table: t.ID, Partition: rows.StreamPartition(q.stream), At: at})
 	if err == nil {
-		waiting, err = a.withCopies(w, r, erasures.Subject{Stream: string(q.stream), At: at}, waiting)
+		waiting, err = h.withCopies(w, r, erasures.Subject{Stream: string(q.stream), At: at}, waiting)
 	}
 	if err != nil {
 		return err
@@ -37,13 +37,13 @@ func (a *API) getErased(w *answer, r *http.Request) error {
 	return w.erasure(waiting)
 }
 
-// getPrefixErased is getErased for all streams with a prefix.
-func (a *API) getPrefixErased(w *answer, r *http.Request) error {
-	q, err := a.request(r, "prefix", "at")
+// checkPrefix is checkStream for all streams with a prefix.
+func (h *erasureHandler) checkPrefix(w *answer, r *http.Request) error {
+	q, err := h.input.request(r, "prefix", "at")
 	if err != nil {
 		return err
 	}
-	table, prefix, err := a.prefixToErase(w, q.query)
+	table, prefix, err := h.prefixToErase(w, q.query)
 	if err != nil {
 		return err
 	}
@@ -51,9 +51,9 @@ func (a *API) getPrefixErased(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	waiting, err := a.env.Prefixes.PrefixErased(r.Context(), survey.DeletedPrefix{Table: table, Prefix: prefix, At: at})
+	waiting, err := h.prefixes.PrefixErased(r.Context(), survey.DeletedPrefix{Table: table, Prefix: prefix, At: at})
 	if err == nil {
-		waiting, err = a.withCopies(w, r, erasures.Subject{Prefix: string(prefix), At: at}, waiting)
+		waiting, err = h.withCopies(w, r, erasures.Subject{Prefix: string(prefix), At: at}, waiting)
 	}
 	if err != nil {
 		return err
@@ -61,13 +61,13 @@ func (a *API) getPrefixErased(w *answer, r *http.Request) error {
 	return w.erasure(waiting)
 }
 
-// getStoredStreams lists the streams that the erasure of a prefix has to delete.
-func (a *API) getStoredStreams(w *answer, r *http.Request) error {
-	q, err := a.request(r, "prefix", "after", "limit")
+// listStreams lists the streams that the erasure of a prefix has to delete.
+func (h *erasureHandler) listStreams(w *answer, r *http.Request) error {
+	q, err := h.input.request(r, "prefix", "after", "limit")
 	if err != nil {
 		return err
 	}
-	table, prefix, err := a.prefixToErase(w, q.query)
+	table, prefix, err := h.prefixToErase(w, q.query)
 	if err != nil {
 		return err
 	}
@@ -75,10 +75,10 @@ func (a *API) getStoredStreams(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := w.holdPage(r.Context(), limit, &a.nameSize); err != nil {
+	if err := w.holdPage(r.Context(), limit, &h.store.nameSize); err != nil {
 		return err
 	}
-	found, err := a.env.Prefixes.StoredNames(r.Context(), survey.NameQuery{Table: table, Prefix: prefix, After: []byte(q.query["after"]), Most: limit})
+	found, err := h.prefixes.StoredNames(r.Context(), survey.NameQuery{Table: table, Prefix: prefix, After: []byte(q.query["after"]), Most: limit})
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (a *API) getStoredStreams(w *answer, r *http.Request) error {
 		names[i] = string(name)
 		size += len(name)
 	}
-	if err := w.havePage(r.Context(), len(names), size, &a.nameSize); err != nil {
+	if err := w.havePage(r.Context(), len(names), size, &h.store.nameSize); err != nil {
 		return err
 	}
 	page := streamsPage{Streams: names}
@@ -102,15 +102,15 @@ func (a *API) getStoredStreams(w *answer, r *http.Request) error {
 
 // prefixToErase checks what both routes of a prefix need. Their responses name streams, so the
 // caller must be allowed to read too.
-func (a *API) prefixToErase(w *answer, q query) (table uint32, prefix []byte, err error) {
+func (h *erasureHandler) prefixToErase(w *answer, q query) (table uint32, prefix []byte, err error) {
 	if err := w.allowedToCompare(); err != nil {
 		return 0, nil, err
 	}
 	prefix = []byte(q["prefix"])
-	if err := a.limits.CheckName("prefix", prefix); err != nil {
+	if err := h.input.limits.CheckName("prefix", prefix); err != nil {
 		return 0, nil, err
 	}
-	t, err := rows.Table(a.env.View(), schema.EventsTable)
+	t, err := rows.Table(h.view(), schema.EventsTable)
 	if err != nil {
 		return 0, nil, err
 	}

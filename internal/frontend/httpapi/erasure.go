@@ -23,12 +23,28 @@ import (
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/query/survey"
+	"github.com/dunlindb/dunlin/ring"
 )
 
 // This file and the files erasure_*.go have the routes of an erasure by a query (ADR 91).
 //
 // The query is a secret, and so may be the names of its streams. Errors reach the node's log, the audit
 // log and the client's logs. So no error here quotes the body, or passes on the message of a parser.
+
+// erasureHandler serves the erasures of streams, of prefixes and of a query's matches.
+type erasureHandler struct {
+	streams  Erasure
+	prefixes PrefixErasure
+	matches  QueryErasure
+	finisher ErasureFinisher
+	self     ring.NodeID
+
+	engine   queryEngine    // for the samples that explain a search's result
+	searches *searchLimiter // an erasure's search takes its turn among the queries
+	input    *requestReader
+	store    *rowStore
+	view     func() *schema.View
+}
 
 // QueryErasure finds and checks the matches of a query on all members: *survey.Surveyor.
 type QueryErasure interface {
@@ -57,23 +73,23 @@ type erasurePage struct {
 	Warnings   []client.ErasureWarning `json:"warnings"` // of the last page
 }
 
-// searchErasure lists matches that an erasure has to delete.
-func (a *API) searchErasure(w *answer, r *http.Request) error {
+// search lists matches that an erasure has to delete.
+func (h *erasureHandler) search(w *answer, r *http.Request) error {
 	var body struct {
 		erasureQuery
 		Cursor []byte `json:"cursor"`
 	}
-	if err := a.readErasure(w, r, &body); err != nil {
+	if err := h.decode(w, r, &body); err != nil {
 		return err
 	}
-	selection, program, err := a.selectErasure(w, body.erasureQuery)
+	selection, program, err := h.selectMatches(w, body.erasureQuery)
 	if err != nil {
 		return err
 	}
-	if err := a.searches.admit(r.Context(), w.holder); err != nil {
+	if err := h.searches.admit(r.Context(), w.holder); err != nil {
 		return err
 	}
-	page, err := a.findErasurePage(w, r, selection, program, body.Cursor)
+	page, err := h.findPage(w, r, selection, program, body.Cursor)
 	if err != nil {
 		return err
 	}
@@ -87,19 +103,19 @@ func (a *API) searchErasure(w *answer, r *http.Request) error {
 	return w.text(http.StatusOK, append(text, '\n'))
 }
 
-func (a *API) findErasurePage(w *answer, r *http.Request, selection survey.Selection, program *logql.Program, cursor []byte) (erasurePage, error) {
-	if err := a.searches.acquire(r.Context(), w.holder); err != nil {
+func (h *erasureHandler) findPage(w *answer, r *http.Request, selection survey.Selection, program *logql.Program, cursor []byte) (erasurePage, error) {
+	if err := h.searches.acquire(r.Context(), w.holder); err != nil {
 		return erasurePage{}, err
 	}
-	defer a.searches.running.Give(w.holder, 1)
-	found, err := a.env.Matches.Matches(r.Context(), selection, cursor)
+	defer h.searches.running.Give(w.holder, 1)
+	found, err := h.matches.Matches(r.Context(), selection, cursor)
 	if errors.Is(err, survey.ErrCursor) {
 		return erasurePage{}, problem.BadInput("cursor", "must be next from the previous page")
 	}
 	if err != nil {
 		return erasurePage{}, err
 	}
-	check := versionCheck{coordinator: a.env.Coordinator, view: a.env.View()}
+	check := versionCheck{coordinator: h.store.coordinator, view: h.view()}
 	if found.Matches, err = check.harmless(r.Context(), selection, found.Matches); err != nil {
 		return erasurePage{}, err
 	}
@@ -110,7 +126,7 @@ func (a *API) findErasurePage(w *answer, r *http.Request, selection survey.Selec
 	}
 	page := newErasurePage(found, selection.Table)
 	if found.Next == nil {
-		page.Warnings = erasureSampler{api: a, w: w, selection: selection, program: program}.warnings(r.Context(), found.Found)
+		page.Warnings = erasureSampler{handler: h, w: w, selection: selection, program: program}.warnings(r.Context(), found.Found)
 	}
 	return page, nil
 }
@@ -128,29 +144,29 @@ func newErasurePage(found survey.MatchPage, liveTable uint32) erasurePage {
 	return page
 }
 
-// checkErasure is getErased for the matches of a query.
-func (a *API) checkErasure(w *answer, r *http.Request) error {
+// checkQuery is checkStream for the matches of a query.
+func (h *erasureHandler) checkQuery(w *answer, r *http.Request) error {
 	var body struct {
 		erasureQuery
 		At hlc.Timestamp `json:"at"`
 	}
-	if err := a.readErasure(w, r, &body); err != nil {
+	if err := h.decode(w, r, &body); err != nil {
 		return err
 	}
-	q, err := a.deletedQuery(w, body.erasureQuery, body.At)
+	q, err := h.deletedQuery(w, body.erasureQuery, body.At)
 	if err != nil {
 		return err
 	}
-	waiting, err := a.env.Finisher.CheckQuery(r.Context(), q)
+	waiting, err := h.finisher.CheckQuery(r.Context(), q)
 	if err != nil {
 		return finishProblem(err)
 	}
 	return w.erasure(waiting)
 }
 
-// readErasure checks what all routes of /v1/erasure need, and decodes the body. It refuses unknown fields: a
+// decode checks what all routes of /v1/erasure need, and decodes the body. It refuses unknown fields: a
 // misspelled "from" would widen the erasure to all times.
-func (a *API) readErasure(w *answer, r *http.Request, into any) error {
+func (h *erasureHandler) decode(w *answer, r *http.Request, into any) error {
 	if r.URL.RawQuery != "" {
 		return problem.BadInput("URL", "has parameters, which proxies log: this route takes only a JSON body")
 	}
@@ -160,7 +176,7 @@ func (a *API) readErasure(w *answer, r *http.Request, into any) error {
 	if media, _ := mediaType(r.Header); media != typeJSON {
 		return &problem.MediaTypeError{Header: "Content-Type", Value: r.Header.Get("Content-Type"), Want: typeJSON}
 	}
-	text, err := a.readWhole(w, r, whole{what: "body", limit: erasureBodyBytes}, unfolding{free: unfoldFree})
+	text, err := h.input.readWhole(w, r, whole{what: "body", limit: erasureBodyBytes}, unfolding{free: unfoldFree})
 	if err != nil {
 		return err
 	}
@@ -177,9 +193,9 @@ func (a *API) readErasure(w *answer, r *http.Request, into any) error {
 
 var errNoMetadataSearch = &problem.NotImplementedError{Detail: "an erasure cannot search structured metadata until all members run a release after 0.8"}
 
-// selectErasure checks the query, its times and the caller's rights.
-func (a *API) selectErasure(w *answer, q erasureQuery) (survey.Selection, *logql.Program, error) {
-	view := a.env.View()
+// selectMatches checks the query, its times and the caller's rights.
+func (h *erasureHandler) selectMatches(w *answer, q erasureQuery) (survey.Selection, *logql.Program, error) {
+	view := h.view()
 	t, err := rows.Table(view, schema.EventsTable)
 	if err != nil {
 		return survey.Selection{}, nil, err

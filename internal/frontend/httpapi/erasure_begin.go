@@ -22,17 +22,17 @@ type erasureScope struct {
 
 var errDistrustedClock = &problem.UnavailableError{Detail: "this node does not trust its clock: use another node, and run dunlin clock"}
 
-// beginErasure gives an erasure its timestamp.
-func (a *API) beginErasure(w *answer, r *http.Request) error {
+// begin gives an erasure its timestamp.
+func (h *erasureHandler) begin(w *answer, r *http.Request) error {
 	var body erasureScope
-	if err := a.readErasure(w, r, &body); err != nil {
+	if err := h.decode(w, r, &body); err != nil {
 		return err
 	}
-	scope, err := a.checkErasureScope(w, body)
+	scope, err := h.checkScope(w, body)
 	if err != nil {
 		return err
 	}
-	began, err := a.env.Erasure.Begin(r.Context(), scope)
+	began, err := h.streams.Begin(r.Context(), scope)
 	if ahead, ok := errors.AsType[*survey.AheadError](err); ok {
 		return body.aheadOfClocks(ahead)
 	}
@@ -49,9 +49,9 @@ func (a *API) beginErasure(w *answer, r *http.Request) error {
 	}{began.At, began.Complete})
 }
 
-// checkErasureScope asks for the rights that the erasure's later steps need.
-func (a *API) checkErasureScope(w *answer, body erasureScope) (s survey.Scope, err error) {
-	t, err := rows.Table(a.env.View(), schema.EventsTable)
+// checkScope asks for the rights that the erasure's later steps need.
+func (h *erasureHandler) checkScope(w *answer, body erasureScope) (s survey.Scope, err error) {
+	t, err := rows.Table(h.view(), schema.EventsTable)
 	if err != nil {
 		return s, err
 	}
@@ -61,7 +61,7 @@ func (a *API) checkErasureScope(w *answer, body erasureScope) (s survey.Scope, e
 		return s, problem.BadInput("prefix", "cannot be combined with stream")
 	case body.Stream != nil:
 		stream := []byte(*body.Stream)
-		if err := a.limits.CheckName("stream", stream); err != nil {
+		if err := h.input.limits.CheckName("stream", stream); err != nil {
 			return s, err
 		}
 		if err := w.tenant.CheckStream(stream); err != nil {
@@ -71,7 +71,7 @@ func (a *API) checkErasureScope(w *answer, body erasureScope) (s survey.Scope, e
 		return s, w.caller.Check(&access.Grant{Right: access.Write, On: access.Stream(*body.Stream)})
 	case body.Prefix != nil:
 		s.Prefix = []byte(*body.Prefix)
-		if err := a.limits.CheckName("prefix", s.Prefix); err != nil {
+		if err := h.input.limits.CheckName("prefix", s.Prefix); err != nil {
 			return s, err
 		}
 		if err := w.tenant.CheckPrefix(*body.Prefix, "the streams of this prefix"); err != nil {

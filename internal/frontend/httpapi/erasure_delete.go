@@ -26,26 +26,26 @@ import (
 // erasureDeletesMax limits the matches of one request.
 const erasureDeletesMax = 1000
 
-// deleteErasure writes a tombstone for each of some matches.
-func (a *API) deleteErasure(w *answer, r *http.Request) error {
+// deleteMatches writes a tombstone for each of some matches.
+func (h *erasureHandler) deleteMatches(w *answer, r *http.Request) error {
 	var body struct {
 		Matches []client.StoredMatch `json:"matches"`
 	}
-	if err := a.readErasure(w, r, &body); err != nil {
+	if err := h.decode(w, r, &body); err != nil {
 		return err
 	}
-	scopes, err := a.scopesOfMatches(body.Matches, w.tenant)
+	scopes, err := h.scopesOfMatches(body.Matches, w.tenant)
 	if err != nil {
 		return err
 	}
 	if err := w.allowedToErase(scopes, access.Write); err != nil {
 		return err
 	}
-	opts, err := a.erasureOptions(body.Matches)
+	opts, err := h.deleteOptions(body.Matches)
 	if err != nil {
 		return err
 	}
-	write, err := a.env.Coordinator.NewWrite(r.Context(), opts)
+	write, err := h.store.coordinator.NewWrite(r.Context(), opts)
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (a *API) deleteErasure(w *answer, r *http.Request) error {
 	}
 	at := write.Born()
 	w.usage.Charge(write.Rows(), write.Bytes())
-	result, err := rows.Commit(r.Context(), a.env.Coordinator, write, 0, a.metrics.pauses.Inc)
+	result, err := rows.Commit(r.Context(), h.store.coordinator, write, 0, h.store.pauses.Inc)
 	for row := 0; row < write.Rows() && err == nil; row++ {
 		err = result.Row(row).Err
 	}
@@ -96,12 +96,12 @@ func describeErasure(matches []client.StoredMatch, tenant string) string {
 	return what + ", tenant " + units.List(slices.Sorted(maps.Keys(tenants)), auditedTenantsMax)
 }
 
-func (a *API) scopesOfMatches(matches []client.StoredMatch, tenant tenancy.Scope) (scopes []access.Scope, err error) {
+func (h *erasureHandler) scopesOfMatches(matches []client.StoredMatch, tenant tenancy.Scope) (scopes []access.Scope, err error) {
 	if len(matches) == 0 || len(matches) > erasureDeletesMax {
 		return nil, problem.BadInput("matches", fmt.Sprintf("must have 1 to %d items", erasureDeletesMax))
 	}
 	for _, m := range matches {
-		if err := a.limits.CheckName("stream", []byte(m.Stream)); err != nil {
+		if err := h.input.limits.CheckName("stream", []byte(m.Stream)); err != nil {
 			return nil, err
 		}
 		if tenant.Hides([]byte(m.Stream)) {
@@ -112,9 +112,9 @@ func (a *API) scopesOfMatches(matches []client.StoredMatch, tenant tenancy.Scope
 	return scopes, nil
 }
 
-// erasureOptions has the coordinator check a timestamp that lies ahead, as it checks Dunlin-Timestamp.
+// deleteOptions has the coordinator check a timestamp that lies ahead, as it checks Dunlin-Timestamp.
 // A tombstone in the far future would hide all later writes of its event.
-func (a *API) erasureOptions(matches []client.StoredMatch) (coordinator.WriteOptions, error) {
+func (h *erasureHandler) deleteOptions(matches []client.StoredMatch) (coordinator.WriteOptions, error) {
 	var newest hlc.Timestamp
 	for _, m := range matches {
 		if m.Timestamp < 1 {
@@ -123,7 +123,7 @@ func (a *API) erasureOptions(matches []client.StoredMatch) (coordinator.WriteOpt
 		newest = max(newest, hlc.Timestamp(m.Timestamp))
 	}
 	opts := coordinator.WriteOptions{Level: quorum.Quorum}
-	if newest > a.env.Coordinator.Clock() {
+	if newest > h.store.coordinator.Clock() {
 		opts.Timestamp = newest
 	}
 	return opts, nil

@@ -54,44 +54,44 @@ func showErasure(r *erasures.Record) *shownErasure {
 	return shown
 }
 
-// finishErasure records an erasure whose deletes are acknowledged.
-func (a *API) finishErasure(w *answer, r *http.Request) error {
+// finish records an erasure whose deletes are acknowledged.
+func (h *erasureHandler) finish(w *answer, r *http.Request) error {
 	var body struct {
 		erasureScope
 		erasureQuery
 		At         hlc.Timestamp `json:"at"`
 		Unsearched bool          `json:"unsearched"`
 	}
-	if err := a.readErasure(w, r, &body); err != nil {
+	if err := h.decode(w, r, &body); err != nil {
 		return err
 	}
 	if body.Stream == nil && body.Prefix == nil {
-		q, err := a.deletedQuery(w, body.erasureQuery, body.At)
+		q, err := h.deletedQuery(w, body.erasureQuery, body.At)
 		if err != nil {
 			return err
 		}
 		q.Unsearched = body.Unsearched
-		return a.finishQuery(w, r, q)
+		return h.finishQuery(w, r, q)
 	}
 	if body.erasureQuery != (erasureQuery{}) || body.Unsearched {
 		return problem.BadInput("body", "has a field of an erasure by a query, beside a stream or a prefix")
 	}
-	scope, err := a.checkErasureScope(w, body.erasureScope)
+	scope, err := h.checkScope(w, body.erasureScope)
 	if err != nil {
 		return err
 	}
 	if body.At < earliestBegin {
 		return problem.BadInput("at", "must be the timestamp of the deletes, in microseconds")
 	}
-	record, err := a.submitErasure(w, r, erasures.Subject{Stream: string(scope.Partition), Prefix: string(scope.Prefix), At: body.At})
+	record, err := h.submit(w, r, erasures.Subject{Stream: string(scope.Partition), Prefix: string(scope.Prefix), At: body.At})
 	if err != nil {
 		return err
 	}
 	return w.json(http.StatusOK, map[string]any{"erasure": showErasure(&record)})
 }
 
-func (a *API) submitErasure(w *answer, r *http.Request, s erasures.Subject) (erasures.Record, error) {
-	record, err := a.env.Finisher.Submit(r.Context(), s)
+func (h *erasureHandler) submit(w *answer, r *http.Request, s erasures.Subject) (erasures.Record, error) {
+	record, err := h.finisher.Submit(r.Context(), s)
 	if s.Prefix != "" {
 		w.caller.Audit("erase prefix", s.Prefix, err)
 	} else {
@@ -101,15 +101,15 @@ func (a *API) submitErasure(w *answer, r *http.Request, s erasures.Subject) (era
 }
 
 // finishQuery does a page of the search for copies, which needs the query.
-func (a *API) finishQuery(w *answer, r *http.Request, q *erasures.Query) error {
-	if err := a.searches.admit(r.Context(), w.holder); err != nil {
+func (h *erasureHandler) finishQuery(w *answer, r *http.Request, q *erasures.Query) error {
+	if err := h.searches.admit(r.Context(), w.holder); err != nil {
 		return err
 	}
-	if err := a.searches.acquire(r.Context(), w.holder); err != nil {
+	if err := h.searches.acquire(r.Context(), w.holder); err != nil {
 		return err
 	}
-	defer a.searches.running.Give(w.holder, 1)
-	record, recorded, err := a.env.Finisher.SubmitQuery(r.Context(), q)
+	defer h.searches.running.Give(w.holder, 1)
+	record, recorded, err := h.finisher.SubmitQuery(r.Context(), q)
 	if err != nil {
 		return finishProblem(err)
 	}
@@ -121,8 +121,8 @@ func (a *API) finishQuery(w *answer, r *http.Request, q *erasures.Query) error {
 }
 
 // deletedQuery checks a request about a query whose matches are deleted.
-func (a *API) deletedQuery(w *answer, body erasureQuery, at hlc.Timestamp) (*erasures.Query, error) {
-	selection, program, err := a.selectErasure(w, body)
+func (h *erasureHandler) deletedQuery(w *answer, body erasureQuery, at hlc.Timestamp) (*erasures.Query, error) {
+	selection, program, err := h.selectMatches(w, body)
 	if err != nil {
 		return nil, err
 	}
@@ -164,10 +164,10 @@ func finishProblem(err error) error {
 // withCopies extends the members' proof for a stream or a prefix to the copies of the events. It records an
 // erasure whose client has not done so, but only once the events are gone: until then, nothing shows that
 // the client has deleted them.
-func (a *API) withCopies(w *answer, r *http.Request, s erasures.Subject, waiting []survey.Waiting) ([]survey.Waiting, error) {
-	record, known, err := a.env.Finisher.Find(r.Context(), s)
+func (h *erasureHandler) withCopies(w *answer, r *http.Request, s erasures.Subject, waiting []survey.Waiting) ([]survey.Waiting, error) {
+	record, known, err := h.finisher.Find(r.Context(), s)
 	if err == nil && !known && len(waiting) == 0 {
-		record, err = a.submitErasure(w, r, s)
+		record, err = h.submit(w, r, s)
 		known = true
 	}
 	if err != nil || !known || record.State() != erasures.Running {
@@ -180,14 +180,14 @@ func (a *API) withCopies(w *answer, r *http.Request, s erasures.Subject, waiting
 		waiting = record.Waiting
 	}
 	if len(waiting) == 0 {
-		waiting = []survey.Waiting{{Node: a.env.Self, Why: "has recorded the erasure, which is about to go on"}}
+		waiting = []survey.Waiting{{Node: h.self, Why: "has recorded the erasure, which is about to go on"}}
 	}
 	return waiting, nil
 }
 
-// getErasures lists the erasures that the caller could have begun.
-func (a *API) getErasures(w *answer, r *http.Request) error {
-	q, err := a.request(r, "at")
+// list lists the erasures that the caller could have begun.
+func (h *erasureHandler) list(w *answer, r *http.Request) error {
+	q, err := h.input.request(r, "at")
 	if err != nil {
 		return err
 	}
@@ -197,7 +197,7 @@ func (a *API) getErasures(w *answer, r *http.Request) error {
 			return err
 		}
 	}
-	records, err := a.env.Finisher.List(r.Context(), at)
+	records, err := h.finisher.List(r.Context(), at)
 	if err != nil {
 		return err
 	}

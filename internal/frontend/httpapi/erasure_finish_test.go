@@ -34,7 +34,7 @@ func (f *fakeFinisher) SubmitQuery(ctx context.Context, q *erasures.Query) (eras
 }
 
 func (f *fakeFinisher) CheckQuery(ctx context.Context, q *erasures.Query) ([]survey.Waiting, error) {
-	return f.front.api.env.Matches.MatchesErased(ctx, q.DeletedMatches)
+	return f.front.api.erasures.matches.MatchesErased(ctx, q.DeletedMatches)
 }
 
 func (*fakeFinisher) Find(context.Context, erasures.Subject) (erasures.Record, bool, error) {

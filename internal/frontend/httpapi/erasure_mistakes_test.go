@@ -35,7 +35,7 @@ func TestErasureRefusesWideQueries(t *testing.T) {
 			}
 		}
 	}
-	f.api.env.Matches = fixedPage{page: survey.MatchPage{Matches: []survey.Match{{}, {Failure: logql.DoubtNoParser}}}}
+	f.api.erasures.matches = fixedPage{page: survey.MatchPage{Matches: []survey.Match{{}, {Failure: logql.DoubtNoParser}}}}
 	if got := f.want(f.do(erasureSearch, searchBody(`{app="a"} | user!="ada"`, ""), jsonType), 400); got["reason"] != client.ReasonWideErasure {
 		t.Errorf("with a member's doubt: %v", got)
 	}
@@ -60,7 +60,7 @@ func TestErasureExplainsAnEmptyResult(t *testing.T) {
 		{query: `{stream="hunter2"}`, page: survey.MatchPage{Next: []byte("more")}},
 		{query: `{stream="users"} | json | hunter2id!="42"`, page: survey.MatchPage{Found: true}, says: "A similar label"},
 	} {
-		f.api.env.Matches = fixedPage{page: c.page}
+		f.api.erasures.matches = fixedPage{page: c.page}
 		r := f.do(erasureSearch, searchBody(c.query, ""), jsonType)
 		var page erasurePage
 		if err := json.Unmarshal([]byte(r.body), &page); err != nil || r.StatusCode != 200 || (len(page.Warnings) == 0) != (c.says == "") {

@@ -125,7 +125,7 @@ func TestErasureKeepsItsSecret(t *testing.T) {
 		{request: erasureSearch, body: searchBody(valid, ""), err: &survey.UnsearchedError{Node: kit.Node(2), Err: context.DeadlineExceeded}, status: 503},
 		{request: erasureCheck, body: checkBody(valid), err: errors.New("a bug"), status: 500},
 	} {
-		f.api.env.Matches = oneMatch{err: c.err, during: func() {
+		f.api.erasures.matches = oneMatch{err: c.err, during: func() {
 			if listed := fmt.Sprint(f.api.searches.listed.Queries()); strings.Contains(listed, "hunter2") {
 				t.Errorf("the running queries are %s", listed)
 			}
@@ -181,7 +181,7 @@ func TestErasureBesideAnOlderMember(t *testing.T) {
 	f := start(t, store, nil)
 	appended := f.want(f.post("s", `{"data":"\u001b[31m red"}`), 201)
 	match := survey.Match{Table: schema.EventsTable, Stream: "s", ID: appended["id"].(string), Timestamp: int64(appended["timestamp"].(float64))}
-	f.api.env.Matches = reported{matches: []survey.Match{match}}
+	f.api.erasures.matches = reported{matches: []survey.Match{match}}
 
 	f.want(f.do(erasureSearch, searchBody(`{stream="s"} |= "red"`, ""), jsonType), 200)
 	if refusal := f.want(f.do(erasureSearch, searchBody(`{stream="s"} |= "001"`, ""), jsonType), 400); refusal["reason"] != "wide_erasure" {

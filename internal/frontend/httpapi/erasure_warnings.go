@@ -21,7 +21,7 @@ const erasureSampleTime = 3 * time.Second
 // use the type search, which would list the selector among the running queries. A read that fails costs
 // only a warning.
 type erasureSampler struct {
-	api       *API
+	handler   *erasureHandler
 	w         *answer
 	selection survey.Selection
 	program   *logql.Program
@@ -44,7 +44,7 @@ func (s erasureSampler) warnings(ctx context.Context, found bool) []client.Erasu
 		}
 		result.HasPushed = func(label string) bool {
 			request := &loki.Request{Tenant: result.Tenant}
-			call := describe.Call{Request: request, Options: options, Lister: s.api.env.Coordinator, Engine: s.api.env.Queries}
+			call := describe.Call{Request: request, Options: options, Lister: s.handler.store.coordinator, Engine: s.handler.engine}
 			pushed, err := call.HasPushed(ctx, label)
 			return pushed || err != nil
 		}
@@ -58,8 +58,8 @@ func (s erasureSampler) warnings(ctx context.Context, found bool) []client.Erasu
 
 func (s erasureSampler) options(ctx context.Context) (o engine.Options, ok bool) {
 	readable, err := s.w.readable(nil)
-	o = engine.Options{Table: s.api.env.View().Table(s.selection.Table), Level: quorum.Quorum, Readable: readable, Progress: new(engine.Progress)}
-	o.Hold = func(bytes int) error { return s.api.searches.results.Take(ctx, s.w.holder, int64(bytes)) }
+	o = engine.Options{Table: s.handler.view().Table(s.selection.Table), Level: quorum.Quorum, Readable: readable, Progress: new(engine.Progress)}
+	o.Hold = func(bytes int) error { return s.handler.searches.results.Take(ctx, s.w.holder, int64(bytes)) }
 	return o, err == nil && o.Table != nil
 }
 
@@ -73,7 +73,7 @@ func (s erasureSampler) newest(ctx context.Context, o engine.Options, selector s
 		Backward: true, Limit: limit, MaxBytes: causeSampleBytes,
 	}
 	request.Program.InterruptOn(ctx.Done())
-	page, err := s.api.env.Queries.Logs(ctx, &request)
+	page, err := s.handler.engine.Logs(ctx, &request)
 	if err != nil {
 		return nil, err
 	}

@@ -30,7 +30,7 @@ type slice struct {
 
 // getEvents reads a page of a stream.
 func (a *API) getEvents(w *answer, r *http.Request) error {
-	q, err := a.request(r, "from", "to", "time_format", "tz", "after", "limit", "order", "r", "cursor", "receipt")
+	q, err := a.input.request(r, "from", "to", "time_format", "tz", "after", "limit", "order", "r", "cursor", "receipt")
 	if err != nil {
 		return err
 	}
@@ -38,7 +38,7 @@ func (a *API) getEvents(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	result, err := a.read(w, r, &s.read)
+	result, err := a.store.read(w, r, &s.read)
 	if err != nil {
 		return err
 	}
@@ -50,33 +50,6 @@ func (a *API) getEvents(w *answer, r *http.Request) error {
 		return a.writeLines(w, s, result, next)
 	}
 	return a.writePage(w, s, result, next)
-}
-
-// read reads rows, and takes memory for them until the client has read the answer.
-func (a *API) read(w *answer, r *http.Request, req *coordinator.ReadRequest) (*coordinator.ReadResult, error) {
-	each := a.rowSizeOf(req.Table)
-	if err := w.holdPage(r.Context(), req.MaxRows, each); err != nil {
-		return nil, err
-	}
-	result, err := a.env.Coordinator.Read(r.Context(), req)
-	if err != nil {
-		return nil, err
-	}
-	size := 0
-	for i := range result.Rows {
-		size += len(result.Rows[i].Suffix)
-		for _, c := range result.Rows[i].Row.Cells {
-			size += len(c.Value)
-		}
-	}
-	return result, w.havePage(r.Context(), len(result.Rows), size, each)
-}
-
-func (a *API) rowSizeOf(t *schema.TableView) *rowSize {
-	if t.Identity() == schema.KVTable {
-		return &a.valueSize
-	}
-	return &a.eventSize
 }
 
 // slice reads the parameters of getEvents.
@@ -244,7 +217,7 @@ func (a *API) writeLines(w *answer, s *slice, result *coordinator.ReadResult, ne
 
 // getEvent reads one event.
 func (a *API) getEvent(w *answer, r *http.Request) error {
-	q, err := a.request(r, "r", "receipt")
+	q, err := a.input.request(r, "r", "receipt")
 	if err != nil {
 		return err
 	}
@@ -261,7 +234,7 @@ func (a *API) getEvent(w *answer, r *http.Request) error {
 		return err
 	}
 	suffix := rows.EventSuffix(t, id)
-	result, err := a.read(w, r, &coordinator.ReadRequest{
+	result, err := a.store.read(w, r, &coordinator.ReadRequest{
 		Table: t, Partition: rows.StreamPartition(q.stream), Start: suffix, End: rows.Beyond(suffix), MaxRows: 1, MaxBytes: pageBytes, Options: opts,
 	})
 	if err != nil {

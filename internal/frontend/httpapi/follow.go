@@ -30,7 +30,7 @@ func (a *API) followEvents(w *answer, r *http.Request) error {
 }
 
 func (a *API) follow(w *answer, r *http.Request, known ...string) error {
-	q, err := a.request(r, append(known, "time_format", "tz")...)
+	q, err := a.input.request(r, append(known, "time_format", "tz")...)
 	if err != nil {
 		return err
 	}

@@ -14,23 +14,33 @@ import (
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/frontend/login"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
-// groupRoutes admit every reader. The group's row decides the rest.
-func (a *API) groupRoutes() []route {
+// groupHandler serves consumer groups.
+type groupHandler struct {
+	store  *groupstore.Store // nil: this node has none
+	logins *login.Logins
+	input  *requestReader
+	view   func() *schema.View
+}
+
+// routes admit every reader. The group's row decides the rest.
+func (h *groupHandler) routes() []route {
 	reader := need{access.Read, someGroup}
 	return []route{
-		{"GET /v1/groups", reader, a.serveGroup("", (*groupCall).list)},
-		{"GET /v1/groups/{group}", reader, a.serveGroup("", (*groupCall).get)},
-		{"PUT /v1/groups/{group}", reader, a.serveGroup("create group", (*groupCall).create)},
-		{"PATCH /v1/groups/{group}", reader, a.serveGroup("set group", (*groupCall).set)},
-		{"DELETE /v1/groups/{group}", reader, a.serveGroup("drop group", (*groupCall).drop)},
-		{"POST /v1/groups/{group}/seek", reader, a.serveGroup("seek group", (*groupCall).seek)},
-		{"POST /v1/groups/{group}/resume", reader, a.serveGroup("resume group", (*groupCall).resume)},
-		{"POST /v1/groups/{group}/pause", reader, a.serveGroup("pause group", (*groupCall).pause)},
-		{"POST /v1/groups/{group}/unpause", reader, a.serveGroup("unpause group", (*groupCall).unpause)},
-		{"POST /v1/groups/{group}/forget", reader, a.serveGroup("replay dead letters", (*groupCall).forget)},
-		{"POST /v1/groups/{group}/sync", reader, a.serveGroup("", (*groupCall).sync)},
+		{"GET /v1/groups", reader, h.serve("", (*groupCall).list)},
+		{"GET /v1/groups/{group}", reader, h.serve("", (*groupCall).get)},
+		{"PUT /v1/groups/{group}", reader, h.serve("create group", (*groupCall).create)},
+		{"PATCH /v1/groups/{group}", reader, h.serve("set group", (*groupCall).set)},
+		{"DELETE /v1/groups/{group}", reader, h.serve("drop group", (*groupCall).drop)},
+		{"POST /v1/groups/{group}/seek", reader, h.serve("seek group", (*groupCall).seek)},
+		{"POST /v1/groups/{group}/resume", reader, h.serve("resume group", (*groupCall).resume)},
+		{"POST /v1/groups/{group}/pause", reader, h.serve("pause group", (*groupCall).pause)},
+		{"POST /v1/groups/{group}/unpause", reader, h.serve("unpause group", (*groupCall).unpause)},
+		{"POST /v1/groups/{group}/forget", reader, h.serve("replay dead letters", (*groupCall).forget)},
+		{"POST /v1/groups/{group}/sync", reader, h.serve("", (*groupCall).sync)},
 	}
 }
 
@@ -69,14 +79,14 @@ func (c *groupCall) create() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	warnings := append(group.PrefixWarnings(config.Prefix), group.UserWarnings(config.Users, c.w.api.env.Logins.HasUser)...)
+	warnings := append(group.PrefixWarnings(config.Prefix), group.UserWarnings(config.Users, c.logins.HasUser)...)
 	creator := c.w.caller.Name
 	limited := creator
 	if c.administers() {
 		limited = ""
 	}
 	return c.store.Create(c.r.Context(), c.name, limited, c.timeout, func(row *groupstore.Row, at group.Stamp) (*group.State, any, error) {
-		after, err := groupPosition("from", cmp.Or(given.From, "start"), &config, cursor.Part{}, c.w.api.env.View().EventSource(), at.Now)
+		after, err := groupPosition("from", cmp.Or(given.From, "start"), &config, cursor.Part{}, c.view().EventSource(), at.Now)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -112,7 +122,7 @@ func (c *groupCall) checkExisting(row *groupstore.Row, config client.GroupConfig
 // checkConfig returns the normalized configuration, if the caller may create such a group.
 func (c *groupCall) checkConfig(given client.GroupConfig) (client.GroupConfig, error) {
 	read := access.Grant{Right: access.Read, On: access.Streams(given.Prefix)}
-	switch limit := c.w.api.cfg.KeyBytes; {
+	switch limit := c.input.limits.KeyBytes; {
 	case len(given.Prefix) > limit:
 		return given, &rows.TooLargeError{Field: "prefix", Limit: limit}
 	case len(given.Type) > limit:
@@ -152,7 +162,7 @@ func (c *groupCall) set() (any, error) {
 			return nil, err
 		}
 		response := c.describe(state, at)
-		response.Warnings = append(group.UserWarnings(change.Users, c.w.api.env.Logins.HasUser), state.RemovalWarnings(before)...)
+		response.Warnings = append(group.UserWarnings(change.Users, c.logins.HasUser), state.RemovalWarnings(before)...)
 		response.Warnings = append(response.Warnings, state.LetterWarnings(letterStreams)...)
 		return response, nil
 	})
@@ -184,7 +194,7 @@ func (c *groupCall) seek() (any, error) {
 	c.noteSeek(seek)
 	return c.update(func(state *group.State, at group.Stamp) (any, error) {
 		part := cursor.Part{Number: seek.Part, Of: len(state.Parts)}
-		after, err := groupPosition("to", seek.To, &state.Config, part, c.w.api.env.View().EventSource(), at.Now)
+		after, err := groupPosition("to", seek.To, &state.Config, part, c.view().EventSource(), at.Now)
 		if err != nil {
 			return nil, err
 		}

@@ -32,9 +32,9 @@ const groupElementsMax = 2 * groupsync.ForgetMax
 
 // groupCall is one request about consumer groups.
 type groupCall struct {
+	*groupHandler
 	w       *answer
 	r       *http.Request
-	store   *groupstore.Store
 	name    string
 	timeout time.Duration
 	user    *access.Role // nil: the cluster is open
@@ -42,14 +42,14 @@ type groupCall struct {
 	detail  string       // of that line
 }
 
-// serveGroup makes a route's handler. change names the request in the audit log; if it is empty,
+// serve makes a route's handler. change names the request in the audit log; if it is empty,
 // only denials are logged.
-func (a *API) serveGroup(change string, handle func(*groupCall) (any, error)) func(*answer, *http.Request) error {
+func (h *groupHandler) serve(change string, handle func(*groupCall) (any, error)) func(*answer, *http.Request) error {
 	return func(w *answer, r *http.Request) error {
-		if err := a.checkGroupReader(w, r, change); err != nil {
+		if err := h.checkReader(w, r, change); err != nil {
 			return err
 		}
-		c, err := a.newGroupCall(w, r)
+		c, err := h.newCall(w, r)
 		if err != nil {
 			return err
 		}
@@ -69,13 +69,13 @@ func (a *API) serveGroup(change string, handle func(*groupCall) (any, error)) fu
 	}
 }
 
-// checkGroupReader refuses a caller who may read no stream. A member of the group is told which
+// checkReader refuses a caller who may read no stream. A member of the group is told which
 // prefix to ask for. Others do not learn whether the group exists.
-func (a *API) checkGroupReader(w *answer, r *http.Request, change string) error {
+func (h *groupHandler) checkReader(w *answer, r *http.Request, change string) error {
 	name := r.PathValue("group")
 	user := w.caller.Role()
-	if user != nil && !user.MaySome(access.Read) && a.env.Groups != nil && group.CheckName(name) == nil {
-		row, err := a.env.Groups.Get(r.Context(), name, 0)
+	if user != nil && !user.MaySome(access.Read) && h.store != nil && group.CheckName(name) == nil {
+		row, err := h.store.Get(r.Context(), name, 0)
 		if err == nil && row.State != nil && row.State.HasMember(user) && w.confineGroup(row) == nil {
 			return w.caller.Refuse(cmp.Or(change, "use group"), name, row.State.Admit(user))
 		}
@@ -83,8 +83,8 @@ func (a *API) checkGroupReader(w *answer, r *http.Request, change string) error 
 	return w.caller.CheckSome(&w.grant)
 }
 
-func (a *API) newGroupCall(w *answer, r *http.Request) (*groupCall, error) {
-	q, err := a.request(r)
+func (h *groupHandler) newCall(w *answer, r *http.Request) (*groupCall, error) {
+	q, err := h.input.request(r)
 	if err != nil {
 		return nil, err
 	}
@@ -97,17 +97,17 @@ func (a *API) newGroupCall(w *answer, r *http.Request) (*groupCall, error) {
 	if err := group.CheckName(name); name != "" && err != nil {
 		return nil, err
 	}
-	if a.env.Groups == nil {
+	if h.store == nil {
 		return nil, &problem.NotImplementedError{Detail: "this node has no consumer groups"}
 	}
-	c := &groupCall{w: w, r: r, store: a.env.Groups, name: name, timeout: q.timeout, subject: name}
+	c := &groupCall{groupHandler: h, w: w, r: r, name: name, timeout: q.timeout, subject: name}
 	return c, c.identify()
 }
 
 // identify takes a snapshot of the caller's rights, which a conditional write can check without I/O.
 func (c *groupCall) identify() error {
 	c.user = nil
-	if !c.w.api.env.Logins.Protected() {
+	if !c.logins.Protected() {
 		return nil
 	}
 	if c.user = c.w.caller.Role(); c.user == nil {
@@ -138,7 +138,7 @@ func (c *groupCall) mayAppend(stream string) bool {
 }
 
 func (c *groupCall) checkStreamNames(field string, names ...string) error {
-	limit := c.w.api.cfg.KeyBytes
+	limit := c.input.limits.KeyBytes
 	if slices.ContainsFunc(names, func(name string) bool { return len(name) > limit }) {
 		return &rows.TooLargeError{Field: field, Limit: limit}
 	}
@@ -258,7 +258,7 @@ func (c *groupCall) readJSON(into any) error {
 	if media, err := contentType(c.r.Header); err != nil || media != typeJSON {
 		return &problem.MediaTypeError{Header: "Content-Type", Value: c.r.Header.Get("Content-Type"), Want: typeJSON}
 	}
-	body, err := c.w.api.readText(c.w, c.r, "body", groupBodyMax)
+	body, err := c.input.readText(c.w, c.r, "body", groupBodyMax)
 	if err != nil {
 		return err
 	}

@@ -27,21 +27,21 @@ type keysPage struct {
 	Warning string       `json:"warning,omitempty"`
 }
 
-// getKeys lists keys in token order. Bucket and key are hashed together, so this scans all of
+// listKeys lists keys in token order. Bucket and key are hashed together, so this scans all of
 // dunlin.kv. The replicas filter, and send no values.
-func (a *API) getKeys(w *answer, r *http.Request) error {
-	q, err := a.request(r, "bucket", "prefix", "cursor", "limit", "r")
+func (h *valueHandler) listKeys(w *answer, r *http.Request) error {
+	q, err := h.input.request(r, "bucket", "prefix", "cursor", "limit", "r")
 	if err != nil {
 		return err
 	}
-	req, err := a.keysRequest(&q)
+	req, err := h.keysRequest(&q)
 	if err != nil {
 		return err
 	}
-	if err := w.holdPage(r.Context(), req.MaxRows, &a.nameSize); err != nil {
+	if err := w.holdPage(r.Context(), req.MaxRows, &h.store.nameSize); err != nil {
 		return err
 	}
-	result, err := a.env.Coordinator.Scan(r.Context(), req)
+	result, err := h.store.coordinator.Scan(r.Context(), req)
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (a *API) getKeys(w *answer, r *http.Request) error {
 		page.Keys = append(page.Keys, client.Key{Bucket: string(names[0]), Name: string(names[1])})
 		size += len(p.Key)
 	}
-	if err := w.havePage(r.Context(), len(page.Keys), size, &a.nameSize); err != nil {
+	if err := w.havePage(r.Context(), len(page.Keys), size, &h.store.nameSize); err != nil {
 		return err
 	}
 	if result.More {
@@ -67,21 +67,21 @@ func (a *API) getKeys(w *answer, r *http.Request) error {
 	return w.json(http.StatusOK, page)
 }
 
-// keysRequest turns the parameters of getKeys into a scan.
-func (a *API) keysRequest(q *request) (req *coordinator.ScanRequest, err error) {
+// keysRequest turns the parameters of listKeys into a scan.
+func (h *valueHandler) keysRequest(q *request) (req *coordinator.ScanRequest, err error) {
 	req = &coordinator.ScanRequest{First: token.Min, Last: token.Max, Columns: []uint16{}, MaxBytes: pageBytes}
 	where := func(column uint16, op schema.Op, value string) {
 		req.Filter = append(req.Filter, schema.Condition{Column: column, Op: op, Values: [][]byte{[]byte(value)}})
 	}
 	where(schema.KVValue, schema.GreaterOrEqual, "") // CQL can leave a row without a value, which GET does not find
 	if bucket, given := q.query["bucket"]; given {
-		if err := a.limits.CheckName("bucket", []byte(bucket)); err != nil {
+		if err := h.input.limits.CheckName("bucket", []byte(bucket)); err != nil {
 			return nil, err
 		}
 		where(bucketColumn, schema.Equal, bucket)
 	}
 	if prefix := q.query["prefix"]; prefix != "" {
-		if err := a.limits.CheckName("prefix", []byte(prefix)); err != nil {
+		if err := h.input.limits.CheckName("prefix", []byte(prefix)); err != nil {
 			return nil, err
 		}
 		where(keyColumn, schema.GreaterOrEqual, prefix)
@@ -99,6 +99,6 @@ func (a *API) keysRequest(q *request) (req *coordinator.ScanRequest, err error) 
 	if req.Options, err = q.readOptions(); err != nil {
 		return nil, err
 	}
-	req.Table, err = rows.Table(a.env.View(), schema.KVTable)
+	req.Table, err = rows.Table(h.view(), schema.KVTable)
 	return req, err
 }

@@ -23,29 +23,37 @@ const contentTypeMax = 256
 const typeBytes = "application/octet-stream"
 
 // valueKey is the partition key of a bucket and key.
-func (a *API) valueKey(q *request, r *http.Request) ([]byte, error) {
-	return a.keyOf([]byte(q.name(r, "bucket")), []byte(q.name(r, "key")))
+func (rr *requestReader) valueKey(q *request, r *http.Request) ([]byte, error) {
+	return rr.keyOf([]byte(q.name(r, "bucket")), []byte(q.name(r, "key")))
 }
 
-func (a *API) keyOf(bucket, key []byte) ([]byte, error) {
-	if err := a.limits.CheckName("bucket", bucket); err != nil {
+func (rr *requestReader) keyOf(bucket, key []byte) ([]byte, error) {
+	if err := rr.limits.CheckName("bucket", bucket); err != nil {
 		return nil, err
 	}
-	if err := a.limits.CheckName("key", key); err != nil {
+	if err := rr.limits.CheckName("key", key); err != nil {
 		return nil, err
 	}
 	return record.AppendCompositeKey(nil, bucket, key), nil
 }
 
+// valueHandler serves keys and their values.
+type valueHandler struct {
+	valueBytes int // the largest value
+	input      *requestReader
+	store      *rowStore
+	view       func() *schema.View
+}
+
 // valueRow makes the row that a write stores.
 type valueRow func(*coordinator.Write) record.Row
 
-// putValue stores a value with its Content-Type.
-func (a *API) putValue(w *answer, r *http.Request) error {
+// put stores a value with its Content-Type.
+func (h *valueHandler) put(w *answer, r *http.Request) error {
 	if isConditional(r) {
-		return a.putValueIf(w, r)
+		return h.putIf(w, r)
 	}
-	q, err := a.request(r, "w", "sloppy", "ttl", "receipt")
+	q, err := h.input.request(r, "w", "sloppy", "ttl", "receipt")
 	if err != nil {
 		return err
 	}
@@ -53,15 +61,15 @@ func (a *API) putValue(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	partition, row, err := a.readValue(w, r, &q)
+	partition, row, err := h.readValue(w, r, &q)
 	if err != nil {
 		return err
 	}
-	return a.writeValue(w, r, opts, partition, row)
+	return h.write(w, r, opts, partition, row)
 }
 
 // readValue reads the key and the body of a PUT.
-func (a *API) readValue(w *answer, r *http.Request, q *request) (partition []byte, _ valueRow, _ error) {
+func (h *valueHandler) readValue(w *answer, r *http.Request, q *request) (partition []byte, _ valueRow, _ error) {
 	ttl, err := q.duration("ttl", rows.TTLMax)
 	if err != nil {
 		return nil, nil, err
@@ -73,10 +81,10 @@ func (a *API) readValue(w *answer, r *http.Request, q *request) (partition []byt
 	if _, _, err := mime.ParseMediaType(media); media != "" && err != nil {
 		return nil, nil, problem.BadInput("Content-Type", "is "+problem.Quoted(media)+": "+err.Error())
 	}
-	if partition, err = a.valueKey(q, r); err != nil {
+	if partition, err = h.input.valueKey(q, r); err != nil {
 		return nil, nil, err
 	}
-	body, err := a.readBody(w, r, "value", a.cfg.ValueBytes)
+	body, err := h.input.readBody(w, r, "value", h.valueBytes)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -90,12 +98,12 @@ func (a *API) readValue(w *answer, r *http.Request, q *request) (partition []byt
 	}, nil
 }
 
-// deleteValue deletes a key.
-func (a *API) deleteValue(w *answer, r *http.Request) error {
+// delete deletes a key.
+func (h *valueHandler) delete(w *answer, r *http.Request) error {
 	if isConditional(r) {
-		return a.deleteValueIf(w, r)
+		return h.deleteIf(w, r)
 	}
-	q, err := a.request(r, "w", "sloppy", "receipt")
+	q, err := h.input.request(r, "w", "sloppy", "receipt")
 	if err != nil {
 		return err
 	}
@@ -103,18 +111,18 @@ func (a *API) deleteValue(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	partition, err := a.valueKey(&q, r)
+	partition, err := h.input.valueKey(&q, r)
 	if err != nil {
 		return err
 	}
-	return a.writeValue(w, r, opts, partition, deletedValue)
+	return h.write(w, r, opts, partition, deletedValue)
 }
 
 func deletedValue(wr *coordinator.Write) record.Row { return record.Row{Deletion: rows.Deletion(wr)} }
 
-// writeValue writes one row of dunlin.kv and answers.
-func (a *API) writeValue(w *answer, r *http.Request, opts coordinator.WriteOptions, partition []byte, row valueRow) error {
-	out, err := a.write(r.Context(), w, opts, func(wr *coordinator.Write, _ *rows.Maker) error {
+// write writes one row of dunlin.kv and answers.
+func (h *valueHandler) write(w *answer, r *http.Request, opts coordinator.WriteOptions, partition []byte, row valueRow) error {
+	out, err := h.store.write(r.Context(), w, opts, func(wr *coordinator.Write, _ *rows.Maker) error {
 		fragment := row(wr)
 		return addValue(wr, partition, &fragment)
 	})
@@ -138,9 +146,9 @@ func addValue(wr *coordinator.Write, partition []byte, fragment *record.Row) err
 	return err
 }
 
-// getValue reads a value.
-func (a *API) getValue(w *answer, r *http.Request) error {
-	q, err := a.request(r, "r", "receipt")
+// get reads a value.
+func (h *valueHandler) get(w *answer, r *http.Request) error {
+	q, err := h.input.request(r, "r", "receipt")
 	if err != nil {
 		return err
 	}
@@ -148,15 +156,15 @@ func (a *API) getValue(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	partition, err := a.valueKey(&q, r)
+	partition, err := h.input.valueKey(&q, r)
 	if err != nil {
 		return err
 	}
-	t, err := rows.Table(a.env.View(), schema.KVTable)
+	t, err := rows.Table(h.view(), schema.KVTable)
 	if err != nil {
 		return err
 	}
-	result, err := a.read(w, r, &coordinator.ReadRequest{
+	result, err := h.store.read(w, r, &coordinator.ReadRequest{
 		Table: t, Partition: partition, MaxRows: 1, MaxBytes: pageBytes, Options: opts,
 	})
 	if err != nil {

@@ -9,38 +9,38 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
-// putValueIf is putValue with a precondition.
-func (a *API) putValueIf(w *answer, r *http.Request) error {
-	q, err := a.conditionalRequest(w, r, "ttl")
+// putIf is put with a precondition.
+func (h *valueHandler) putIf(w *answer, r *http.Request) error {
+	q, err := h.input.conditionalRequest(w, r, "ttl")
 	if err != nil {
 		return err
 	}
-	partition, row, err := a.readValue(w, r, &q.request)
+	partition, row, err := h.readValue(w, r, &q.request)
 	if err != nil {
 		return err
 	}
-	return a.writeValueIf(w, r, &q, partition, row)
+	return h.writeIf(w, r, &q, partition, row)
 }
 
-// deleteValueIf is deleteValue with a precondition.
-func (a *API) deleteValueIf(w *answer, r *http.Request) error {
-	q, err := a.conditionalRequest(w, r)
+// deleteIf is delete with a precondition.
+func (h *valueHandler) deleteIf(w *answer, r *http.Request) error {
+	q, err := h.input.conditionalRequest(w, r)
 	if err != nil {
 		return err
 	}
-	partition, err := a.valueKey(&q.request, r)
+	partition, err := h.input.valueKey(&q.request, r)
 	if err != nil {
 		return err
 	}
-	return a.writeValueIf(w, r, &q, partition, deletedValue)
+	return h.writeIf(w, r, &q, partition, deletedValue)
 }
 
-func (a *API) writeValueIf(w *answer, r *http.Request, q *conditionalRequest, partition []byte, row valueRow) error {
-	t, err := rows.Table(a.env.View(), schema.KVTable)
+func (h *valueHandler) writeIf(w *answer, r *http.Request, q *conditionalRequest, partition []byte, row valueRow) error {
+	t, err := rows.Table(h.view(), schema.KVTable)
 	if err != nil {
 		return err
 	}
-	if err := w.hold(r.Context(), freeBytes+w.held+int(a.valueSize.bytes.Load())); err != nil { // for the current value
+	if err := w.hold(r.Context(), freeBytes+w.held+int(h.store.valueSize.bytes.Load())); err != nil { // for the current value
 		return err
 	}
 	q.update.Read = coordinator.ReadRequest{Table: t, Partition: partition}
@@ -60,7 +60,7 @@ func (a *API) writeValueIf(w *answer, r *http.Request, q *conditionalRequest, pa
 		version, err = valueVersion(&fragment)
 		return decision{applied: true, version: version}, err
 	}
-	o, out, err := a.update(w, r, &q.update)
+	o, out, err := h.store.update(w, r, &q.update)
 	switch {
 	case err != nil:
 		return err

@@ -48,12 +48,12 @@ func (a *API) postLogs(w *answer, r *http.Request) error {
 	}
 	isJSON := media == typeJSON
 	transcode := isJSON && needsDecoding(r.Header)
-	want := whole{what: "request", limit: otlpMax, huge: true, likely: a.likelySize(r)}
+	want := whole{what: "request", limit: otlpMax, huge: true, likely: a.input.likelySize(r)}
 	if asLoki {
 		q.times.Exact = true
 		want.unpacked = func(_ []byte, size int) int { return push.PositionBytes(size) }
 	}
-	body, err := a.readWhole(w, r, want, unfolding{free: otlpMax, sniff: true, text: transcode})
+	body, err := a.input.readWhole(w, r, want, unfolding{free: otlpMax, sniff: true, text: transcode})
 	if errors.As(err, new(*rows.TooLargeError)) {
 		return otlp.TooLarge(otlpMax)
 	}

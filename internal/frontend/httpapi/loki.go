@@ -29,7 +29,7 @@ const (
 	formBytes = 128 << 10
 )
 
-// searchRoutes are the paths under lokiPath that serveSearch serves.
+// searchRoutes are the paths under lokiPath that queryHandler serves.
 var searchRoutes = []struct {
 	path  string
 	route loki.Route
@@ -50,7 +50,7 @@ var searchRoutes = []struct {
 
 func (a *API) lokiRoutes() (routes []route) {
 	for _, at := range searchRoutes {
-		handle := func(w *answer, r *http.Request) error { return a.serveSearch(w, r, at.route) }
+		handle := func(w *answer, r *http.Request) error { return a.queries.serve(w, r, at.route) }
 		for _, method := range []string{"GET ", "POST "} {
 			routes = append(routes, route{method + lokiPath + at.path, need{access.Read, selected}, handle})
 		}
@@ -101,13 +101,13 @@ func lokiLevel(inPath, inForm string) (quorum.Level, error) {
 }
 
 // readForm returns the parameters of the URL and of the body.
-func (a *API) readForm(w *answer, r *http.Request) (url.Values, error) {
+func (rr *requestReader) readForm(w *answer, r *http.Request) (url.Values, error) {
 	encoded := r.URL.RawQuery
 	if r.ContentLength != 0 {
 		if media, _ := mediaType(r.Header); media != typeForm {
 			return nil, &problem.MediaTypeError{Header: "Content-Type", Value: r.Header.Get("Content-Type"), Want: typeForm}
 		}
-		body, err := a.readWhole(w, r, whole{what: "form", limit: formBytes}, unfolding{free: unfoldFree})
+		body, err := rr.readWhole(w, r, whole{what: "form", limit: formBytes}, unfolding{free: unfoldFree})
 		if err != nil {
 			return nil, err
 		}

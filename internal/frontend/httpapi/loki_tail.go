@@ -15,7 +15,7 @@ import (
 
 // lokiTail serves Loki's live tail.
 func (a *API) lokiTail(w *answer, r *http.Request) error {
-	form, err := a.readForm(w, r)
+	form, err := a.input.readForm(w, r)
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (a *API) tailHistory(of *answer, tailRequest *http.Request, form url.Values
 	if w.caller.Name != "" {
 		w.holder.For(w.caller.Name)
 	}
-	s := &search{api: a, w: w, r: r, route: loki.Range, began: time.Now(), forTail: true}
+	s := &search{handler: a.queries, w: w, r: r, route: loki.Range, began: time.Now(), forTail: true}
 	if err := s.prepare(); err != nil {
 		return err
 	}

@@ -103,7 +103,7 @@ func TestLiveTailJoinsHistoryAndNewLines(t *testing.T) {
 		store("noise", time.Second)
 		store("of a fast clock", -time.Minute)
 		f.storePushed("", "cart", "of another tenant", time.Time{})
-		f.api.env.Queries = aroundSearch{f.api.env.Queries, func(when string) { store(when, 0) }}
+		f.api.queries.engine = aroundSearch{f.api.queries.engine, func(when string) { store(when, 0) }}
 
 		conn := f.openTail("/r/all"+cartTail+"&limit=3", labelset.Header+": shop")
 		store("dated yesterday", 24*time.Hour)

@@ -56,7 +56,7 @@ func startWithGroups(t *testing.T) *front {
 	store := newFakeStore(t)
 	store.view = catalog.WithSchema(groups(catalog.Schema)).View()
 	f := newAPI(t, store, nil)
-	f.api.env.Groups = &groupstore.Store{Catalog: fixedCatalog{view: store.view}, Coordinator: store.Coordinator, Now: store.now, Log: kit.Logger()}
+	f.api.groups.store = &groupstore.Store{Catalog: fixedCatalog{view: store.view}, Coordinator: store.Coordinator, Now: store.now, Log: kit.Logger()}
 	f.listen()
 	return f
 }

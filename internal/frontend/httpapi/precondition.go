@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/quorum"
@@ -66,8 +65,8 @@ type conditionalRequest struct {
 }
 
 // conditionalRequest reads what all conditional writes have, and a route's own parameters.
-func (a *API) conditionalRequest(w *answer, r *http.Request, known ...string) (q conditionalRequest, err error) {
-	if q.request, err = a.request(r, append(known, "w", "sloppy", "conditional")...); err != nil {
+func (rr *requestReader) conditionalRequest(w *answer, r *http.Request, known ...string) (q conditionalRequest, err error) {
+	if q.request, err = rr.request(r, append(known, "w", "sloppy", "conditional")...); err != nil {
 		return q, err
 	}
 	q.precondition = parsePrecondition(r.Header)
@@ -89,7 +88,7 @@ func (a *API) conditionalRequest(w *answer, r *http.Request, known ...string) (q
 	case !slices.Contains([]quorum.Level{quorum.Quorum, quorum.LocalQuorum, quorum.EachQuorum, quorum.All}, opts.Level):
 		return q, problem.BadInput("w", "is "+opts.Level.String()+", but a condition needs a majority: use quorum, local_quorum, each_quorum or all")
 	}
-	opts.Timeout = cmp.Or(opts.Timeout, a.cfg.WriteTimeout)
+	opts.Timeout = cmp.Or(opts.Timeout, rr.cfg.WriteTimeout)
 	q.update = coordinator.UpdateRequest{Local: opts.Level == quorum.LocalQuorum, Write: opts}
 	return q, w.allowedToCompare()
 }
@@ -106,27 +105,6 @@ func (w *answer) allowedToCompare() error {
 type decision struct {
 	applied bool
 	version string // the new one if applied, and else the current one
-}
-
-// update runs a conditional write. The summary is for a write that was applied.
-func (a *API) update(w *answer, r *http.Request, req *coordinator.UpdateRequest) (decision, *client.Appended, error) {
-	if err := w.allowedToCompare(); err != nil { // again, since the body may have taken long
-		return decision{}, nil, err
-	}
-	result, err := a.env.Coordinator.Update(r.Context(), req)
-	if err != nil {
-		return decision{}, nil, err
-	}
-	w.seen(result.Clock)
-	w.usage.Charge(result.Rows, result.Bytes)
-	o := result.Answer.(decision)
-	if o.applied {
-		w.Header().Set(headerTimestamp, clockText(result.Timestamp))
-	}
-	if o.applied && o.version != "" {
-		w.Header().Set("ETag", entityTag(o.version))
-	}
-	return o, &client.Appended{Timestamp: int64(result.Timestamp), Acks: result.Acks, Replicas: result.Replicas}, nil
 }
 
 // serialReadOptions is readOptions for a read of one partition, which may also be linearizable.

@@ -43,10 +43,10 @@ func (a *API) postPush(w *answer, r *http.Request) error {
 		r.Header.Del("Content-Encoding") // push.Decode finds the block, which other senders do not declare
 	}
 	media, _ := mediaType(r.Header)
-	want := whole{what: "request", limit: push.MaxBytes, huge: true, likely: a.likelySize(r), unpacked: push.UnpackedSize}
+	want := whole{what: "request", limit: push.MaxBytes, huge: true, likely: a.input.likelySize(r), unpacked: push.UnpackedSize}
 	body := push.Body{JSON: media == typeJSON, Hold: func(bytes int) error { return w.holdWhole(r.Context(), want, bytes) }}
 	options.Transcoded = body.JSON && needsDecoding(r.Header)
-	body.Bytes, err = a.readWhole(w, r, want, unfolding{free: push.MaxBytes, text: options.Transcoded})
+	body.Bytes, err = a.input.readWhole(w, r, want, unfolding{free: push.MaxBytes, text: options.Transcoded})
 	if errors.As(err, new(*rows.TooLargeError)) {
 		return otlp.TooLarge(push.MaxBytes)
 	}

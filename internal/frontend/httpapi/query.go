@@ -13,10 +13,12 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/process/bounds"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/quorum"
 )
@@ -60,6 +62,13 @@ func parseQuery(raw string, known ...string) (query, error) {
 	return q, nil
 }
 
+// requestReader reads the parameters and bodies of requests, within the node's limits.
+type requestReader struct {
+	cfg          *Config
+	limits       *rows.Limits
+	zstd, memory *bounds.Bound
+}
+
 // request is a request's parameters with those that every route has.
 type request struct {
 	query
@@ -72,7 +81,7 @@ type request struct {
 
 // request reads the parameters and headers of a route that knows the given
 // parameters beside timeout.
-func (a *API) request(r *http.Request, known ...string) (request, error) {
+func (rr *requestReader) request(r *http.Request, known ...string) (request, error) {
 	var q request
 	known = append(known, "timeout")
 	names := namesInQuery(r.Pattern)
@@ -81,7 +90,7 @@ func (a *API) request(r *http.Request, known ...string) (request, error) {
 	if q.query, err = parseQuery(r.URL.RawQuery, known...); err != nil {
 		return q, err
 	}
-	if q.timeout, err = q.duration("timeout", a.cfg.TimeoutMax); err != nil {
+	if q.timeout, err = q.duration("timeout", rr.cfg.TimeoutMax); err != nil {
 		return q, err
 	}
 	if q.session, err = clockHeader(r.Header, headerClock); err != nil {
@@ -95,7 +104,7 @@ func (a *API) request(r *http.Request, known ...string) (request, error) {
 	}
 	if stream := q.name(r, "stream"); stream != "" || slices.Contains(names, "stream") {
 		q.stream = []byte(stream)
-		err = a.limits.CheckName("stream", q.stream)
+		err = rr.limits.CheckName("stream", q.stream)
 	}
 	return q, err
 }

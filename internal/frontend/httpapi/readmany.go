@@ -48,7 +48,7 @@ type wantedRow struct {
 }
 
 func (a *API) readMany(w *answer, r *http.Request) error {
-	q, err := a.request(r, "r")
+	q, err := a.input.request(r, "r")
 	if err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ func (a *API) readMany(w *answer, r *http.Request) error {
 	w.seen(clock)
 	for i := range reads {
 		if size := len(reads[i].Result); size > 0 {
-			a.rowSizeOf(reads[i].Request.Table).note(1, size)
+			a.store.rowSizeOf(reads[i].Request.Table).note(1, size)
 		}
 	}
 	if err := w.hold(r.Context(), size); err != nil {
@@ -91,7 +91,7 @@ func (a *API) readsAtOnce(reads []pointRead) (count, each int) {
 	each = readBytes
 	for i := range reads {
 		if reads[i].Err == nil { // a read has both its row and its result in memory
-			each = max(each, 2*int(a.rowSizeOf(reads[i].Request.Table).bytes.Load()))
+			each = max(each, 2*int(a.store.rowSizeOf(reads[i].Request.Table).bytes.Load()))
 		}
 	}
 	each = min(each, pageBytes)
@@ -104,7 +104,7 @@ func (a *API) readWanted(w *answer, r *http.Request) ([]wantedRow, error) {
 	if media, _ := mediaType(r.Header); media != typeJSON {
 		return nil, &problem.MediaTypeError{Header: "Content-Type", Value: r.Header.Get("Content-Type"), Want: typeJSON}
 	}
-	text, err := a.readText(w, r, "body", readsBodyBytes)
+	text, err := a.input.readText(w, r, "body", readsBodyBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -220,7 +220,7 @@ func (w *readPlanner) planValueRead(read *pointRead, wanted *wantedRow) (err err
 		return err
 	}
 	q := &read.Request
-	if q.Partition, err = w.api.keyOf([]byte(wanted.Bucket), []byte(wanted.Key)); err != nil {
+	if q.Partition, err = w.api.input.keyOf([]byte(wanted.Bucket), []byte(wanted.Key)); err != nil {
 		return err
 	}
 	read.Encode = func(found []coordinator.Row) ([]byte, error) {

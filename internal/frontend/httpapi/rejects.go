@@ -90,7 +90,7 @@ func (a *API) reject(r *http.Request, x rejects.Rejection) {
 // rejectionWarnings explains why a selector on pushed labels has not matched. A rejection may concern any
 // of the tenant's namespaces, so only a user who may read the whole tenant is told.
 func (s *search) rejectionWarnings(ctx context.Context) []string {
-	source := s.api.env.Rejections
+	source := s.handler.rejections
 	hasTime := s.Timeout-time.Since(s.began) >= 2*causeSampleTime
 	if source == nil || !hasTime {
 		return nil

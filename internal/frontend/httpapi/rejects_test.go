@@ -25,7 +25,7 @@ func (f *front) recordRejections() *rejects.Recorder {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	f.api.env.Rejects, f.api.env.Rejections = recorder, loneNode{recorder}
+	f.api.env.Rejects, f.api.queries.rejections = recorder, loneNode{recorder}
 	return recorder
 }
 

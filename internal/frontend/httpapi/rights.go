@@ -102,7 +102,7 @@ func (a *API) admit(w *answer, r *http.Request, n need) error {
 func (w *answer) checkNeed(n need) error {
 	switch n.on {
 	case someGroup:
-		return nil // serveGroup checks, because a refusal names the prefix in the group's row
+		return nil // groupHandler.serve checks, because a refusal names the prefix in the group's row
 	case eachLine, selected:
 		return w.caller.CheckSome(&w.grant)
 	case eachItem:

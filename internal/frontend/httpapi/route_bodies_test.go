@@ -136,7 +136,7 @@ func TestDeletesOfStreamsAreAudited(t *testing.T) {
 
 func TestArraysAreCountedBeforeTheyAreDecoded(t *testing.T) {
 	f := newAPI(t, newFakeStore(t), nil)
-	f.api.env.Groups = &groupstore.Store{} // no request gets that far
+	f.api.groups.store = &groupstore.Store{} // no request gets that far
 	many := func(item string) string { return strings.Repeat(item+",", (1<<20)/(len(item)+1)) + item }
 	for _, c := range [][2]string{
 		{"POST /v1/groups/g/sync", `{"parts":[` + many("{}") + `]}`},

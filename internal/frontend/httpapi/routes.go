@@ -35,27 +35,27 @@ func (a *API) routes() []route {
 		{"POST /v1/logs", need{access.Append, eachLine}, a.postLogs},
 		{"POST " + lokiLogsPath, need{access.Append, eachLine}, a.postLogs},
 		{"POST " + pushPath, need{access.Append, eachLine}, a.postPush},
-		{scrapeRoute, need{access.Read, selected}, a.getQueryMetrics},
+		{scrapeRoute, need{access.Read, selected}, a.queries.scrape},
 		{"GET " + lokiPath + "tail", need{access.Read, selected}, a.lokiTail},
 		{"GET /v1/streams", need{access.Read, prefix}, a.getStreams},
-		{"GET /v1/prefix/streams", need{access.Write, prefix}, a.getStoredStreams},
-		{"GET /v1/prefix/erased", need{access.Write, prefix}, a.getPrefixErased},
-		{"POST /v1/erasure/begin", need{access.Write, selected}, a.beginErasure},
-		{"POST /v1/erasure/search", need{access.Read, selected}, a.searchErasure},
-		{"POST /v1/erasure/delete", need{access.Write, selected}, a.deleteErasure},
-		{"POST /v1/erasure/finish", need{access.Write, selected}, a.finishErasure},
-		{"GET /v1/erasures", need{access.Write, selected}, a.getErasures},
-		{"POST /v1/erasure/check", need{access.Read, selected}, a.checkErasure},
+		{"GET /v1/prefix/streams", need{access.Write, prefix}, a.erasures.listStreams},
+		{"GET /v1/prefix/erased", need{access.Write, prefix}, a.erasures.checkPrefix},
+		{"POST /v1/erasure/begin", need{access.Write, selected}, a.erasures.begin},
+		{"POST /v1/erasure/search", need{access.Read, selected}, a.erasures.search},
+		{"POST /v1/erasure/delete", need{access.Write, selected}, a.erasures.deleteMatches},
+		{"POST /v1/erasure/finish", need{access.Write, selected}, a.erasures.finish},
+		{"GET /v1/erasures", need{access.Write, selected}, a.erasures.list},
+		{"POST /v1/erasure/check", need{access.Read, selected}, a.erasures.checkQuery},
 		{readManyRoute, need{access.Read, eachItem}, a.readMany},
-		{"GET /v1/keys", need{access.Read, values}, a.getKeys},
+		{"GET /v1/keys", need{access.Read, values}, a.values.listKeys},
 		{"GET /v1/openapi.yaml", anybody, getOpenAPI},
 	}
-	routes = append(routes, a.groupRoutes()...)
+	routes = append(routes, a.groups.routes()...)
 	for _, at := range []string{"/v1/kv/{bucket}/{key}", "/v1/kv"} {
 		routes = append(routes, []route{
-			{"PUT " + at, need{access.Write, values}, a.putValue},
-			{"GET " + at, need{access.Read, values}, a.getValue},
-			{"DELETE " + at, need{access.Write, values}, a.deleteValue},
+			{"PUT " + at, need{access.Write, values}, a.values.put},
+			{"GET " + at, need{access.Read, values}, a.values.get},
+			{"DELETE " + at, need{access.Write, values}, a.values.delete},
 		}...)
 	}
 	for _, at := range []string{"/v1/streams/{stream}", "/v1/stream"} {
@@ -66,7 +66,7 @@ func (a *API) routes() []route {
 			{"GET " + at + "/events/{id}", need{access.Read, oneStream}, a.getEvent},
 			{"DELETE " + at + "/events/{id}", need{access.Write, oneStream}, a.deleteEvent},
 			{"DELETE " + at, need{access.Write, oneStream}, a.deleteStream},
-			{"GET " + at + "/erased", need{access.Write, oneStream}, a.getErased},
+			{"GET " + at + "/erased", need{access.Write, oneStream}, a.erasures.checkStream},
 			{"GET " + at + "/tail", need{access.Read, oneStream}, a.followStream},
 		}...)
 	}

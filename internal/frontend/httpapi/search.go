@@ -15,13 +15,16 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
+	"github.com/dunlindb/dunlin/internal/frontend/httpapi/describe"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/frontend/httpapi/tail"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/logql"
 	"github.com/dunlindb/dunlin/internal/logql/causes"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/conc"
+	"github.com/dunlindb/dunlin/internal/process/panics"
 	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/query/loki"
 	"github.com/dunlindb/dunlin/internal/query/running"
@@ -45,16 +48,31 @@ const cursorPageBytes = 4 << 20
 
 var errQueryTimeout = errors.New("the query has not finished")
 
+// queryHandler serves Loki's query API and scrapes.
+type queryHandler struct {
+	engine     queryEngine
+	rejections rejectionSource // nil: empty results do not mention them
+	searches   *searchLimiter
+	described  describe.Cache
+
+	lister   rows.Coordinator
+	changes  tail.Source // to check that cached labels are not of deleted events
+	input    *requestReader
+	view     func() *schema.View
+	physical func() time.Time
+	panics   *panics.Guard
+}
+
 // search is one request to a route of Loki's API.
 type search struct {
 	*loki.Request
-	api   *API
-	w     *answer
-	r     *http.Request
-	route loki.Route
-	form  url.Values
-	began time.Time
-	text  string // of the query or the selectors, for administrators
+	handler *queryHandler
+	w       *answer
+	r       *http.Request
+	route   loki.Route
+	form    url.Values
+	began   time.Time
+	text    string // of the query or the selectors, for administrators
 
 	forTail bool   // the search finds the history of a live tail
 	gauge   string // the name of a scrape's metric
@@ -73,10 +91,10 @@ type searchResult struct {
 	events   []engine.Event // of a live tail's history, in place of all the above
 }
 
-func (a *API) serveSearch(w *answer, r *http.Request, route loki.Route) (err error) {
-	s := &search{api: a, w: w, r: r, route: route, began: time.Now()}
+func (h *queryHandler) serve(w *answer, r *http.Request, route loki.Route) (err error) {
+	s := &search{handler: h, w: w, r: r, route: route, began: time.Now()}
 	outcome := "failed" // by a panic
-	defer func() { a.searches.requests.WithLabelValues(outcome).Inc() }()
+	defer func() { h.searches.requests.WithLabelValues(outcome).Inc() }()
 	err = s.serve()
 	outcome = outcomeOf(err, w.gone)
 	return err
@@ -121,11 +139,11 @@ func (s *search) serve() error {
 
 // prepare admits the request, and reads its parameters and the caller's rights.
 func (s *search) prepare() error {
-	form, err := s.api.readForm(s.w, s.r)
+	form, err := s.handler.input.readForm(s.w, s.r)
 	if err != nil {
 		return err
 	}
-	if err := s.api.searches.admit(s.r.Context(), s.w.holder); err != nil {
+	if err := s.handler.searches.admit(s.r.Context(), s.w.holder); err != nil {
 		return err
 	}
 	if s.isScrape() {
@@ -134,7 +152,7 @@ func (s *search) prepare() error {
 		}
 	}
 	tenant := s.w.tenant.Name()
-	if s.Request, err = loki.Parse(s.route, form, tenant, s.api.env.Physical()); err != nil {
+	if s.Request, err = loki.Parse(s.route, form, tenant, s.handler.physical()); err != nil {
 		return err
 	}
 	s.form = form
@@ -144,7 +162,7 @@ func (s *search) prepare() error {
 	if s.options.Level, err = lokiLevel(s.w.level, s.Level); err != nil {
 		return err
 	}
-	if s.options.Table, err = rows.Table(s.api.env.View(), schema.EventsTable); err != nil {
+	if s.options.Table, err = rows.Table(s.handler.view(), schema.EventsTable); err != nil {
 		return err
 	}
 	s.options.Readable, err = s.w.readable(s.Programs)
@@ -154,7 +172,7 @@ func (s *search) prepare() error {
 // run computes the result, until the timeout passes, the client leaves or loses its right, an
 // administrator cancels the query, or the node stops.
 func (s *search) run() (*searchResult, error) {
-	limiter := s.api.searches
+	limiter := s.handler.searches
 	ctx, cancel := context.WithCancelCause(s.r.Context())
 	defer cancel(nil)
 	defer context.AfterFunc(limiter.stopping, func() { cancel(coordinator.ErrStopping) })()
@@ -237,7 +255,7 @@ func (s *search) page(ctx context.Context, program *logql.Program, entries bool)
 	request.Program = program
 	request.Entries = entries
 	request.Timeout = max(s.Timeout-time.Since(s.began), time.Millisecond)
-	return s.api.env.Queries.Logs(ctx, &request)
+	return s.handler.engine.Logs(ctx, &request)
 }
 
 func (s *search) logs(ctx context.Context) (*searchResult, error) {
@@ -277,7 +295,7 @@ func (s *search) checkComplete(page *engine.Page) error {
 }
 
 func (s *search) metric(ctx context.Context) (*searchResult, error) {
-	series, err := s.api.env.Queries.Metric(ctx, s.Metric, s.Grid, s.options)
+	series, err := s.handler.engine.Metric(ctx, s.Metric, s.Grid, s.options)
 	if err != nil {
 		return nil, err
 	}

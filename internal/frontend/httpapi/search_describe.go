@@ -13,7 +13,7 @@ import (
 // describe serves the routes for pickers, completion and Logs Drilldown.
 func (s *search) describe(ctx context.Context) (*searchResult, error) {
 	fresh := strings.Contains(s.r.Header.Get("Cache-Control"), "no-cache")
-	response, err := s.describer(ctx).Respond(ctx, &s.api.searches.described, s.api.env.Physical(), fresh)
+	response, err := s.describer(ctx).Respond(ctx, &s.handler.described, s.handler.physical(), fresh)
 	if err != nil {
 		return nil, err
 	}
@@ -28,8 +28,8 @@ func (s *search) describe(ctx context.Context) (*searchResult, error) {
 func (s *search) describer(ctx context.Context) *describe.Call {
 	return &describe.Call{
 		Request: s.Request, Route: s.route, Name: s.r.PathValue("name"), Form: s.form, Options: s.options,
-		Lister: s.api.env.Coordinator, Engine: s.api.env.Queries,
-		Checker: recheck.Checker{Source: s.api.env.Changes, View: s.api.env.View},
+		Lister: s.handler.lister, Engine: s.handler.engine,
+		Checker: recheck.Checker{Source: s.handler.changes, View: s.handler.view},
 		Explain: func(events []engine.Event) []string { return s.warnings(ctx, events, nil) },
 	}
 }

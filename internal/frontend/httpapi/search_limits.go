@@ -8,7 +8,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/internal/frontend/httpapi/describe"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/process/bounds"
 	"github.com/dunlindb/dunlin/internal/process/metric"
@@ -32,8 +31,6 @@ type searchLimiter struct {
 	admitted, running *bounds.Bound
 	// results is apart from the memory of other requests, which must not wait for a long query.
 	results *bounds.Bound
-
-	described describe.Cache
 
 	listed   *running.Registry
 	stopping context.Context // ends all queries
@@ -98,5 +95,5 @@ func outcomeOf(err error, clientGone bool) string {
 // hold takes further memory, until the client has read the response. As with a huge body, one
 // result at a time may exceed the limit.
 func (s *search) hold(ctx context.Context, more int) error {
-	return s.api.searches.results.Take(ctx, s.w.holder, int64(more))
+	return s.handler.searches.results.Take(ctx, s.w.holder, int64(more))
 }

@@ -48,7 +48,7 @@ func (s *search) watchRights(ctx context.Context, cancelQuery context.CancelCaus
 	ctx, cancel := context.WithCancel(ctx)
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
-		err := s.api.env.Panics.Do(panics.HTTP, func() (lost error) {
+		err := s.handler.panics.Do(panics.HTTP, func() (lost error) {
 			for lost == nil && conc.Sleep(ctx, rightsCheckInterval) == nil {
 				lost = checkStillReadable(&caller, s.options.Readable)
 			}

@@ -21,8 +21,8 @@ import (
 
 const scrapeRoute = "GET /v1/query/metrics"
 
-func (a *API) getQueryMetrics(w *answer, r *http.Request) error {
-	err := a.serveSearch(w, r, loki.Instant)
+func (h *queryHandler) scrape(w *answer, r *http.Request) error {
+	err := h.serve(w, r, loki.Instant)
 	if wrong, ok := errors.AsType[*loki.ParameterError](err); ok && errors.Is(wrong.Cause, loki.ErrLogQuery) {
 		return problem.BadInput("query", "is a log query, which has no value: count its events, as in sum(count_over_time(QUERY [5m]))")
 	}

@@ -126,13 +126,13 @@ func TestScrapeJudgesEachSelector(t *testing.T) {
 
 func TestIncompleteScrapeFails(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *front, _ *pipeListener) {
-		f.api.env.Queries = taking(20 * time.Second)
+		f.api.queries.engine = taking(20 * time.Second)
 		began := time.Now()
 		f.want(f.do(scrapeOf(cartLines), "", headerScrapeTimeout+": 10"), 504)
 		if took := time.Since(began); took >= 10*time.Second {
 			t.Errorf("the error came after %s", took)
 		}
-		f.api.env.Queries = scriptedEngine(func(context.Context, engine.Options) error { return &quorum.UnavailableError{} })
+		f.api.queries.engine = scriptedEngine(func(context.Context, engine.Options) error { return &quorum.UnavailableError{} })
 		f.want(f.do(scrapeOf(cartLines), ""), 503)
 	})
 }

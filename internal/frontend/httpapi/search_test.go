@@ -38,7 +38,7 @@ func inVirtualTime(t *testing.T, queries scriptedEngine, test func(*testing.T, *
 	store := newFakeStore(t)
 	synctest.Test(t, func(t *testing.T) {
 		f := newAPI(t, store, nil)
-		f.api.env.Queries = queries
+		f.api.queries.engine = queries
 		test(t, f)
 		if used := f.api.searches.admitted.Load().Used + f.api.memory.Load().Used + f.api.searches.results.Load().Used; used != 0 {
 			t.Errorf("%d permits or bytes are still held", used)
@@ -141,7 +141,7 @@ func TestQueriesLeaveMemoryToWrites(t *testing.T) {
 // startScripted serves an API with an engine.
 func startScripted(t *testing.T, queries scriptedEngine) (*front, *client.Client) {
 	f := newAPI(t, newFakeStore(t), nil)
-	f.api.env.Queries = queries
+	f.api.queries.engine = queries
 	server := httptest.NewServer(f.api)
 	t.Cleanup(server.Close)
 	f.url, f.client = server.URL, server.Client()

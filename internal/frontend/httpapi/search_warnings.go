@@ -85,7 +85,7 @@ func (s *search) newest(ctx context.Context, selector string, limit int) (_ []en
 	request.Progress = nil // the response tells what the query itself has examined
 	request.Hold = func(bytes int) error { return s.hold(ctx, bytes) }
 	request.Program.InterruptOn(ctx.Done())
-	page, err := s.api.env.Queries.Logs(ctx, &request)
+	page, err := s.handler.engine.Logs(ctx, &request)
 	if err != nil {
 		return nil, false
 	}

@@ -39,7 +39,7 @@ func (a *API) shipperRequest(r *http.Request, known ...string) (request, error) 
 		return request{}, problem.BadInput("receipt", "is not available for /v1/ingest, pushes, OTLP and CloudEvents: "+
 			"remove it, or append JSON or NDJSON to /v1/streams/{stream}/events")
 	}
-	return a.request(r, append(known, "receipt")...)
+	return a.input.request(r, append(known, "receipt")...)
 }
 
 // forSender gives the problem of an error the status that its sender should act on, and a
@@ -133,6 +133,6 @@ func (q *request) sender(r *http.Request) string {
 }
 
 // holder takes memory for a request until its end.
-func (a *API) holder(ctx context.Context, w *answer) func(bytes int) error {
-	return func(bytes int) error { return a.memory.Take(ctx, w.holder, int64(bytes)) }
+func (rr *requestReader) holder(ctx context.Context, w *answer) func(bytes int) error {
+	return func(bytes int) error { return rr.memory.Take(ctx, w.holder, int64(bytes)) }
 }

@@ -24,12 +24,12 @@ const snappyMagic = "\xff\x06\x00\x00sNaPpY"
 const snappyRatio = 22
 
 // openSnappy reads either form, since senders call both by the same name.
-func (a *API) openSnappy(ctx context.Context, w *answer, body io.Reader) (io.Reader, error) {
+func (rr *requestReader) openSnappy(ctx context.Context, w *answer, body io.Reader) (io.Reader, error) {
 	in := bufio.NewReader(body)
 	if head, _ := in.Peek(len(snappyMagic)); string(head) == snappyMagic {
 		return s2.NewReader(in, s2.ReaderMaxBlockSize(64<<10)), nil
 	}
-	hold := a.holder(ctx, w)
+	hold := rr.holder(ctx, w)
 	packed, err := bounds.ReadAll(in, snappyMax, hold)
 	if errors.Is(err, bounds.ErrLong) {
 		return nil, errSnappy

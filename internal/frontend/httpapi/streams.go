@@ -27,7 +27,7 @@ type streamsPage struct {
 
 // getStreams lists streams in order of name.
 func (a *API) getStreams(w *answer, r *http.Request) error {
-	q, err := a.request(r, "limit", "prefix", "after", "cursor", "details", "r")
+	q, err := a.input.request(r, "limit", "prefix", "after", "cursor", "details", "r")
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (a *API) getStreams(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := w.holdPage(r.Context(), limit, &a.nameSize); err != nil {
+	if err := w.holdPage(r.Context(), limit, &a.store.nameSize); err != nil {
 		return err
 	}
 	result, err := w.listVisible(r.Context(), coordinator.ListRequest{
@@ -67,7 +67,7 @@ func (a *API) getStreams(w *answer, r *http.Request) error {
 	if page.Streams, err = streamsOf(t, result.Partitions, details); err != nil {
 		return err
 	}
-	if err := w.havePage(r.Context(), len(result.Partitions), size, &a.nameSize); err != nil {
+	if err := w.havePage(r.Context(), len(result.Partitions), size, &a.store.nameSize); err != nil {
 		return err
 	}
 	if result.Next != nil {
@@ -124,7 +124,7 @@ func streamsOf(t *schema.TableView, all []coordinator.Listed, details bool) (any
 // delete is stamped now, so that what is written later shows, however old its
 // time.
 func (a *API) deleteStream(w *answer, r *http.Request) error {
-	q, err := a.request(r, "before", "time_format", "tz", "w", "sloppy", "receipt")
+	q, err := a.input.request(r, "before", "time_format", "tz", "w", "sloppy", "receipt")
 	if err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func (a *API) deleteStream(w *answer, r *http.Request) error {
 		}
 	}
 	attempted := false
-	out, err := a.write(r.Context(), w, opts, func(wr *coordinator.Write, m *rows.Maker) error {
+	out, err := a.store.write(r.Context(), w, opts, func(wr *coordinator.Write, m *rows.Maker) error {
 		attempted = true
 		return m.DeleteStream(wr, q.stream, before, given)
 	})
@@ -221,7 +221,7 @@ func (a *API) checkDeletions(ctx context.Context, stream []byte, before time.Tim
 
 // deleteEvent deletes one event.
 func (a *API) deleteEvent(w *answer, r *http.Request) error {
-	q, err := a.request(r, "w", "sloppy", "receipt")
+	q, err := a.input.request(r, "w", "sloppy", "receipt")
 	if err != nil {
 		return err
 	}
@@ -233,7 +233,7 @@ func (a *API) deleteEvent(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	out, err := a.write(r.Context(), w, opts, func(wr *coordinator.Write, m *rows.Maker) error {
+	out, err := a.store.write(r.Context(), w, opts, func(wr *coordinator.Write, m *rows.Maker) error {
 		return m.DeleteEvent(wr, q.stream, id)
 	})
 	if err != nil {
