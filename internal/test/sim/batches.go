@@ -77,7 +77,6 @@ const denseEach = 16
 type batcher struct {
 	cqlClient
 	http   *client
-	off    bool // not every implementation speaks CQL
 	draw   *rand.Rand
 	think  time.Duration
 	levels []wire.Consistency
@@ -96,7 +95,7 @@ type batch struct {
 
 // newBatcher writes at levels that survive it if one machine may lose what it has.
 func newBatcher(c *Cluster, o *Options, losses bool) *batcher {
-	b := &batcher{cqlClient: c.newCQLClient(), off: o.Plain, draw: rand.New(rand.NewPCG(o.Seed, 0xba7c4)), think: o.Think}
+	b := &batcher{cqlClient: c.newCQLClient(), draw: rand.New(rand.NewPCG(o.Seed, 0xba7c4)), think: o.Think}
 	b.http = newClient(b.host, c.addresses())
 	if b.levels = []wire.Consistency{wire.Quorum, wire.Quorum, wire.All}; !losses {
 		b.levels = append(b.levels, wire.One, wire.Any)
@@ -111,9 +110,6 @@ func (b *batcher) prepare() {
 }
 
 func (b *batcher) rows(statement string) []string {
-	if b.off {
-		return nil
-	}
 	rows, err := b.insist(statement)
 	if err != nil {
 		b.c.problem("%v", err)
@@ -125,7 +121,7 @@ func (b *batcher) rows(statement string) []string {
 func (b *batcher) start(ctx context.Context) (wait func()) {
 	var writing sync.WaitGroup
 	writing.Go(func() {
-		for steps := 0; ctx.Err() == nil && !b.off; steps++ {
+		for steps := 0; ctx.Err() == nil; steps++ {
 			if steps%denseEach == 0 {
 				b.appendDense(ctx)
 			}

@@ -83,7 +83,6 @@ func (h *counterHistory) judge(sum int64, final bool) (broken []Violation) {
 // incrementer is a CQL client that increments, reads and deletes counters.
 type incrementer struct {
 	cqlClient
-	off      bool // not every implementation speaks CQL
 	draw     *rand.Rand
 	think    time.Duration
 	levels   []wire.Consistency
@@ -94,7 +93,7 @@ type incrementer struct {
 
 // newIncrementer writes at levels that survive it if one machine may lose what it has.
 func newIncrementer(c *Cluster, o *Options, losses bool) *incrementer {
-	x := &incrementer{cqlClient: cqlClient{c, c.client(201)}, off: o.Plain, draw: rand.New(rand.NewPCG(o.Seed, 0xc0c0)), think: o.Think}
+	x := &incrementer{cqlClient: cqlClient{c, c.client(201)}, draw: rand.New(rand.NewPCG(o.Seed, 0xc0c0)), think: o.Think}
 	x.levels = []wire.Consistency{wire.Quorum, wire.Quorum, wire.All}
 	if !losses {
 		x.levels = append(x.levels, wire.One, wire.One)
@@ -104,9 +103,6 @@ func newIncrementer(c *Cluster, o *Options, losses bool) *incrementer {
 
 // prepare makes the table, in the keyspace of the batcher.
 func (x *incrementer) prepare() {
-	if x.off {
-		return
-	}
 	if _, err := x.insist("CREATE TABLE IF NOT EXISTS batched.counts (k int PRIMARY KEY, n counter)"); err != nil {
 		x.c.problem("%v", err)
 	}
@@ -116,7 +112,7 @@ func (x *incrementer) prepare() {
 func (x *incrementer) start(ctx context.Context) (wait func()) {
 	var working sync.WaitGroup
 	working.Go(func() {
-		for ctx.Err() == nil && !x.off {
+		for ctx.Err() == nil {
 			x.step(ctx)
 			time.Sleep(time.Duration(x.draw.Int64N(int64(6*x.think) + 1)))
 		}

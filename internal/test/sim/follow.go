@@ -24,7 +24,7 @@ const followEach = 3 * time.Second
 // last mark.
 type follower struct {
 	c        *Cluster
-	off      bool // not every implementation can be followed, and local levels promise nothing to others
+	off      bool // local levels promise nothing to others
 	draw     *rand.Rand
 	marks    []hlc.Timestamp // that it was told
 	markedAt []time.Duration // when it was told each mark
@@ -33,7 +33,7 @@ type follower struct {
 }
 
 func newFollower(c *Cluster, o *Options) *follower {
-	return &follower{c: c, off: o.Plain || o.Apart, draw: rand.New(rand.NewPCG(o.Seed, 0xf0110)), came: map[string]int{}}
+	return &follower{c: c, off: o.Apart, draw: rand.New(rand.NewPCG(o.Seed, 0xf0110)), came: map[string]int{}}
 }
 
 func (f *follower) mark() hlc.Timestamp {

@@ -28,9 +28,6 @@ type Options struct {
 	Plan    []Fault   // nil draws one from the seed
 	// Prepare, if set, is called when every node serves, before the faults.
 	Prepare func(*Cluster)
-	// Plain leaves out what not every implementation has: times to live, deletions of
-	// streams, sloppy writes.
-	Plain bool
 	// Spare are machines beyond Nodes that have no node at first. With some, an operator
 	// changes the layout all the time; with Losses, machines burn as well, and clients
 	// write at levels that survive that.
@@ -152,7 +149,7 @@ func Run(o Options) Report {
 	c := NewCluster(o.Seed, o.Nodes+o.Spare, o.MaxSkew, o.Launch, o.Log)
 	w := newWorkload(c, o.Seed, o.Think)
 	rots := slices.ContainsFunc(r.Plan, func(f Fault) bool { return f.Kind == Rot })
-	w.plain, w.losses, w.apart = o.Plain, o.Losses || rots, o.Apart
+	w.losses, w.apart = o.Losses || rots, o.Apart
 	for i := range o.Spare {
 		c.Absent(o.Nodes + i)
 	}
@@ -167,9 +164,7 @@ func Run(o Options) Report {
 		if o.Prepare != nil {
 			o.Prepare(c)
 		}
-		if !o.Plain {
-			w.retain = c.keepEvents(o.Length / 2)
-		}
+		w.retain = c.keepEvents(o.Length / 2)
 		batches.prepare()
 		counters.prepare()
 		c.load(w, clients[:o.Clients], r.Plan, func(ctx context.Context) {

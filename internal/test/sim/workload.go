@@ -32,7 +32,7 @@ type workload struct {
 	seed    uint64
 	think   time.Duration // mean pause of a client
 	history History
-	plain   bool          // Options.Plain
+	plain   bool          // no times to live, deletions of streams or sloppy writes
 	losses  bool          // what one machine alone has may be lost
 	apart   bool          // Options.Apart
 	retain  time.Duration // the retention of events; 0: they stay
