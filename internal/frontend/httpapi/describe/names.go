@@ -118,9 +118,19 @@ func (c *Call) HasPushed(ctx context.Context, label string) (bool, error) {
 	return c.exists(ctx, "{"+label+`=~".+"}`, namefilter.Streams)
 }
 
-// HasStream reports whether the user may read a stream of a selector. It ignores the times too.
-func (c *Call) HasStream(ctx context.Context, selector string) (bool, error) {
-	return c.exists(ctx, selector, namefilter.Streams)
+// HasStream reports whether the user may read a stream of a selector. It ignores the times too, except
+// for a stream whose selected label has overflowed: only a line can show that label's value.
+func (c *Call) HasStream(ctx context.Context, selector string) (found bool, err error) {
+	program, err := c.selector(ctx, selector)
+	if err != nil {
+		return false, err
+	}
+	filter := namefilter.Filter{Program: program, Pick: namefilter.Streams}
+	err = c.list(ctx, listing{Filter: filter, first: true}, func(name []byte) (more bool, err error) {
+		found, err = c.isSelected(ctx, filter, name)
+		return !found, err
+	})
+	return found, err
 }
 
 // maxListBytes limits the memory of a list. It has room for 100,000 values of 36 bytes, or for 20,000
