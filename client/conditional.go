@@ -64,8 +64,9 @@ func (c *Client) DeleteIf(ctx context.Context, bucket, key string, cond Conditio
 // that of the last one, and so the stream's new version. It shares no request with other calls.
 //
 // Leave ID, Time and Key of the events empty, unless they rise from the stream's last event on. The
-// client then makes such ids, by which nodes recognise a retry: the events are stored once. With
-// Match "*" it does not know the last id, so the node makes them, and the call is retried as PutIf is.
+// client then makes such ids, by which nodes recognise a retry: the events are stored once. If a
+// delete may have followed an attempt whose response was lost, the error is ErrOutcomeUnknown. With
+// Match "*" the client does not know the last id, so the node makes them, and the call is retried as PutIf is.
 func (c *Client) AppendIf(ctx context.Context, stream string, events []Event, cond Condition) (Appended, error) {
 	version, err := cond.version()
 	if err != nil {
@@ -150,6 +151,9 @@ func (c *Client) doIf(ctx context.Context, r *request, cond Condition, repeatabl
 	doubt := false
 	r.mayRetry = func(err error) bool {
 		doubt = doubt || mayHaveApplied(err)
+		if doubt {
+			r.header["Dunlin-Retry"] = "1" // so that the node does not store events again that were deleted meanwhile
+		}
 		return repeatable || !doubt
 	}
 	a, err := c.do(ctx, r)

@@ -180,6 +180,7 @@ func (a *attempt) decide(u *update, current visibleRows, last hlc.Timestamp) eff
 	w.ttlStart = a.c.env.Clock.WithoutLead(a.ballot)
 	w.maxBytes = min(u.options.MaxBytes, a.c.cfg.MutationBytes)
 
+	current.Newest = current.newest
 	// A panic fails this update alone, not the others that share the attempt.
 	var answer any
 	err := a.c.env.Panics.Do(panics.Coordinator, func() (err error) {

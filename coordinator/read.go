@@ -72,6 +72,8 @@ type ReadResult struct {
 	Receipt *Receipt
 	// Now is the Unix second at which a serial read or an update has judged what is expired; else 0.
 	Now int64
+	// Newest is the largest timestamp of what an update has read, deletions included; else 0.
+	Newest int64
 
 	reader *reader
 }

@@ -37,7 +37,12 @@ type conditionalAppend struct {
 
 	inRepeatedHour bool // the time of an event is
 	restricted     bool // see rows.Maker: the read of a quorum may miss an event that was appended below that level
+
+	isRetry bool // the client says that an earlier attempt may have been applied
 }
+
+// headerRetry marks a conditional append of which an earlier attempt may have been applied.
+const headerRetry = "Dunlin-Retry"
 
 type newEvent struct {
 	id        event.ID // zero: it is made when the last id is known
@@ -62,6 +67,7 @@ func (a *API) appendIf(w *answer, r *http.Request, media string) (err error) {
 	}
 	c.key = w.idempotencyKey(&c.request, r)
 	c.restricted = w.restrictedOn(c.stream)
+	c.isRetry = r.Header.Get(headerRetry) != ""
 	if err := c.readEvents(w, r, media); err != nil {
 		return err
 	}
@@ -103,6 +109,9 @@ func (c *conditionalAppend) store(w *answer, r *http.Request) (decision, *client
 	out.Timestamp, err = c.storedBefore(w, r)
 	if err != nil || out.Timestamp != 0 {
 		return o, out, err
+	}
+	if o.mayUndoDelete {
+		return o, nil, problem.ErrRetryAfterDelete
 	}
 	// Among the events of one instant, a keyed id may be too low where the node's own id is not.
 	// The request would succeed without its key, so it must succeed with it.
@@ -205,11 +214,18 @@ func (c *conditionalAppend) addEvent(text []byte) error {
 func (c *conditionalAppend) decide(current *coordinator.ReadResult, wr *coordinator.Write) (_ any, err error) {
 	var last event.ID // zero is before all ids
 	var version string
+	var lastWritten int64
 	if len(current.Rows) > 0 {
 		if last, err = rows.EventID(c.table, current.Rows[0].Suffix); err != nil {
 			return nil, err
 		}
 		version = last.String()
+		lastWritten = current.Rows[0].Row.Newest()
+	}
+	// Whatever is newer than the last event is a delete, or an event that is deleted or has expired. That may
+	// have been the first attempt's, and a second one would bring it back under a higher timestamp.
+	if c.isRetry && current.Newest > lastWritten {
+		return decision{version: version, mayUndoDelete: true}, nil
 	}
 	if !c.precondition.holds(version) {
 		return decision{version: version}, nil

@@ -115,6 +115,7 @@ paths:
         or not at all; 201 names the last event. Events without `id` and `time` get ids above the last one. Other ids must rise from it (else 400).
         An event with a `key` may have its predecessor's time only if both have a `seq`, which must rise.
         A repeated request gets 200 if its events are stored, provided that each has an `id`, or a `time` with a `key` or an `Idempotency-Key`.
+        With the header `Dunlin-Retry: 1`, it gets 409 with `may_have_applied` if its events are missing and the stream has had a delete since its last event.
         A conditional append takes no `ack`, `key` or `receipt` parameter.
       parameters: &append
         - {$ref: "#/components/parameters/ifMatch"}

@@ -105,6 +105,8 @@ func (w *answer) allowedToCompare() error {
 type decision struct {
 	applied bool
 	version string // the new one if applied, and else the current one
+
+	mayUndoDelete bool // that is why the retry of an append was not applied
 }
 
 // serialReadOptions is readOptions for a read of one partition, which may also be linearizable.

@@ -240,6 +240,12 @@ test("a conditional append of several events is one request, which the error's i
   assert.deepEqual(calls[0].events.map((event) => [event.data, timeOfId(event.id) - timeOfId(last)]), [[0, 1n], [1, 2n], [2, 3n]]);
 });
 
+test("a conditional append says that it is a retry once an attempt may have been applied", async (t) => {
+  const { db, calls } = await cluster(t, (call, i) => [() => call.refuse(503), () => call.drop(), () => call.acknowledge()][i]());
+  await db.appendIf("s", 1, { last: null });
+  assert.deepEqual(calls.map((call) => call.headers["dunlin-retry"]), [undefined, undefined, "1"]);
+});
+
 test("a conditional put is retried only while it surely was not applied", async (t) => {
   const { db, calls } = await cluster(t, (call, i) => (i === 0 ? call.refuse(503) : call.drop()));
   assert.equal((await failure(db.put("b", "k", "v", { ifMatch: "1" }))).mayBeApplied, true);

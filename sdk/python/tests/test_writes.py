@@ -263,6 +263,7 @@ async def test_append_if_resolves_a_lost_response(cluster, db):
     assert _ids.time_of(appended.id) > _ids.time_of(ahead.id)
     assert cluster.data("s") == [0, 1]
     assert cluster.requests[-1].params["conditional"] == "1"
+    assert [request.headers.get("Dunlin-Retry") for request in cluster.requests[-2:]] == [None, "1"]
 
     cluster.faults.append(hang)
     with pytest.raises(ConditionFailed) as raised:

@@ -1,6 +1,7 @@
 package problem
 
 import (
+	"errors"
 	"net/http"
 	"strconv"
 	"strings"
@@ -41,6 +42,10 @@ func (e *MediaTypeError) Error() string {
 type ConflictError struct{ Field, Reason string }
 
 func (e *ConflictError) Error() string { return e.Field + " " + e.Reason }
+
+// ErrRetryAfterDelete ends the retry of a conditional append whose first attempt may have been stored and then deleted.
+var ErrRetryAfterDelete = errors.New("the append may have been applied, and events of the stream have been deleted since its last event: " +
+	"read the stream, and append again only if the events are still wanted")
 
 // PreconditionError is a conditional write that was not applied.
 type PreconditionError struct {

@@ -142,6 +142,11 @@ func conditionProblem(err error) (client.Problem, bool) {
 		p.Field, p.Version = failed.Header, failed.Version
 		return p, true
 	}
+	if errors.Is(err, ErrRetryAfterDelete) {
+		p := New("conflict", http.StatusConflict, err.Error())
+		p.MayHaveApplied = true
+		return p, true
+	}
 	return client.Problem{}, false
 }
 

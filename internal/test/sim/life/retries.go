@@ -31,6 +31,8 @@ func lostResponses() []lostResponse {
 		{eventsTable, (*retriedWrite).append, (*contest).append},
 		{eventsTable, (*retriedWrite).append, (*contest).erase},
 		{eventsTable, (*retriedWrite).appendBatch, (*contest).deleteStream},
+		{eventsTable, (*retriedWrite).appendIf, (*contest).deleteStream},
+		{eventsTable, (*retriedWrite).appendIf, (*contest).erase},
 	}
 }
 
@@ -93,10 +95,11 @@ func (w *world) loseResponse(story lostResponse) {
 	if !r.lost {
 		r.record(promise{})
 	}
-	if errors.Is(err, client.ErrSuperseded) {
+	refusal, refused := errors.AsType[*client.Problem](err)
+	if errors.Is(err, client.ErrSuperseded) || (refused && refusal.Status == http.StatusConflict) {
 		w.happened("retry that was superseded")
 	}
-	if problem, ok := errors.AsType[*client.Problem](err); ok && r.lost && !problem.MayHaveApplied {
+	if refused && r.lost && !refusal.MayHaveApplied {
 		w.violate(BrokenPromise, "a client says that the stored write of %s was not applied: %v", name, err)
 	}
 	p.judgeContests()
@@ -120,6 +123,12 @@ func (r *retriedWrite) deleteStream() error {
 
 func (r *retriedWrite) append() error {
 	_, err := r.client.Append(r.ctx, r.partition, r.eventsOf(r.event)[0], "quorum")
+	return err
+}
+
+// appendIf has a condition that a delete makes true again.
+func (r *retriedWrite) appendIf() error {
+	_, err := r.client.AppendIf(r.ctx, r.partition, r.eventsOf(r.event), client.Condition{NoneMatch: true})
 	return err
 }
 

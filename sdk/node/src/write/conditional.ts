@@ -41,11 +41,17 @@ export async function sendIf<T>(
 ): Promise<T> {
   const { version, recognized } = condition;
   const header: Record<string, string> = version === null ? { "If-None-Match": "*" } : { "If-Match": version === "*" ? "*" : `"${version}"` };
+  const headers: Record<string, string> = { ...write.headers, ...header };
   const request: Request = {
     ...write,
     query: { ...write.query, conditional: "1" }, // if a proxy removes the header, the node refuses the write
-    headers: { ...write.headers, ...header },
-    mayRetry: (error) => recognized || !error.mayBeApplied,
+    headers,
+    mayRetry: (error) => {
+      if (error.mayBeApplied) {
+        headers["Dunlin-Retry"] = "1"; // the node must not store events again that were deleted meanwhile
+      }
+      return recognized || !error.mayBeApplied;
+    },
   };
   try {
     return await cluster.send(scope, request, read);

@@ -41,7 +41,13 @@ async def write_if(session: Session, request: Request, header: dict[str, str], *
     request.headers.update(header)
     request.params = {**request.params, "conditional": 1}  # a node that would ignore the header refuses this
     request.writes = True
-    request.may_retry = lambda error: repeatable or not error.may_be_applied
+
+    def may_retry(error: DunlinError) -> bool:
+        if error.may_be_applied:  # the node must not store events again that were deleted meanwhile
+            request.headers["Dunlin-Retry"] = "1"
+        return repeatable or not error.may_be_applied
+
+    request.may_retry = may_retry
     try:
         return await session.call(request)
     except ConditionFailed as error:
