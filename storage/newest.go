@@ -64,10 +64,26 @@ func (c *committer) noteNewest(b *Batch) {
 	if b.newest <= c.bound || b.failed != nil {
 		return
 	}
-	bound := c.stride.nextBound(b.newest, time.Now())
-	if b.failed = c.engine.metadata.Set(newestPrefix+strconv.Itoa(c.number), binary.BigEndian.AppendUint64(nil, uint64(bound))); b.failed == nil {
+	key, now := newestPrefix+strconv.Itoa(c.number), time.Now()
+	var stored int64
+	if stored, b.failed = storedBound(c.engine.metadata, key); b.failed != nil {
+		return
+	}
+	// The first rows of a run may be old ones, as from a repair. The bound must still cover those of
+	// earlier runs, because the next start may have a clock that is behind.
+	bound := max(c.stride.nextBound(b.newest, now), min(stored, now.UnixMicro()+newestAhead))
+	if b.failed = c.engine.metadata.Set(key, binary.BigEndian.AppendUint64(nil, uint64(bound))); b.failed == nil {
 		c.bound = bound
 	}
+}
+
+// storedBound returns 0 if the key has none.
+func storedBound(meta *Meta, key string) (int64, error) {
+	value, _, err := meta.Get(key)
+	if err != nil || len(value) != 8 {
+		return 0, err
+	}
+	return int64(binary.BigEndian.Uint64(value)), nil
 }
 
 // boundStride chooses a committer's stored bounds. They follow the rows, and not the machine's clock: a

@@ -1,8 +1,12 @@
 package storage
 
 import (
+	"cmp"
+	"strconv"
 	"testing"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 func TestABoundIgnoresAClockInAWrongYear(t *testing.T) {
@@ -31,5 +35,23 @@ func TestAnImportOfHistoryStoresFewBounds(t *testing.T) {
 	}
 	if stores > 30 {
 		t.Errorf("%d bounds were stored", stores)
+	}
+}
+
+// TestOldRowsLowerNoStoredBound: a start with a clock that is behind has only the bound, and tails would
+// skip the files that it makes of newer rows.
+func TestOldRowsLowerNoStoredBound(t *testing.T) {
+	e := mustOpen(t, testConfig(), vfs.NewMem())
+	defer e.Close()
+	const unused = 1000
+	now := time.Now()
+	for _, written := range []time.Time{now, now.AddDate(0, 0, -7)} {
+		restarted := &committer{engine: e, number: unused}
+		b := &Batch{newest: written.UnixMicro()}
+		restarted.noteNewest(b)
+		bound, err := storedBound(e.metadata, newestPrefix+strconv.Itoa(unused))
+		if err = cmp.Or(b.failed, err); err != nil || bound < now.UnixMicro() {
+			t.Errorf("after rows of %s, the bound is %s: %v", written, time.UnixMicro(bound), err)
+		}
 	}
 }

@@ -118,12 +118,8 @@ func (s *SealedRuns) noteReceived(newest int64) error {
 		return nil
 	}
 	const key = newestPrefix + "received"
-	stored, _, err := s.meta.Get(key)
-	if err != nil {
+	if stored, err := storedBound(s.meta, key); err != nil || stored >= newest {
 		return err
-	}
-	if len(stored) == 8 && int64(binary.BigEndian.Uint64(stored)) >= newest {
-		return nil
 	}
 	bound := min(newest, math.MaxInt64-newestAhead) + newestAhead
 	return s.meta.Set(key, binary.BigEndian.AppendUint64(nil, uint64(bound)))
