@@ -91,9 +91,6 @@ func (c *Client) newMember(ctx context.Context, stream string, ev Event) *member
 	if !utf8.Valid(line) {
 		return nil
 	}
-	if escaped := event.EscapeSeparators(line, 0); len(escaped) != len(line) {
-		return nil // a line would change the spelling of the data
-	}
 	return &member{ctx: ctx, name: eventName{stream: stream, id: id}, line: append(line, '\n')}
 }
 

@@ -83,9 +83,13 @@ func encodeEvent(dst []byte, ev *Event) []byte {
 	return append(append(append(dst, `"data":`...), ev.Data...), '}')
 }
 
-// appendLine is encodeEvent for a line of NDJSON.
+// appendLine is encodeEvent for a line of a request. It escapes no line separator: a node ends no line at
+// one, and recognises a repeated conditional append by the bytes of its data.
 func appendLine(dst []byte, ev *Event) []byte {
-	return event.EndLine(encodeEvent(dst, ev), len(dst))
+	from := len(dst)
+	dst = encodeEvent(dst, ev)
+	event.JoinLines(dst[from:])
+	return append(dst, '\n')
 }
 
 // ReadOptions say which events to read, and from how many replicas.

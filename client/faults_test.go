@@ -454,7 +454,7 @@ func TestBatches(t *testing.T) {
 	if n, err := c.AppendBatch(t.Context(), batch(), "all"); n != 2 || err != nil {
 		t.Fatal(n, err)
 	}
-	want := `{"stream":"a\n","time":"2026-01-02T03:04:05Z","key":"k","seq":8589934592,"data":{"x": 1,   "y":"<&\u2028\n"}}` + "\n" +
+	want := `{"stream":"a\n","time":"2026-01-02T03:04:05Z","key":"k","seq":8589934592,"data":{"x": 1,   "y":"<&` + "\u2028" + `\n"}}` + "\n" +
 		`{"stream":"b","id":"a3c5b800-e787-11f0-8080-808080808080","type":"t","data":2}` + "\n"
 	if sent[0] != want {
 		t.Errorf("sent %q\nwant %q", sent[0], want)

@@ -98,7 +98,7 @@ var lineSeparators = [...]struct{ raw, escaped []byte }{
 }
 
 // EscapeSeparators writes U+0085, U+2028 and U+2029 as escapes in the JSON text dst[from:], whose
-// value stays the same. Every line of NDJSON needs that.
+// value stays the same. Every line of NDJSON that Dunlin prints or serves needs that.
 func EscapeSeparators(dst []byte, from int) []byte {
 	// Few texts have one of the bytes with which these characters begin.
 	if bytes.IndexByte(dst[from:], 0xc2) < 0 && bytes.IndexByte(dst[from:], 0xe2) < 0 {

@@ -42,7 +42,7 @@ func (f *front) goClient(authorization string, change func(*client.Config)) *cli
 // mixedAppend is the i-th of a mix of appends, some of which are refused.
 func mixedAppend(i int) (stream string, ev client.Event) {
 	stream = fmt.Sprint("own/", i%5)
-	ev = client.Event{Time: "2026-01-02T03:04:05.5Z", Key: fmt.Sprint(i), Type: "t", Data: fmt.Appendf(nil, " {\"n\": %d, \"s\":\"é\\n\"}\n", i)}
+	ev = client.Event{Time: "2026-01-02T03:04:05.5Z", Key: fmt.Sprint(i), Type: "t", Data: fmt.Appendf(nil, " {\"n\": %d, \"s\":\"\u2028é\\n\"}\n", i)}
 	switch i % 40 {
 	case 3:
 		stream = "forbidden"
@@ -54,8 +54,6 @@ func mixedAppend(i int) (stream string, ev client.Event) {
 		ev.Data = []byte("[1,\n2]")
 	case 27:
 		ev.Seq = new(uint64(i))
-	case 33:
-		ev.Data = []byte("\"\u2028\"")
 	}
 	return stream, ev
 }
@@ -117,5 +115,25 @@ func TestAckEach(t *testing.T) {
 	want := `{"line":1,"id":"` + id + `","status":"ok","timestamp":77,"acks":3,"replicas":3}` + "\n" + `{"line":2,"status":"error",`
 	if !strings.HasPrefix(r.body, want) || r.Header.Get(headerBehind) == "" {
 		t.Errorf("%v %s", r.Header, r.body)
+	}
+}
+
+// TestEveryRouteOfTheGoClientStoresTheSameBytes: a node recognises a repeated conditional append by them.
+func TestEveryRouteOfTheGoClientStoresTheSameBytes(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	c := f.goClient("", func(*client.Config) {})
+	const data = "\"\u0085\u2028\u2029\""
+	ev := client.Event{Data: []byte(data)}
+	_, aloneErr := c.Append(t.Context(), "alone", ev, "")
+	_, conditionalErr := c.AppendIf(t.Context(), "conditional", []client.Event{ev}, client.Condition{NoneMatch: true})
+	ev.Stream = "bulk"
+	_, bulkErr := c.AppendBatch(t.Context(), []client.Event{ev}, "")
+	if err := errors.Join(aloneErr, conditionalErr, bulkErr); err != nil {
+		t.Fatal(err)
+	}
+	for _, stream := range []string{"alone", "conditional", "bulk"} {
+		if r := f.do("GET /v1/streams/"+stream+"/events", ""); !strings.Contains(r.body, data) {
+			t.Errorf("%s: %s", stream, r.body)
+		}
 	}
 }

@@ -8,7 +8,6 @@ import { durationMs, formatTime, parseBound, parseTime, WallClock } from "../dis
 import { InputError, parse, RawJson, stringify } from "../dist/index.js";
 import { LineSplitter } from "../dist/net/lines.js";
 import { decodePushed } from "../dist/read/pushed.js";
-import { eventJson } from "../dist/write/encode.js";
 import { range, seeded } from "./mock.js";
 
 const randomTime = (random) => BigInt(random(2 ** 32)) * 10_000_000n + BigInt(random(1e7));
@@ -160,11 +159,4 @@ test("pushed lines", () => {
   for (const ordinary of ["orders", 'loki/t/dev/{namespace="prod"}', 'loki/t/-/{b="1",a="1"}', 'loki/%/-/{a="1"}', 'loki/t/-/{a="1"x}']) {
     assert.equal(decodePushed(ordinary, '"x"'), undefined, ordinary);
   }
-});
-
-test("an event's JSON has no line separator", () => {
-  const data = "a\u0085\u2028\u2029é";
-  const line = eventJson({ stream: "s\u2028", id: "1", json: JSON.stringify(data) }, true);
-  assert.doesNotMatch(line, /[\u0085\u2028\u2029]/);
-  assert.deepEqual(JSON.parse(line), { stream: "s\u2028", id: "1", data });
 });

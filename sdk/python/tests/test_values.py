@@ -206,10 +206,3 @@ def test_invalid_logins(tmp_path):
         configure(user="u")
     with pytest.raises(InvalidRequest, match="dunlin ca"):
         configure(ca=tmp_path / "missing")
-
-
-def test_a_line_has_no_line_separator():
-    text = "a\u0085\u2028\u2029é"
-    line = _codec.encode("s", {"text": text}, "t\u2028", None, None).text.decode()
-    assert len(line.splitlines()) == 1
-    assert json.loads(line)["data"] == {"text": text}

@@ -133,14 +133,7 @@ export function eventJson(event: Encoded, withStream: boolean): string {
   const stream = withStream ? `"stream":${JSON.stringify(event.stream)},` : "";
   const type = event.type === undefined ? "" : `"type":${JSON.stringify(event.type)},`;
   const expires = event.expires === undefined ? "" : `"expires":${JSON.stringify(event.expires)},`;
-  return escapeSeparators(`{${stream}"id":"${event.id}",${expires}${type}"data":${event.json}}`);
-}
-
-/** JSON allows these characters in a string, but some readers of NDJSON end a line at them. */
-const separators = /[\u0085\u2028\u2029]/g;
-
-function escapeSeparators(json: string): string {
-  return json.replace(separators, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  return `{${stream}"id":"${event.id}",${expires}${type}"data":${event.json}}`;
 }
 
 export function appended({ id }: Encoded): Appended {

@@ -160,14 +160,7 @@ def assemble(stream: Name, id: str, type: Name | None, data: bytes, expires: str
         head += f'"expires":{_encoder.encode(expires)},'
     if type := optional_name(type, "type"):
         head += f'"type":{_encoder.encode(type)},'
-    text = b'%b"data":%b}\n' % (head.encode(), data)
-    return Line(stream, id, text if text.isascii() else _escape_separators(text))
-
-
-def _escape_separators(text: bytes) -> bytes:
-    """JSON allows U+0085, U+2028 and U+2029 in a string, but some readers of NDJSON end a line at them."""
-    text = text.replace(b"\xc2\x85", rb"\u0085")
-    return text.replace(b"\xe2\x80\xa8", rb"\u2028").replace(b"\xe2\x80\xa9", rb"\u2029")
+    return Line(stream, id, b'%b"data":%b}\n' % (head.encode(), data))
 
 
 def appended(line: Line) -> Appended:
