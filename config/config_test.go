@@ -70,6 +70,24 @@ func TestPrecedence(t *testing.T) {
 	}
 }
 
+func TestInsecureIsInDoubtOnlyBesideALogin(t *testing.T) {
+	for _, c := range []struct {
+		environ, flags string
+		want           bool
+	}{
+		{"DUNLIN_INSECURE=true DUNLIN_USER=ali", "", true},
+		{"DUNLIN_INSECURE=true DUNLIN_USER=ali", "--insecure", false},
+		{"DUNLIN_INSECURE=false DUNLIN_USER=ali", "", false},
+		{"DUNLIN_INSECURE=true DUNLIN_USER=", "", false},
+		{"DUNLIN_INSECURE=true", "", false},
+	} {
+		got, err := load(t, "", strings.Fields(c.environ), strings.Fields(c.flags)...)
+		if err != nil || got.Node.InsecureInDoubt != c.want {
+			t.Errorf("%+v: %v, %v", c, got.Node.InsecureInDoubt, err)
+		}
+	}
+}
+
 func TestKinds(t *testing.T) {
 	if _, err := load(t, "clock:\n  # max_skew: 5s\n", nil); err != nil {
 		t.Errorf("a group without settings: %v", err)

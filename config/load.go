@@ -70,6 +70,7 @@ func Explain(flags *pflag.FlagSet, environ []string) (Config, []Value, error) {
 		return Config{}, nil, err
 	}
 	c.keepFormerNames(in.file)
+	c.Node.InsecureInDoubt = c.Node.Insecure && in.mayBeForClients(values)
 	if err := c.checkLiterals(); err != nil {
 		return Config{}, nil, withOrigins(err, values)
 	}
@@ -100,6 +101,17 @@ func readInputs(flags *pflag.FlagSet, environ []string) (inputs, error) {
 		in.file, err = readFile(path)
 	}
 	return in, errors.Join(err, unknownEnvironment(environ))
+}
+
+// mayBeForClients reports whether insecure comes from the environment, and that also has a client's login.
+// Clients read that variable too, and take it for leave to send their password without TLS.
+func (in inputs) mayBeForClients(values []Value) bool {
+	isFromEnvironment := func(v Value) bool { return v.Key == "insecure" && v.Source == "environment" }
+	isLogin := func(line string) bool {
+		name, value, _ := strings.Cut(line, "=")
+		return name == client.UserVariable && value != ""
+	}
+	return slices.ContainsFunc(values, isFromEnvironment) && slices.ContainsFunc(in.environ, isLogin)
 }
 
 // apply assigns to c what the inputs give for a setting.

@@ -31,6 +31,7 @@ type Config struct {
 	JoinCount         int           // nodes that join in one step, this one included
 	ReplicationFactor int           // of the built-in keyspace; used at bootstrap only
 	Insecure          bool          // serve clients on the network without TLS; found a cluster without logins
+	InsecureInDoubt   bool          // Insecure comes from a variable that may be meant for clients
 	StopTimeout       time.Duration // how long a graceful stop may drain
 	ShutdownDelay     time.Duration // how long a graceful stop serves on, not ready, before that
 

@@ -10,7 +10,7 @@ import (
 func (n *Node) newIssuer() *credentials.Issuer {
 	return credentials.New(credentials.Env{
 		Catalog: n.catalog, Token: n.cfg.joinToken(n.env.FS), ClusterName: n.cfg.ClusterName, EventsWindow: n.cfg.EventsWindow,
-		Internode: n.cfg.addresses().Internode, Seeds: n.cfg.seeds(), Reachable: n.cfg.reachable() != "", Insecure: n.cfg.Insecure,
+		Internode: n.cfg.addresses().Internode, Seeds: n.cfg.seeds(), Reachable: n.cfg.reachable() != "", Insecure: n.cfg.Insecure, InsecureInDoubt: n.cfg.InsecureInDoubt,
 		DataDir: n.cfg.DataDir, Publish: n.env.Publish, Unfit: n.Readiness.unfit, Now: n.wall.Now, Entropy: n.env.Entropy, Logger: n.log,
 	})
 }

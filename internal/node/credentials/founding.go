@@ -18,6 +18,9 @@ import (
 // firstInvitation is how long the nodes of a new cluster have to join it.
 const firstInvitation = 24 * time.Hour
 
+var errInsecureInDoubt = document.Conflictf("no cluster was created: DUNLIN_INSECURE would turn authentication off, but the node's environment " +
+	"also has a client's login, for which that variable may be meant. Start the node with --insecure=false for a protected cluster, or with --insecure for an open one")
+
 // Init makes this node found a cluster. It has been started to join one, as all others were.
 func (s *Issuer) Init(ctx context.Context) (client.Invitation, error) {
 	if s.env.Catalog.Rejoining() {
@@ -52,6 +55,9 @@ func (s *Issuer) Found(ctx context.Context, seeds []string, read bool) (client.I
 		d.Invitations = invited
 		if width := s.env.EventsWindow; width != 0 {
 			d.Schema.Table(schema.EventsTable).Window = schema.Seconds(width) // no view shares this schema yet
+		}
+		if s.env.InsecureInDoubt {
+			return d, errInsecureInDoubt
 		}
 		if s.env.Insecure {
 			return d, nil

@@ -28,7 +28,9 @@ type Env struct {
 	Reachable bool
 	// Insecure says that a cluster that this node founds is open.
 	Insecure bool
-	DataDir  string
+	// InsecureInDoubt says that Insecure comes from a variable that may be meant for clients.
+	InsecureInDoubt bool
+	DataDir         string
 	// Publish writes or removes a file as WriteFile does. If it is nil, no files are written.
 	Publish func(path, text string) error
 	// Unfit says why this node coordinates no writes, such as a wrong clock; nil if it does.

@@ -88,6 +88,29 @@ func TestLoopbackIsProtected(t *testing.T) {
 	}
 }
 
+// TestAClientsVariableFoundsNoOpenCluster: clients advise DUNLIN_INSECURE, which is also a node's setting.
+func TestAClientsVariableFoundsNoOpenCluster(t *testing.T) {
+	t.Parallel()
+	n := newNodesIn(t, 131, 241, 1)[0]
+	n.dropFlag("--insecure")
+	n.env = []string{"DUNLIN_INSECURE=true", "DUNLIN_USER=ali", "DUNLIN_PASSWORD=open-sesame"}
+	n.start()
+	n.awaitEnd(readyDeadline)
+	if !strings.Contains(n.log.String(), "--insecure=false") {
+		t.Fatal(n.log)
+	}
+	n.args = append(n.args, "--insecure=false")
+	n.start()
+	n.awaitReady()
+	if contents(filepath.Join(n.dir, client.FirstLoginFile)) == "" {
+		t.Errorf("the cluster has no login:\n%s", n.log)
+	}
+	n.kill()
+	n.dropFlag("--insecure=false") // a member founds nothing
+	n.start()
+	n.awaitReady()
+}
+
 // TestAuthOn: an open cluster is neither served to a network nor joined from there until it is
 // protected. Then the Go client works over TLS, with the right to append alone.
 func TestAuthOn(t *testing.T) {

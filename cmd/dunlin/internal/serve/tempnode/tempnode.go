@@ -83,7 +83,7 @@ func Run(ctx context.Context, out io.Writer, cfg node.Config) (err error) {
 
 func open(cfg node.Config, network node.Network, log *os.File) (*node.Node, error) {
 	cfg.Bootstrap = true
-	cfg.Insecure = true
+	cfg.Insecure, cfg.InsecureInDoubt = true, false
 	cfg.ReplicationFactor = 1
 	cfg.Clock.Trust = true
 	cfg.ShutdownDelay = 0
