@@ -33,7 +33,7 @@ func (s *search) refuseAmbiguous(ctx context.Context, events []engine.Event) err
 // meansPushed reports whether a selector has pushed lines, and no stream with its name.
 func (s *search) meansPushed(ctx context.Context, a causes.Ambiguity) (bool, error) {
 	if !a.Likely {
-		// A query of named streams needs only their replicas, and must not wait long for the others.
+		// The query has its result, which is most likely right. It must not wait long for a listing.
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithCancel(ctx)
 		defer cancel()

@@ -15,6 +15,7 @@ func TestASelectorThatMissesItsPushedLinesIsRefused(t *testing.T) {
 	f.appendTo("", labelsEpoch, "service_name", "cart", "stream", "stderr")
 	f.appendTo("", labelsEpoch, "service_name", "cart", "stream", "access")
 	f.appendTo("", labelsEpoch, "service_name", "cart", "stream", "orders")
+	f.appendTo("", labelsEpoch, "service_name", "cart", "stream", "users/ada")
 	f.appendTo("", labelsEpoch, "service_name", "host", "type", "syslog")
 	f.want(f.do("POST /v1/events", `{"stream":"orders","data":1}`, "Content-Type: "+ingest.MediaType), 200)
 	check := func(selector string, want int, headers ...string) {
@@ -37,6 +38,7 @@ func TestASelectorThatMissesItsPushedLinesIsRefused(t *testing.T) {
 		`{type="syslog"}`:                       400,
 		`{stream="stdout"}`:                     200, // no pushed line has the value
 		`{stream="orders"}`:                     200, // the stream exists, although not in these times
+		`{stream="users/ada"}`:                  200, // nobody looks for such a name among the labels
 		`{stream=~"s.*"}`:                       200,
 		`{stream="stderr", type="x"}`:           200,
 		`{stream="stderr", stream=~".+"}`:       200,

@@ -64,7 +64,7 @@ func (s *scan) ambiguity() (a Ambiguity, ok bool) {
 	case len(names) > 0:
 		a.ByName = "{" + strings.Join(names, ", ") + "}"
 	case requiresType:
-		meaning, a.Likely = "type is the type of an event", true
+		meaning = "type is the type of an event"
 	default:
 		return a, false
 	}
@@ -73,10 +73,12 @@ func (s *scan) ambiguity() (a Ambiguity, ok bool) {
 	return a, true
 }
 
-// mayBeLabelValue is false for a matcher of all streams, or of a prefix: that is how Dunlin's own clients
-// select streams. Only the prefix of stdout and stderr is more likely meant for the label.
+// mayBeLabelValue is false for a matcher of all streams, of a prefix, or of a name with a slash: that is how
+// applications select streams, and their empty results must not cost a scan of all label sets. Only the prefix
+// of stdout and stderr is more likely meant for the label.
 func mayBeLabelValue(m *syntax.Comparison) bool {
 	p := patternOf(m.Operator.Value, m.String, true)
 	isOpenEnded := p.Match([]byte(p.Prefix() + "\x00/any name"))
-	return !isOpenEnded || p.Prefix() == "std"
+	isPath := strings.Contains(valueOf(m.String), "/")
+	return (!isOpenEnded && !isPath) || p.Prefix() == "std"
 }

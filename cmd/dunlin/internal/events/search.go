@@ -90,9 +90,12 @@ func orElse(first sequence, after func(error) bool, second sequence) sequence {
 
 // readsMaySucceed reports whether an error is that of queries alone. A query by prefix needs its level
 // on all ranges and a permit for queries, whereas reads need only the replicas of their streams.
+// A query for a stream such as stderr, if there is none, may also be refused as ambiguous.
 func readsMaySucceed(err error) bool {
 	p, isProblem := errors.AsType[*client.Problem](err)
-	return errors.Is(err, client.ErrNoQueries) || (isProblem && (p.Status == http.StatusTooManyRequests || p.Status >= http.StatusInternalServerError))
+	isAmbiguous := isProblem && p.Status == http.StatusBadRequest && p.Field == "query"
+	isUnavailable := isProblem && (p.Status == http.StatusTooManyRequests || p.Status >= http.StatusInternalServerError)
+	return errors.Is(err, client.ErrNoQueries) || isAmbiguous || isUnavailable
 }
 
 // byReads reads every event of the time range, and filters and sorts here.

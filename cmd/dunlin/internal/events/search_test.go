@@ -1,6 +1,7 @@
 package events
 
 import (
+	"net/http"
 	"testing"
 
 	"github.com/dunlindb/dunlin/client"
@@ -19,6 +20,14 @@ func TestPrefixBecomesASelector(t *testing.T) {
 		_, known := program.Streams()
 		if known != prefix || !program.MatchesStream([]byte(prefix+"x\ny")) || program.MatchesStream([]byte("other")) != (prefix == "") {
 			t.Errorf("%q: %s has the prefix %q, or selects other streams", prefix, plan.logql, known)
+		}
+	}
+}
+
+func TestReadsReplaceOnlyAnAmbiguousQuery(t *testing.T) {
+	for field, want := range map[string]bool{"query": true, "r": false} {
+		if got := readsMaySucceed(&client.Problem{Status: http.StatusBadRequest, Field: field}); got != want {
+			t.Errorf("400 for %s: %v", field, got)
 		}
 	}
 }
