@@ -462,7 +462,7 @@ func TestBulkMemoryIsConstant(t *testing.T) {
 	}
 	f.serve(l)
 	f.client = f.newClient(&http.Transport{})
-	for _, lines := range []int{50_000, 200_000} { // the first has all batches on their way too
+	for _, lines := range []int{200_000, 400_000} { // the first is long enough to have all grown batches on their way too
 		g := &generator{n: lines, line: []byte(`{"data":"` + strings.Repeat("x", 340) + `"}` + "\n"), every: lines / 20}
 		g.watch = func() { peak = max(peak, heap()) }
 		peak = 0
@@ -485,9 +485,9 @@ func TestBulkMemoryIsConstant(t *testing.T) {
 		}
 	}
 	if peak > base+8<<20 {
-		t.Errorf("the heap grew from %d KiB (50,000 lines) to %d KiB (200,000 lines)", base>>10, peak>>10)
+		t.Errorf("the heap grew from %d KiB (200,000 lines) to %d KiB (400,000 lines)", base>>10, peak>>10)
 	}
-	t.Logf("peak heap: 50,000 lines %d KiB, 200,000 lines %d KiB", base>>10, peak>>10)
+	t.Logf("peak heap: 200,000 lines %d KiB, 400,000 lines %d KiB", base>>10, peak>>10)
 }
 
 func TestBulkOverHTTP2(t *testing.T) {
