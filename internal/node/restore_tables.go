@@ -40,7 +40,9 @@ func (e restoredErasures) List(ctx context.Context) (listed []protocol.Erasure, 
 	records, err := e.finisher.List(ctx, 0)
 	for _, r := range records {
 		deleted := max(r.Submitted, r.Deleted)
-		listed = append(listed, protocol.Erasure{ID: r.ID(), Stream: r.Stream, Prefix: r.Prefix, At: int64(r.At), Deleted: int64(deleted)})
+		listed = append(listed, protocol.Erasure{
+			ID: r.ID(), Stream: r.Stream, Prefix: r.Prefix, At: int64(r.At), Deleted: int64(deleted), Ended: int64(r.Ended),
+		})
 	}
 	return listed, erasures.ListedSince(records, e.now()), err
 }

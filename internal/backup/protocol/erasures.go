@@ -19,6 +19,8 @@ type Erasure struct {
 	// At is the erasure's timestamp, and Deleted one at which its deletes had been acknowledged.
 	At      int64 `json:"at"`
 	Deleted int64 `json:"deleted"`
+	// Ended is when no member had the events or a copy any more; 0: the erasure is running.
+	Ended int64 `json:"ended,omitempty"`
 }
 
 // ByQuery reports whether only a query, which no node stores, can tell the erased events.

@@ -22,10 +22,12 @@ const clockMargin = time.Minute
 // erasure's timestamp, and the dead letters and refused records of those.
 //
 // A row cannot be judged alone. Only a large letter says whose data lies beside it, and a letter that is newer
-// than the erasure stays only if its event does. So search reads the table before the restore sends any of it.
+// than the erasure depends on its event. So search reads the table before the restore sends any of it.
 type erasedRows struct {
-	streams  map[string]int64 // the timestamp of the latest erasure, by name
+	streams  map[string]protocol.Erasure // the latest, by name
 	prefixes []protocol.Erasure
+	// lacksUntil is Restore.lacksErasedUntil.
+	lacksUntil time.Time
 
 	// Consecutive records mostly have one stream.
 	lastStream string
@@ -45,15 +47,21 @@ type eventKey struct {
 type storedCopy struct {
 	eventKey
 	written int64
+	// outlasted says that the copy was stored after the erasure had ended. If the backup lacks its event, that
+	// was a later one, which a plain delete or retention has taken.
+	outlasted bool
 }
 
 // newErasedRows returns nil if no erasure is one of streams.
-func newErasedRows(listed []protocol.Erasure) *erasedRows {
-	e := &erasedRows{streams: map[string]int64{}, found: map[string]int64{}, copies: map[eventKey]int64{}, pending: map[eventKey][]storedCopy{}}
+func newErasedRows(listed []protocol.Erasure, lacksUntil time.Time) *erasedRows {
+	e := &erasedRows{
+		streams: map[string]protocol.Erasure{}, lacksUntil: lacksUntil,
+		found: map[string]int64{}, copies: map[eventKey]int64{}, pending: map[eventKey][]storedCopy{},
+	}
 	for _, erasure := range listed {
 		switch {
-		case erasure.Stream != "":
-			e.streams[erasure.Stream] = max(e.streams[erasure.Stream], erasure.At)
+		case erasure.Stream != "" && erasure.At > e.streams[erasure.Stream].At:
+			e.streams[erasure.Stream] = erasure
 		case erasure.Prefix != "":
 			e.prefixes = append(e.prefixes, erasure)
 		}
@@ -64,16 +72,19 @@ func newErasedRows(listed []protocol.Erasure) *erasedRows {
 	return e
 }
 
-// erasedAt returns the timestamp up to which a stream is erased, or 0.
-func (e *erasedRows) erasedAt(stream string) int64 {
-	at := e.streams[stream]
+// erasureOf returns the latest erasure of a stream, or the zero value.
+func (e *erasedRows) erasureOf(stream string) protocol.Erasure {
+	latest := e.streams[stream]
 	for _, p := range e.prefixes {
-		if strings.HasPrefix(stream, p.Prefix) {
-			at = max(at, p.At)
+		if p.At > latest.At && strings.HasPrefix(stream, p.Prefix) {
+			latest = p
 		}
 	}
-	return at
+	return latest
 }
+
+// erasedAt returns the timestamp up to which a stream is erased, or 0.
+func (e *erasedRows) erasedAt(stream string) int64 { return e.erasureOf(stream).At }
 
 // streamOf returns a record's stream, and its erasedAt.
 func (e *erasedRows) streamOf(r *rowchunk.Record) (stream string, erasedAt int64) {
@@ -95,11 +106,11 @@ func (e *erasedRows) search(read func(visit func(*rowchunk.Record)) error) error
 	if len(e.pending) == 0 {
 		return nil
 	}
-	if err := read(e.spareCopiesOf); err != nil {
+	if err := read(e.judgeCopiesOf); err != nil {
 		return err
 	}
 	for _, copies := range e.pending {
-		e.leaveOut(copies)
+		e.leaveOut(slices.DeleteFunc(copies, func(c storedCopy) bool { return c.outlasted }))
 	}
 	return nil
 }
@@ -128,12 +139,14 @@ func (e *erasedRows) examine(r *rowchunk.Record) {
 }
 
 func (e *erasedRows) noteCopy(c *survey.Copy, key eventKey, written int64) {
-	copies := []storedCopy{{key, written}}
+	erasure := e.erasureOf(c.Stream)
+	outlasted := erasure.Ended != 0 && (written > erasure.Ended || e.lacksUntil.After(time.UnixMicro(erasure.Ended)))
+	copies := []storedCopy{{key, written, outlasted}}
 	if dataID, err := event.ParseID(c.DataID); err == nil {
 		// The data was written before its letter, but perhaps through a node whose clock is ahead.
-		copies = append(copies, storedCopy{eventKey{key.stream, dataID}, written + clockMargin.Microseconds()})
+		copies = append(copies, storedCopy{eventKey{key.stream, dataID}, written + clockMargin.Microseconds(), outlasted})
 	}
-	switch c.Fate(written, e.erasedAt(c.Stream)) {
+	switch c.Fate(written, erasure.At) {
 	case survey.CopyErased:
 		e.leaveOut(copies)
 	case survey.CopyFollowsEvent:
@@ -150,13 +163,18 @@ func (e *erasedRows) leaveOut(copies []storedCopy) {
 	}
 }
 
-// spareCopiesOf keeps the pending copies of an event that was written after its stream's erasure.
-func (e *erasedRows) spareCopiesOf(r *rowchunk.Record) {
+// judgeCopiesOf gives the pending copies of an event the fate of that event.
+func (e *erasedRows) judgeCopiesOf(r *rowchunk.Record) {
 	stream, at := e.streamOf(r)
 	_, id, err := backup.EventKey(r)
-	if at != 0 && err == nil && writtenAfter(r, at) != nil {
-		delete(e.pending, eventKey{stream, id})
+	if at == 0 || err != nil {
+		return
 	}
+	key := eventKey{stream, id}
+	if writtenAfter(r, at) == nil {
+		e.leaveOut(e.pending[key])
+	}
+	delete(e.pending, key)
 }
 
 // remainder returns what the erasures leave of a record, or nil. The receiver may be nil.
@@ -220,7 +238,7 @@ func (j *job) findErased(ctx context.Context) error {
 	if !j.source.Definition.AppendOnly || j.erasures == nil {
 		return nil
 	}
-	j.erased = newErasedRows(j.erasures.Listed)
+	j.erased = newErasedRows(j.erasures.Listed, j.lacksErasedUntil())
 	if j.erased == nil {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // lateErasureRounds limits the searches for erasures that have begun during the restore. Each reads the backup,
@@ -49,7 +50,17 @@ func (r *Restore) adoptErasures(plan *protocol.RestorePlan) (hasNew bool) {
 
 // mayUndo reports whether the restore may bring back events of an erasure.
 func (r *Restore) mayUndo(e protocol.Erasure) bool {
-	return e.ByQuery() && !time.UnixMicro(e.Deleted).Before(r.lacksErasedUntil())
+	hidden := e.Deleted
+	if !readsEveryQuorum(r.manifest.Level) { // it may have asked only replicas that lacked the deletes
+		hidden = e.Ended
+	}
+	return e.ByQuery() && (hidden == 0 || !time.UnixMicro(hidden).Before(r.lacksErasedUntil()))
+}
+
+// readsEveryQuorum reports whether a backup at a level sees all that a quorum had acknowledged.
+func readsEveryQuorum(level string) bool {
+	l, err := quorum.ParseLevel(level)
+	return err == nil && (l == quorum.Quorum || l == quorum.EachQuorum || l == quorum.All)
 }
 
 // lacksErasedUntil returns the time before which this cluster's erasures have left nothing in the backup.
