@@ -167,7 +167,7 @@ func (r *review) checkEmptyLineFilter(s *scan, f *syntax.LineFilter) {
 		case isRegexp(f.Operator) && innerAnchor.MatchString(value):
 			r.warnEvident(fmt.Sprintf("In the regular expression %s, $ is the end of the line, so nothing can follow it. For a plain text, use |=.", r.clip(l.String.Value)))
 		case s.onLabels != nil && r.sampleHas(s, isOutsideLine):
-			r.warn(`The text of a line filter is in a label or in structured metadata, which a selector on labels does not count as the line. Use a label filter, or the selector {stream=~".+"}.`)
+			r.warn(`The text of a line filter is in a label or in structured metadata, which a selector on labels does not count as the line. For a label, use a label filter. For metadata, add --metadata.`)
 		case !isRegexp(f.Operator) && wildcard.MatchString(value):
 			r.warn(fmt.Sprintf("The line filter %s looks for plain text, also for its | or *. For a regular expression, use |~.", r.clip(l.String.Value)))
 		case !isRegexp(f.Operator) && r.sampleResembles(s, value):

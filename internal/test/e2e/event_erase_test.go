@@ -148,6 +148,7 @@ func TestEventEraseReportsMetadata(t *testing.T) {
 		}
 		erase(0, "--dry-run")
 		erase(1, "--yes")
+		erase(0, "--yes", "--spare-metadata")
 		requireLeft(8, 5)
 
 		out := erase(1, "--yes", "--show-text")

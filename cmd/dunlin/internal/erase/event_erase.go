@@ -38,7 +38,8 @@ code is then 1 if the query's text proves the mistake.
 
 With a selector on pushed labels, line filters see structured metadata only with
 --metadata. Without that flag, the command spares the lines that have the text only
-there. It then prints the command that erases them, and exits with 1.
+there. It then prints the command that erases them, and exits with 1. If the text is there
+only by chance, as digits are in a trace's id, --spare-metadata makes that a warning.
 
 No node logs, lists or stores the query. To keep it out of the shell's history and the
 list of processes too, leave it out or give -, and type or pipe it in. Examples and
@@ -101,6 +102,7 @@ func EventCommand() *cobra.Command {
 	timeflag.AddAlias(cmd, &f.until, "until", "to", "end `TIME`")
 	flags.StringVar(&f.Tenant, "tenant", "", "the `TENANT` whose pushed lines the query sees: their X-Scope-OrgID")
 	flags.BoolVar(&f.Metadata, "metadata", false, "let line filters also find their text in the structured metadata of pushed lines")
+	flags.BoolVar(&f.SpareMetadata, "spare-metadata", false, "only warn, and exit with 0, if the text stays in the structured metadata of other lines")
 	flags.IntVar(&f.MaxMatches, "max-matches", eventerase.DefaultMaxMatches, fmt.Sprintf("refuse a query that matches more events; at most %d", eventerase.HighestMaxMatches))
 	f.consent.Add(cmd, "the count and the examples")
 	flags.BoolVar(&f.ShowText, "show-text", false, "let examples, warnings and syntax errors quote events and the query, also to a pipe or a file")
@@ -215,6 +217,9 @@ func (f *eventEraseFlags) check(cmd *cobra.Command) error {
 		if flag := cmd.Flags().Lookup(name); flag.Changed && flag.Value.String() == "" {
 			return fmt.Errorf("--%s is empty: give a value, or leave the flag out", name)
 		}
+	}
+	if f.Metadata && f.SpareMetadata {
+		return errors.New("--metadata erases the lines that --spare-metadata keeps: give only one of them")
 	}
 	if f.MaxMatches < 1 || f.MaxMatches > eventerase.HighestMaxMatches {
 		return fmt.Errorf("--max-matches is %d: give 1 to %d", f.MaxMatches, eventerase.HighestMaxMatches)

@@ -32,6 +32,8 @@ type Options struct {
 	DryRun, Wait, ShowText bool
 	// MetadataCommand is this command with --metadata, as it may be printed.
 	MetadataCommand string
+	// SpareMetadata says that the text may stay in structured metadata, so that it is only worth a warning.
+	SpareMetadata bool
 
 	inArchive bool
 }

@@ -23,6 +23,8 @@ type InMetadata struct {
 	Unsearched bool `json:"unsearched,omitempty"`
 	// Command erases those lines.
 	Command string `json:"command"`
+
+	spared bool // Options.SpareMetadata
 }
 
 // String says what remains, and how to erase it.
@@ -38,12 +40,21 @@ func (m *InMetadata) String() string {
 	return fmt.Sprintf("the text remains in the structured metadata of at least %s that the query does not match. To erase those too, %s", lines, run)
 }
 
+// err is nil if the user has accepted that the lines stay: a customer's number, for example, is soon a part of
+// some trace's id. The receiver may be nil.
+func (m *InMetadata) err() error {
+	if m == nil || m.spared {
+		return nil
+	}
+	return fmt.Errorf("the erasure is incomplete, unless you accept this with --spare-metadata: %s", m)
+}
+
 // inMetadata returns nil for no lines.
 func (o *Options) inMetadata(lines int) *InMetadata {
 	if lines == 0 {
 		return nil
 	}
-	return &InMetadata{Lines: lines, Command: o.MetadataCommand}
+	return &InMetadata{Lines: lines, Command: o.MetadataCommand, spared: o.SpareMetadata}
 }
 
 // metadataSearch is the result of an erasure's search with client.EventSelection.Metadata.
@@ -81,7 +92,7 @@ func (e *Erasure) searchMetadata(ctx context.Context) (metadataSearch, error) {
 func (s metadataSearch) beyond(plan client.EventErasure, o *Options) *InMetadata {
 	switch {
 	case s.tooOld:
-		return &InMetadata{Unsearched: true, Command: o.MetadataCommand}
+		return &InMetadata{Unsearched: true, Command: o.MetadataCommand, spared: o.SpareMetadata}
 	case s.refused: // the plan was not, so the cause lies in metadata
 		return o.inMetadata(1)
 	}

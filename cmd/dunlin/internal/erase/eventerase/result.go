@@ -221,13 +221,10 @@ func (r *Result) Incomplete() error {
 	if r.DryRun {
 		return nil
 	}
-	var inFiles, inMetadata error
+	var inFiles error
 	if r.Archive != nil && len(r.Archive.Unreached) > 0 {
 		inFiles = fmt.Errorf("the erasure is incomplete. Repeat the command after you have dealt with these files:\n%s%s",
 			strings.Join(r.Archive.Unreached, "\n"), listKept(r.Archive.KeptVersions))
 	}
-	if r.InMetadata != nil {
-		inMetadata = errors.New(r.InMetadata.String())
-	}
-	return errors.Join(inFiles, inMetadata)
+	return errors.Join(inFiles, r.InMetadata.err())
 }
