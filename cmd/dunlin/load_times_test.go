@@ -75,7 +75,8 @@ func TestLinesGetTheirWholeTimesOrAreRefused(t *testing.T) {
 
 		{"Sat Mar 14 10:15:30 2026 +0900 merged", "", "01:15:30", `"Sat Mar 14 10:15:30 2026 +0900", was read as 2026-03-14T01:15:30Z`},
 		{"DAY 10:15:30 +5:30 started", "", "04:45:30", ""},
-		{"DAY 10:15:30 ICT started", "", "10:15:30", `"2026-03-14 10:15:30", was read as`},
+		{"DAY 10:15:30 ICT started", "", "03:15:30", `"2026-03-14 10:15:30 ICT", was read as`},
+		{"DAY 10:15:30 API started", "", "10:15:30", `"2026-03-14 10:15:30", was read as`},
 		{"20260314 231530 started", "--time-format=digits", "23:15:30", ""},
 		{"[3/14/26 23:50:04:362 EDT] started", "--time-format=%m/%d/%y %H:%M:%S", "03:50:04.362", ""},
 		{"DAY 10:15:30 Z started", "--tz=Europe/Berlin", "", `is 2026-03-14T09:15:30Z, but "2026-03-14 10:15:30 Z" is 2026-03-14T10:15:30Z`},
