@@ -39,14 +39,16 @@ func newPlainEvent(ev Event) plainEvent {
 		Number int `json:"severity_number"`
 	}
 	e := plainEvent{stream: string(ev.Stream), typ: string(ev.Type), level: plainLevels[string(ev.Type)], line: data}
-	other := jsonString.ReplaceAllStringFunc(data, func(s string) string { return `"` + unquoted(s) + `"` })
 	if data[0] == '"' {
-		e.line, other = unquoted(data), data[1:len(data)-1]
+		e.line = unquoted(data)
+		e.forms = []string{e.line}
 	} else if err := json.Unmarshal(ev.Data, &fields); err != nil {
 		panic(err)
+	} else {
+		decoded := jsonString.ReplaceAllStringFunc(data, func(s string) string { return `"` + unquoted(s) + `"` })
+		e.forms = []string{data, decoded}
 	}
-	e.n, e.forms = fields.N, []string{e.line}
-	e.forms = append(e.forms, other)
+	e.n = fields.N
 	e.level = cmp.Or(e.level, plainLevels2[e.typ], plainNumbers[fields.Number])
 	return e
 }
