@@ -92,10 +92,10 @@ func askSystem(ctx context.Context, host string) ([]netip.Addr, error) {
 
 // Close ends the lookups, and waits for them. Later ones fail.
 func (c *Cache) Close() {
+	defer c.running.Wait() // after the unlock, since a lookup takes the mutex as it ends
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.cancel()
-	c.mu.Unlock()
-	c.running.Wait()
 }
 
 // Lookup returns at least one address of a host name, or an error.
