@@ -152,7 +152,10 @@ func secretsOf(rows map[string]*row) []string {
 // drawJournalVersion returns a version that was written to a journal, also an overwritten or deleted one.
 func (w *world) drawJournalVersion() (v version, at time.Time) {
 	if d := w.drawEventOf(w.drawJournal()); d != nil {
-		v, at = oneOf(w.draw, w.tables[eventsTable].row(d.stream, d.key).versions[1:]...), d.time
+		written := w.tables[eventsTable].row(d.stream, d.key).versions[1:]
+		if len(written) > 0 { // an event has no version if a restore has left it out
+			v, at = oneOf(w.draw, written...), d.time
+		}
 	}
 	if v.journal == nil {
 		return version{value: randomText(w.draw, markerLength), journal: new(w.drawSecrets())}, w.now()
