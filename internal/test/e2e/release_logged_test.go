@@ -5,6 +5,7 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/dunlindb/dunlin/client"
 )
@@ -14,6 +15,9 @@ import (
 
 // loggedEvents are far more than the writers append while a node restarts.
 const loggedEvents = 2000
+
+// The loggedEvents are sent in batches that are too small for a block. One large batch follows them.
+const smallBatch, largeBatch = 20, 500
 
 func (r *releaseCluster) releaseLogsRows() bool {
 	return r.level() >= release06
@@ -44,12 +48,16 @@ func (r *releaseCluster) appendLogged(n *node) {
 
 	stream := fmt.Sprint("logged/", r.loggedStreams)
 	r.loggedStreams++
-	events := make([]client.Event, loggedEvents)
+	events := make([]client.Event, loggedEvents+largeBatch)
 	for i := range events {
 		events[i] = client.Event{Stream: stream, Data: loggedData(stream, i)}
 	}
-	_, err := connect(r.t, uint64(30+r.loggedStreams), n).AppendBatch(r.t.Context(), events, fmt.Sprint(len(r.running())))
-	r.must(err)
+	c := connect(r.t, uint64(30+r.loggedStreams), n)
+	batches := slices.Collect(slices.Chunk(events[:loggedEvents], smallBatch))
+	for _, batch := range append(batches, events[loggedEvents:]) {
+		_, err := c.AppendBatch(r.t.Context(), batch, fmt.Sprint(len(r.running())))
+		r.must(err)
+	}
 
 	sealedSince, unloggedSince := awaitMetric(n, sealed)-sealedBefore, awaitMetric(n, unlogged)-unloggedBefore
 	unsealedBytes := awaitMetric(n, "dunlin_storage_unsealed_bytes")
@@ -71,7 +79,7 @@ func (r *releaseCluster) checkLogged(where string, n *node) {
 	for s := range r.loggedStreams {
 		stream := fmt.Sprint("logged/", s)
 		missing := map[string]bool{}
-		for i := range loggedEvents {
+		for i := range loggedEvents + largeBatch {
 			missing[string(loggedData(stream, i))] = true
 		}
 		for got, err := range c.Events(r.t.Context(), stream, client.ReadOptions{Level: "all"}) {

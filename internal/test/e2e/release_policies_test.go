@@ -93,6 +93,9 @@ func (r *releaseCluster) consumeBacklog(where string, n *node) {
 	}
 
 	old := &node{t: r.t, host: "the release's worker", program: r.release, args: []string{"group", "consume", "g", "--http", n.url()}}
+	if r.level() >= release08 { // it refuses to print into a pipe
+		old.args = append(old.args, "--", "cat")
+	}
 	old.env = []string{"DUNLIN_USER=" + n.login.User, "DUNLIN_PASSWORD=" + n.login.Password}
 	old.start()
 	awaitCommitted(r.t, c)

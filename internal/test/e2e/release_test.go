@@ -36,6 +36,7 @@ const (
 	release05
 	release06
 	release07
+	release08
 )
 
 // releaseCluster is a protected cluster that a release has founded, and what clients have stored in it.
@@ -70,6 +71,7 @@ type releaseCluster struct {
 // rules, a user's limit and the sums of runs. From 0.5 on it also holds synopses, pushed lines and
 // dead letters. From 0.6 on it also has narrow windows, a size limit, unsealed rows in its logs, and an
 // archive. From 0.7 on it also has a paused group, a dismissed dead letter, and an erasure in its archive.
+// From 0.8 on its logs also hold blocks.
 // Nothing is lost or comes back.
 func TestUpgradeFromRelease(t *testing.T) {
 	if *releaseDir == "" {
