@@ -93,9 +93,9 @@ func TestEventReadByAQuery(t *testing.T) {
 		{"shop/* --type ERROR", 12},
 		{`shop/* --type a"b`, 11},
 		{"shop/* --grep timeout", 21},
-		{`shop/* --grep \u0074`, 14},
+		{`shop/* --grep \u0074`, 7}, // an object shows its escapes, and a string does not
 		{`shop/* --grep "é"`, 6},
-		{`shop/* --grep \`, 26},
+		{`shop/* --grep \`, 19},
 		{"shop/* --type ERROR --grep timeout --limit 3 --order desc", 3},
 		{"shop/a --grep timeout", 7},
 		{"shop/a --type error --limit 2 -o table", 3},
