@@ -78,7 +78,7 @@ func TestAdvise(t *testing.T) {
 		t.Skip("the simulator covers the measurements")
 	}
 	const delay = 80 * time.Millisecond
-	nodes := newNodes(t, 251, 3)
+	nodes := newCluster(t, 3)
 	far := nodes[2]
 	far.args = append(far.args, "--advertise-internode-port", "7491")
 	startDelayingProxy(t, far.host+":7491", far.host+":7481", delay)
@@ -136,7 +136,7 @@ func TestAdviseCheckPermissions(t *testing.T) {
 		t.Skip("it writes for seconds")
 	}
 	audit := filepath.Join(t.TempDir(), "audit")
-	nodes := newNodes(t, 251, 1, "--log-audit-file", audit)
+	nodes := newCluster(t, 1, "--log-audit-file", audit)
 	n := nodes[0]
 	n.start()
 	n.awaitReady()

@@ -14,7 +14,7 @@ import (
 // TestAppendPermissionKeepsAStoredEvent also after a kill, when the node reads both versions from its log.
 func TestAppendPermissionKeepsAStoredEvent(t *testing.T) {
 	t.Parallel()
-	n := startUpgraded(t, 243, 1)[0]
+	n := startUpgraded(t, 1)[0]
 	secret := addUser(t, n, "bank", "--append", "audit/*", "--read", "audit/*")
 	ca := protect(t, []*node{n})
 	cfg := client.DefaultConfig()

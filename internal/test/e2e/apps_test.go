@@ -17,7 +17,7 @@ var temporalTests = flag.String("temporal-tests", "^TestCassandra", "the pattern
 // TestApps runs unmodified applications of Cassandra, through the programs in scripts/drivers/apps.
 func TestApps(t *testing.T) {
 	fetched(t, "")
-	nodes := startNodes(t, 221, 3)
+	nodes := startCluster(t, 3)
 	awaitNewestFeatures(t, nodes)
 	host := nodes[0].host
 	t.Run("Pekko", func(t *testing.T) {
@@ -96,7 +96,7 @@ func transferWhileNodeDies(t *testing.T, nodes []*node) {
 // TestTemporal runs the tests that Temporal runs against Cassandra, as they are.
 func TestTemporal(t *testing.T) {
 	suite, source := fetched(t, "temporal/persistence.test"), fetched(t, "temporal/source")
-	nodes := startNodes(t, 221, 3)
+	nodes := startCluster(t, 3)
 	awaitNewestFeatures(t, nodes)
 	// One at a time, because some race against TTLs of a few seconds.
 	cmd := exec.Command(suite, "-test.v", "-test.timeout=25m", "-test.parallel=1", "-test.run="+*temporalTests)

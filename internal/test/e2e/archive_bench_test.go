@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/bench/eventgen"
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 // cpuOf runs a command, and returns its lines of output and the CPU time of it and its children.
@@ -25,7 +26,7 @@ func cpuOf(b *testing.B, in io.Reader, program string, args ...string) (lines in
 
 // backUpLogs returns a location with a node's backup of a day's log lines, of which a few have a text.
 func backUpLogs(b *testing.B, events int64, text string) string {
-	const host = "127.0.92.2"
+	host := loopback.Host(b)
 	data, location := b.TempDir()+"/data", b.TempDir()
 	serve := exec.Command(binary, "serve", "--bootstrap", "--insecure", "--replication-factor", "1", "--listen-host", host, "--data-dir", data)
 	if err := serve.Start(); err != nil {

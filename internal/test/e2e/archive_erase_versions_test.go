@@ -41,7 +41,7 @@ func newVersionedBucket(t *testing.T, endpoint string, locking bool) versionedBu
 	} {
 		t.Setenv(name, value)
 	}
-	b := versionedBucket{locationUser{t, startAll(newNodesIn(t, 92, 2, 1))[0]}, s3Writer(endpoint), "versioned"}
+	b := versionedBucket{locationUser{t, startCluster(t, 1)[0]}, s3Writer(endpoint), "versioned"}
 	_, err := b.client.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &b.name, ObjectLockEnabledForBucket: &locking})
 	b.must(err)
 	b.setVersioning(types.BucketVersioningStatusEnabled)

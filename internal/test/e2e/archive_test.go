@@ -63,7 +63,7 @@ func archiveAnswers(t *testing.T, end time.Time, source ...string) (answers []st
 }
 
 func TestArchiveLifeCycle(t *testing.T) {
-	u := locationUser{t, startAll(newNodesIn(t, 92, 1, 1, "--events-window", "1d"))[0]}
+	u := locationUser{t, startCluster(t, 1, "--events-window", "1d")[0]}
 	dir, end := t.TempDir(), time.Now().UTC().Truncate(time.Second)
 	u.loadMonth(end)
 	want := archiveAnswers(t, end, "--node", u.node.host)
@@ -115,7 +115,7 @@ func TestArchiveLifeCycle(t *testing.T) {
 
 // TestArchiveOutlastsAnOlderDisk: a single node starts from a copy that lacks all events, and knows of no loss.
 func TestArchiveOutlastsAnOlderDisk(t *testing.T) {
-	nodes := startAll(newNodesIn(t, 92, 1, 1))
+	nodes := startCluster(t, 1)
 	u, dir, older := locationUser{t, nodes[0]}, t.TempDir(), t.TempDir()
 	u.backUp(dir)
 	u.node.kill()

@@ -35,8 +35,8 @@ type backupCluster struct {
 	env   []string // with the administrator's login
 }
 
-func startBackupCluster(t *testing.T, first int) *backupCluster {
-	nodes := startNodes(t, first, 3)
+func startBackupCluster(t *testing.T) *backupCluster {
+	nodes := startCluster(t, 3)
 	secret := addUser(t, nodes[0], "backup", "--administrator")
 	return &backupCluster{t: t, nodes: nodes, env: append(os.Environ(), "DUNLIN_USER=backup", "DUNLIN_PASSWORD="+secret, "DUNLIN_NODE="+nodes[0].host)}
 }
@@ -186,7 +186,7 @@ func TestBackupCommandIsKilled(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
-	c := startBackupCluster(t, 111)
+	c := startBackupCluster(t)
 	dir := t.TempDir()
 	g := newEventGenerator(50)
 	before, _ := c.load(g, 100<<10)
@@ -211,7 +211,7 @@ func TestBackupCommandIsKilled(t *testing.T) {
 
 // TestBackupOutlivesANode kills the node that the command was given, at each step, while clients write.
 func TestBackupOutlivesANode(t *testing.T) {
-	c := startBackupCluster(t, 115)
+	c := startBackupCluster(t)
 	generated, _ := c.load(newEventGenerator(1), 2<<20)
 	writers := startLoad(t, c.nodes[1:2], 1)
 	defer writers.end()
@@ -242,7 +242,7 @@ func TestBackupWithoutAQuorum(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
-	c := startBackupCluster(t, 119)
+	c := startBackupCluster(t)
 	dir := t.TempDir()
 	generated, _ := c.load(newEventGenerator(50), 2<<20)
 	first := c.created(c.create(dir))
@@ -267,7 +267,7 @@ func TestBackupWithoutAQuorum(t *testing.T) {
 
 // TestBackupEvery keeps going until it is stopped, with a node's key.
 func TestBackupEvery(t *testing.T) {
-	c := &backupCluster{t: t, nodes: startNodes(t, 123, 1), env: os.Environ()}
+	c := &backupCluster{t: t, nodes: startCluster(t, 1), env: os.Environ()}
 	dir := t.TempDir()
 	denied := c.create(dir, "--node", c.nodes[0].host, "--every", "1s")
 	if code := denied.exitCode(); code != 2 || !strings.Contains(denied.log.String(), "--data-dir") || countFiles(dir, "*") > 0 {

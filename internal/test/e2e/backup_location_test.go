@@ -19,6 +19,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 var seaweed = flag.String("seaweedfs", "", "SeaweedFS's program, weed; TestS3 needs it")
@@ -29,8 +31,8 @@ type locationUser struct {
 	node *node
 }
 
-func newLocationUser(t *testing.T, host int) locationUser {
-	return locationUser{t, startNodes(t, host, 1)[0]}
+func newLocationUser(t *testing.T) locationUser {
+	return locationUser{t, startCluster(t, 1)[0]}
 }
 
 func (u locationUser) expect(code int, text string, args ...string) string {
@@ -81,7 +83,7 @@ func (u locationUser) events() []string {
 }
 
 func TestBackupLifeCycle(t *testing.T) {
-	source, target := newLocationUser(t, 66), newLocationUser(t, 67)
+	source, target := newLocationUser(t), newLocationUser(t)
 	dir := filepath.Join(t.TempDir(), "backups")
 	source.expect(1, "has no backups", "backup", "list", dir)
 	source.load(200)
@@ -131,7 +133,7 @@ func TestBackupToAFullOrReadOnlyDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	u := newLocationUser(t, 68)
+	u := newLocationUser(t)
 	u.load(100)
 	first := u.backUp(dir)
 	u.load(3000)
@@ -159,7 +161,7 @@ func s3Writer(endpoint string) *s3.Client {
 
 // seaweedFS returns an S3 server that checks signatures, with the bucket "backups".
 func seaweedFS(t *testing.T) (server *node, endpoint string) {
-	const host = "127.0.77.69"
+	host := loopback.Host(t)
 	identities := writeFile(t, `{"identities": [
 		{"name": "writer", "credentials": [{"accessKey": "WRITER", "secretKey": "secret"}], "actions": ["Admin", "Read", "List", "Write"]},
 		{"name": "reader", "credentials": [{"accessKey": "READER", "secretKey": "secret"}], "actions": ["Read", "List"]}]}`)
@@ -191,7 +193,7 @@ func TestS3(t *testing.T) {
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	t.Setenv("AWS_ENDPOINT_URL", endpoint)
 	const location = "s3://backups/prod/eu west"
-	source, target := newLocationUser(t, 66), newLocationUser(t, 67)
+	source, target := newLocationUser(t), newLocationUser(t)
 	source.load(100)
 
 	source.expect(1, "no S3 credentials", "backup", "create", location)

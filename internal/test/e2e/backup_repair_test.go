@@ -60,7 +60,7 @@ func (u locationUser) hasRecordedDamage() bool {
 }
 
 func TestBackupsRepairThemselves(t *testing.T) {
-	u, dir := newLocationUser(t, 66), t.TempDir()
+	u, dir := newLocationUser(t), t.TempDir()
 	u.runCQL(`CREATE TABLE dunlin.calls (port text, n int, harbour text STATIC, tags set<text>, crew map<text, int>, log list<text>, PRIMARY KEY (port, n));
 		CREATE TABLE dunlin.visits (port text PRIMARY KEY, n counter)`)
 	var first string
@@ -87,7 +87,7 @@ func TestBackupsRepairThemselves(t *testing.T) {
 }
 
 func TestABackupThatCannotRepairFails(t *testing.T) {
-	u, dir := newLocationUser(t, 66), t.TempDir()
+	u, dir := newLocationUser(t), t.TempDir()
 	u.load(100)
 	u.expect(0, "This is the first backup in "+dir, "backup", "create", dir, "--data-dir", u.node.dir)
 	u.runCQL("TRUNCATE dunlin.events")
@@ -122,7 +122,7 @@ func TestABackupThatCannotRepairFails(t *testing.T) {
 }
 
 func TestABackupCreatesOnlyItsLocation(t *testing.T) {
-	u, mount := newLocationUser(t, 66), t.TempDir()
+	u, mount := newLocationUser(t), t.TempDir()
 	u.expect(1, filepath.Join(mount, "backup")+" does not exist", "backup", "create", filepath.Join(mount, "backup", "dunlin"))
 	if files, _ := os.ReadDir(mount); len(files) > 0 {
 		t.Errorf("the command has left %v", files)
@@ -195,7 +195,7 @@ func (s *tieredS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func TestDailyBackupsReadNoPackOfABucket(t *testing.T) {
 	const location = "s3://backups/prod"
-	u, s3 := newLocationUser(t, 66), newTieredS3(t)
+	u, s3 := newLocationUser(t), newTieredS3(t)
 	u.runCQL("CREATE TABLE dunlin.small (k int PRIMARY KEY); INSERT INTO dunlin.small (k) VALUES (1)")
 	u.load(100)
 	first := u.backUp(location)
@@ -221,7 +221,7 @@ func TestDailyBackupsReadNoPackOfABucket(t *testing.T) {
 
 func TestAColdBackupIsNotCalledDamaged(t *testing.T) {
 	const location = "s3://backups/prod"
-	u, s3 := newLocationUser(t, 66), newTieredS3(t)
+	u, s3 := newLocationUser(t), newTieredS3(t)
 	u.load(10)
 	first := u.backUp(location)
 	u.backUp(location)

@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 var proxiesDir = flag.String("proxies", "", "where scripts/proxies/get.sh has put HAProxy and socat; empty: their tests are skipped")
@@ -39,6 +40,7 @@ const (
 // control shows that the clients notice what the delay prevents.
 func TestRollingRestartBehindHAProxy(t *testing.T) {
 	proxyPath(t, "")
+	loopback.Reserve(t, balancerHost)
 	t.Run("with a delay", func(t *testing.T) {
 		for _, load := range rollBehindHAProxy(t, "5s") {
 			if len(load.failures) > 0 {
@@ -57,7 +59,7 @@ func TestRollingRestartBehindHAProxy(t *testing.T) {
 
 // rollBehindHAProxy restarts each node of a cluster with TLS, under a load on each frontend.
 func rollBehindHAProxy(t *testing.T, delay string) []*balancedLoad {
-	nodes := newNodes(t, 111, 3, "--shutdown-delay", delay, "--http-hosts", balancerHost)
+	nodes := newCluster(t, 3, "--shutdown-delay", delay, "--http-hosts", balancerHost)
 	for _, n := range nodes {
 		n.start()
 	}

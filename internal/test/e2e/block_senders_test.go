@@ -89,7 +89,7 @@ func (u blockUser) run(input string, piped bool, args ...string) {
 func TestRealSendersGetBlocks(t *testing.T) {
 	t.Parallel()
 	const streams, lines, events = 10, 300, 3000
-	n := startAll(newNodesIn(t, 211, 1, 1))[0]
+	n := startCluster(t, 1)[0]
 	u := blockUser{locationUser{t, n}, connect(t, 1, n)}
 	var sent []shipments.Shipment
 	send := func(what string, share float64, form int, by func(shipments.Shipment)) {

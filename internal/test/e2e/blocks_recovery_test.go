@@ -59,7 +59,7 @@ func TestBlocksThatLieOnlyInALog(t *testing.T) {
 		t.Skip("long: make test-all runs it")
 	}
 	t.Parallel()
-	nodes := startAll(newNodesIn(t, 131, 60, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s"))
+	nodes := startCluster(t, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s")
 	n, o := nodes[0], operator{nodes[0]}
 	awaitNewestFeatures(t, nodes)
 	export := func(location string) string {

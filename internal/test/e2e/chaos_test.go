@@ -249,7 +249,7 @@ func TestChaos(t *testing.T) {
 		seed = uint64(time.Now().UnixNano())
 	}
 	t.Logf("faults are drawn by -chaos-seed %d; how long nodes take is up to them", seed)
-	nodes := newNodes(t, 91, 5)
+	nodes := newCluster(t, 5)
 	for i, n := range nodes {
 		n.args = append(n.args, "--zone", fmt.Sprintf("z%d", i%3+1))
 		n.start()

@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/netip"
 	"os"
 	"os/exec"
 	"regexp"
@@ -14,12 +13,13 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 // runFirstExamples runs the first example of each package's page as it is printed there. Each gets
 // an empty node of its own, as a reader has.
 func (s *scenario) runFirstExamples() {
-	host := netip.MustParseAddr(s.nodes[len(s.nodes)-1].host).Next().String()
+	host := loopback.Host(s.t)
 	for _, c := range []struct{ language, installation, fence string }{
 		{"python", "python", "python"},
 		{"python", "python-git", "python"},

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"net/netip"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -21,9 +20,8 @@ import (
 )
 
 var (
-	clientsDir     = flag.String("clients", "", "where scripts/clients.sh has installed the packages of sdk; empty: their tests are skipped")
-	clientsOnly    = flag.String("clients-only", "go,python,asyncio,node", "the clients that take part")
-	clientsAddress = flag.String("clients-address", "127.0.77.85", "the first of the four addresses that their nodes use")
+	clientsDir  = flag.String("clients", "", "where scripts/clients.sh has installed the packages of sdk; empty: their tests are skipped")
+	clientsOnly = flag.String("clients-only", "go,python,asyncio,node", "the clients that take part")
 )
 
 // clientPatience only ends a test that would otherwise hang.
@@ -77,19 +75,7 @@ func startClientCluster(t *testing.T) *clientCluster {
 	}
 	c := &clientCluster{passwords: map[string]string{}, goProgram: filepath.Join(t.TempDir(), "clients")}
 	prints(t, exec.Command("go", "build", "-ldflags", "-w", "-o", c.goProgram, "./clients"))
-	address := netip.MustParseAddr(*clientsAddress)
-	role := []string{"--bootstrap", "--insecure", "--replication-factor", "3"}
-	for range 3 {
-		n := &node{t: t, host: address.String(), dir: filepath.Join(t.TempDir(), "data")}
-		n.args = append([]string{"serve", "--listen-host", n.host, "--data-dir", n.dir}, role...)
-		n.start()
-		c.nodes = append(c.nodes, n)
-		address, role = address.Next(), []string{"--join", *clientsAddress}
-	}
-	for _, n := range c.nodes {
-		n.awaitReady()
-		n.awaitMembers(len(c.nodes))
-	}
+	c.nodes = startCluster(t, 3)
 	awaitNewestFeatures(t, c.nodes)
 	for _, name := range clientNames() {
 		c.passwords[name] = addUser(t, c.nodes[0], name, "--read", "keyspace:*", "--write", "keyspace:*")

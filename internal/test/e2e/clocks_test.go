@@ -14,10 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 )
 
-const (
-	clocksSubnet = 187
-	year         = 365 * 24 * time.Hour
-)
+const year = 365 * 24 * time.Hour
 
 // skewedCluster is nodes whose machines have clocks of their own.
 type skewedCluster struct {
@@ -25,13 +22,13 @@ type skewedCluster struct {
 	nodes []*node
 }
 
-func startSkewed(t *testing.T, first int, flags ...string) skewedCluster {
-	c := newSkewed(t, first, 3, flags...)
+func startSkewed(t *testing.T, flags ...string) skewedCluster {
+	c := newSkewed(t, 3, flags...)
 	awaitNewestFeatures(t, startAll(c.nodes))
 	return c
 }
 
-func newSkewed(t *testing.T, first, count int, flags ...string) skewedCluster {
+func newSkewed(t *testing.T, count int, flags ...string) skewedCluster {
 	if testing.Short() {
 		t.Skip("it links another binary, and waits for leases")
 	}
@@ -39,7 +36,7 @@ func newSkewed(t *testing.T, first, count int, flags ...string) skewedCluster {
 	program := filepath.Join(t.TempDir(), "dunlin")
 	const linked = "-w -X github.com/dunlindb/dunlin/internal/node.clockFileVariable=CLOCK_FILE"
 	prints(t, exec.Command("go", "build", "-ldflags", linked, "-o", program, "../../../cmd/dunlin"))
-	nodes := newNodesIn(t, clocksSubnet, first, count, flags...)
+	nodes := newCluster(t, count, flags...)
 	for _, n := range nodes {
 		n.program, n.env = program, []string{"CLOCK_FILE=" + n.dir + ".clock"}
 	}
@@ -99,7 +96,7 @@ func (c skewedCluster) expectValue(n *node, key, want string) {
 }
 
 func TestACorrectionEndsTheHarm(t *testing.T) {
-	c := startSkewed(t, 1)
+	c := startSkewed(t)
 	c.does(0, "Nothing waits for the time", "clock")
 	c.setClocks(time.Hour, c.nodes[0])
 	c.awaits("is 1h ahead of the others", "doctor")
@@ -130,7 +127,7 @@ func TestACorrectionEndsTheHarm(t *testing.T) {
 
 func TestOnlyAConfirmationLetsALeapDelete(t *testing.T) {
 	const outage = 13 * 24 * time.Hour
-	c := startSkewed(t, 11)
+	c := startSkewed(t)
 	c.does(0, "", "table set dunlin.events --retention 7d")
 	c.append(c.n, `{"data":1}`)
 
@@ -159,7 +156,7 @@ func TestOnlyAConfirmationLetsALeapDelete(t *testing.T) {
 
 // TestAProtectedClusterIsConfirmedAfterAYear: certificates of its last run's time have long expired.
 func TestAProtectedClusterIsConfirmedAfterAYear(t *testing.T) {
-	c := newSkewed(t, 31, 3)
+	c := newSkewed(t, 3)
 	c.setClocks(-year, c.nodes...)
 	ca := protect(t, startAll(c.nodes))
 	for _, n := range c.nodes {
@@ -188,7 +185,7 @@ func TestAProtectedClusterIsConfirmedAfterAYear(t *testing.T) {
 // TestATrustedClockGoesOn is a development cluster on a laptop that has slept over a weekend.
 func TestATrustedClockGoesOn(t *testing.T) {
 	const weekend = 62 * time.Hour
-	c := startSkewed(t, 21, "--clock-trust")
+	c := startSkewed(t, "--clock-trust")
 	c.setClocks(weekend, c.nodes...)
 	c.append(c.n, `{"data":1,"time":"`+time.Now().Add(weekend).Format(time.RFC3339)+`"}`)
 	c.awaits("Nothing waits for the time", "clock")

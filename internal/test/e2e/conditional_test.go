@@ -83,7 +83,7 @@ func TestConditionalAppendsWhileANodeIsKilled(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
-	nodes := startNodes(t, 184, 3)
+	nodes := startCluster(t, 3)
 	ctx, stop := context.WithCancel(t.Context())
 	var ch chain
 	var clients sync.WaitGroup

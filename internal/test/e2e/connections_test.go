@@ -10,18 +10,17 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
-func startAlone(t *testing.T, host string) *node {
+func startAlone(t *testing.T) *node {
 	t.Helper()
-	n := &node{t: t, host: host, dir: filepath.Join(t.TempDir(), "data")}
-	n.args = []string{"serve", "--listen-host", host, "--data-dir", n.dir, "--bootstrap", "--insecure", "--replication-factor", "1"}
+	n := newCluster(t, 1)[0]
 	n.start()
 	n.awaitReady()
 	return n
@@ -29,7 +28,7 @@ func startAlone(t *testing.T, host string) *node {
 
 // TestOtherPortsLeadToTheNode pins the bytes by which all clients recognize each listener.
 func TestOtherPortsLeadToTheNode(t *testing.T) {
-	n := startAlone(t, "127.31.1.1")
+	n := startAlone(t)
 	check := func(env ...string) {
 		t.Helper()
 		for _, port := range []string{"7480", "7481", "7482", "7483", "9042"} {
@@ -48,8 +47,8 @@ func TestOtherPortsLeadToTheNode(t *testing.T) {
 }
 
 func TestAForwardedPortReachesNoOtherCluster(t *testing.T) {
-	n := startAlone(t, "127.31.1.2")
-	const local = "127.31.1.20"
+	n := startAlone(t)
+	local := loopback.Host(t)
 	listen := func(port string, handler http.Handler) *httptest.Server {
 		l, err := net.Listen("tcp", local+":"+port)
 		if err != nil {
@@ -79,7 +78,7 @@ func TestAForwardedPortReachesNoOtherCluster(t *testing.T) {
 }
 
 func TestStatusShowsAPendingRotation(t *testing.T) {
-	n := startAlone(t, "127.31.1.3")
+	n := startAlone(t)
 	protect(t, []*node{n})
 	pending := func() bool {
 		return strings.Contains(outputOf(t, "", "status", "--data-dir", n.dir), "CA rotation pending")

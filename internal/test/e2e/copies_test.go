@@ -34,8 +34,8 @@ func TestRollingCopyIsRestoredBesideOriginal(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
-	originals := startNodes(t, 171, 3)
-	copies := newNodes(t, 174, 3)
+	originals := startCluster(t, 3)
+	copies := newCluster(t, 3)
 	appendAll := func(nodes []*node, data string) {
 		t.Helper()
 		c := connect(t, 1, nodes...)

@@ -10,10 +10,7 @@ import (
 	"testing"
 )
 
-const (
-	cutOffSubnet = 143
-	cannotTell   = "cannot confirm that its catalog is the newest: that needs 2 of 3 voters, and it reached 1"
-)
+const cannotTell = "cannot confirm that its catalog is the newest: that needs 2 of 3 voters, and it reached 1"
 
 // TestCutOffNodeReportsNothingUnconfirmed: a node misses changes, and then reaches no other node. By its
 // own catalog, each command that takes a change back would have nothing to do.
@@ -22,7 +19,7 @@ func TestCutOffNodeReportsNothingUnconfirmed(t *testing.T) {
 		t.Skip("it restarts three nodes")
 	}
 	t.Parallel()
-	nodes := startAll(newNodesIn(t, cutOffSubnet, 1, 3))
+	nodes := startCluster(t, 3)
 	first, stale := operator{n: nodes[0]}, operator{n: nodes[2]}
 	cql := func(n *node, statement string) (int, string) { return cli(t, "cql", "--host", n.host, "-e", statement) }
 	define := func(statement string) {

@@ -59,7 +59,7 @@ func TestDamagedFile(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
-	nodes := startNodes(t, 91, 3)
+	nodes := startCluster(t, 3)
 	bad, rest := nodes[2], nodes[:2]
 	j, c := newJournal(), connect(t, 1, rest...)
 	write := func(what string, count int) {

@@ -23,12 +23,12 @@ const (
 	healPatience = 5 * time.Minute
 )
 
-func startForDamagedLogs(t *testing.T, first, count int) []*node {
+func startForDamagedLogs(t *testing.T, count int) []*node {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
 	t.Parallel()
-	return startAll(newNodesIn(t, 131, first, count, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s"))
+	return startCluster(t, count, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s")
 }
 
 // askKV sends one request about a key. The status is 0 without a response.
@@ -135,7 +135,7 @@ func awaitTombstoneGC(t *testing.T, nodes []*node) {
 func TestDamagedLogBringsNoDeletedRowBack(t *testing.T) {
 	for damaged := 1; damaged <= 2; damaged++ {
 		t.Run(fmt.Sprint(damaged, " of 3"), func(t *testing.T) {
-			nodes := startForDamagedLogs(t, 10*damaged, 3)
+			nodes := startForDamagedLogs(t, 3)
 			healthy := nodes[2]
 			healthy.writeKV(http.MethodPut, "deleted-key", "deleted")
 			healthy.writeKV(http.MethodPut, "kept", "a value in a damaged record")
@@ -167,7 +167,7 @@ func TestDamagedLogBringsNoDeletedRowBack(t *testing.T) {
 
 // Each row that any replica can read survives, although it is older than the GC horizon.
 func TestDamagedLogsOnAllReplicas(t *testing.T) {
-	nodes := startForDamagedLogs(t, 30, 3)
+	nodes := startForDamagedLogs(t, 3)
 	keys := []string{"before", "on-one-node", "on-two-nodes", "on-no-node", "after"}
 	for _, key := range keys {
 		nodes[0].writeKV(http.MethodPut, key, "value of "+key)
@@ -193,7 +193,7 @@ func TestDamagedLogsOnAllReplicas(t *testing.T) {
 }
 
 func TestDamagedLogOfASingleNode(t *testing.T) {
-	n := startForDamagedLogs(t, 40, 1)[0]
+	n := startForDamagedLogs(t, 1)[0]
 	for _, key := range []string{"before", "damaged", "after"} {
 		n.writeKV(http.MethodPut, key, "value of "+key)
 	}
@@ -259,7 +259,7 @@ func TestValuesThatImitateLogsStopNoStart(t *testing.T) {
 		t.Skip("long: make test-all runs it")
 	}
 	t.Parallel()
-	n := startAll(newNodesIn(t, 131, 50, 1, "--memory-budget", "64MiB"))[0]
+	n := startCluster(t, 1, "--memory-budget", "64MiB")[0]
 	value := string(imitate.Value(1, 95<<10))
 	for i := range 120 { // enough for Pebble to recycle a log
 		n.writeKV(http.MethodPut, fmt.Sprint("upload-", i), value)

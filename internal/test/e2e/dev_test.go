@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 // TestDev: a cluster in one command, with sample events; Ctrl-C leaves no process
@@ -20,9 +22,10 @@ func TestDev(t *testing.T) {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
 	dir := filepath.Join(t.TempDir(), "dev")
+	base := loopback.Hosts(t, 3)[0]
 	for round := range 2 {
 		var out buffer
-		cmd := exec.Command(binary, "dev", "--nodes", "3", "--base", "127.0.78.1", "--dir", dir, "--sample")
+		cmd := exec.Command(binary, "dev", "--nodes", "3", "--base", base, "--dir", dir, "--sample")
 		cmd.Stdout, cmd.Stderr = &out, &out
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 		if err := cmd.Start(); err != nil {

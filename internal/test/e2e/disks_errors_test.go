@@ -27,8 +27,8 @@ type badSectors struct {
 	errors atomic.Int64 // that the disks have returned
 }
 
-func newBadSectors(t *testing.T, first, count int) *badSectors {
-	b := &badSectors{t: t, nodes: newDiskNodes(t, first, count, "--antientropy-purge-lag", "10s"), events: newJournal()}
+func newBadSectors(t *testing.T, count int) *badSectors {
+	b := &badSectors{t: t, nodes: newDiskNodes(t, count, "--antientropy-purge-lag", "10s"), events: newJournal()}
 	for _, n := range b.nodes {
 		n.env = nil // no merge may replace the file meanwhile
 		b.disks = append(b.disks, mountDisk(n))
@@ -103,7 +103,7 @@ func finding(t *testing.T, asked *node, checks ...string) (text string) {
 
 // TestDiskHasABadSector wants the other replicas to repair the sector, and tombstone GC to go on.
 func TestDiskHasABadSector(t *testing.T) {
-	b := newBadSectors(t, 11, 3)
+	b := newBadSectors(t, 3)
 	worn := b.nodes[2]
 	b.wear(2)
 	await(t, diskPatience, "the sector to be repaired", func() bool {
@@ -127,7 +127,7 @@ func TestDiskHasABadSector(t *testing.T) {
 // TestDiskKeepsItsOnlyCopy has a read error that passes, as on shared storage. No other replica
 // can read the rows meanwhile, so the node must keep their block.
 func TestDiskKeepsItsOnlyCopy(t *testing.T) {
-	b := newBadSectors(t, 15, 1)
+	b := newBadSectors(t, 1)
 	n := b.nodes[0]
 	file := b.wear(0)
 	if b.readable(n, "one") {

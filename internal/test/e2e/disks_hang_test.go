@@ -28,7 +28,7 @@ func hang(matches func(sickfs.Op) bool) sickfs.Fault {
 
 // TestDiskHangs wants the node to report its own disk, whichever operations hang, and its stop to end.
 func TestDiskHangs(t *testing.T) {
-	nodes := newDiskNodes(t, 21, 3, "--stop-timeout", "1s")
+	nodes := newDiskNodes(t, 3, "--stop-timeout", "1s")
 	sick := nodes[2]
 	disk := mountDisk(sick)
 	defer disk.SetFault(nil)
@@ -70,7 +70,7 @@ func TestDiskHangs(t *testing.T) {
 
 // TestDiskIsSlowEverywhere wants reads served while each sync takes 3 s. No other node would do better.
 func TestDiskIsSlowEverywhere(t *testing.T) {
-	nodes := newDiskNodes(t, 25, 1)
+	nodes := newDiskNodes(t, 1)
 	n, disk := nodes[0], mountDisk(nodes[0])
 	defer disk.SetFault(nil)
 	events := newJournal()

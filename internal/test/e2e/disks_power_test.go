@@ -35,7 +35,7 @@ func TestDiskLosesPower(t *testing.T) {
 		durability string
 	}{{1, "sync"}, {1, "periodic"}, {3, "sync"}} {
 		t.Run(fmt.Sprintf("%d-%s", setup.nodes, setup.durability), func(t *testing.T) {
-			nodes := newDiskNodes(t, 1+3*i, setup.nodes, "--storage-durability", setup.durability)
+			nodes := newDiskNodes(t, setup.nodes, "--storage-durability", setup.durability)
 			p := newPowerTest(t, rand.New(rand.NewPCG(*powerSeed, uint64(i))), nodes, setup.durability == "periodic")
 			if setup.durability == "sync" {
 				p.cutAfterAResponse("rows", p.writers[0].appendRows)

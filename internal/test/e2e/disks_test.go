@@ -13,8 +13,6 @@ import (
 
 // The tests whose names begin with TestDisk put real nodes on a file system of package sickfs.
 
-const disksSubnet = 138
-
 var mustMount = flag.Bool("must-mount", false, "fail, and do not skip, the tests that cannot mount their file system")
 
 // mountDisk gives a node that has not started a disk of its own. Paths on it begin with "data/".
@@ -43,8 +41,8 @@ func mountDisk(n *node) *sickfs.Disk {
 
 // newDiskNodes lays out a cluster that seals, closes open runs and merges after few writes. Only the binary of
 // "make disks" reads RUNS_CONFIG. Any other seals once in some seconds.
-func newDiskNodes(t *testing.T, first, count int, extra ...string) []*node {
-	nodes := newNodesIn(t, disksSubnet, first, count, append([]string{"--memory-budget", "64MiB"}, extra...)...)
+func newDiskNodes(t *testing.T, count int, extra ...string) []*node {
+	nodes := newCluster(t, count, append([]string{"--memory-budget", "64MiB"}, extra...)...)
 	for _, n := range nodes {
 		n.env = []string{`RUNS_CONFIG={"Generation": 400000, "OpenRun": 300000, "SealFanIn": 2, "MergeFanIn": 2, "Piece": 200000, "Trim": 200000}`}
 	}

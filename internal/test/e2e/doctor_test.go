@@ -54,7 +54,7 @@ func TestDoctor(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the simulator covers the diagnosis")
 	}
-	nodes := startNodes(t, 231, 3)
+	nodes := startCluster(t, 3)
 	asked, lost := nodes[0], nodes[2]
 	expect := func(wantCode int, want string, args ...string) {
 		t.Helper()

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 const (
@@ -35,7 +37,7 @@ type harbour struct {
 
 // TestDrivers is the life of an application, with four drivers and cqlsh at once. No request may fail.
 func TestDrivers(t *testing.T) {
-	nodes := newNodes(t, 201, 5)
+	nodes := newCluster(t, 5)
 	h := &harbour{apps: startPrograms(t), nodes: nodes[:4], spare: nodes[4], home: t.TempDir()}
 	t.Setenv("DUNLIN_REBALANCE_LATENCY_PERCENT", "0")
 	for _, n := range h.nodes {
@@ -264,7 +266,7 @@ func (h *harbour) move(t *testing.T) {
 	h.underLoad(t, func() {
 		n := h.nodes[2]
 		n.kill()
-		n.host = "127.0.77.206"
+		n.host = loopback.Host(n.t)
 		n.args = append(n.args, "--listen-host", n.host)
 		n.start()
 		h.awaitMembers(t)
@@ -318,7 +320,7 @@ func (h *harbour) login(t *testing.T) {
 // TestDriversOfTheExamples runs the programs in examples as they are, but for the address.
 func TestDriversOfTheExamples(t *testing.T) {
 	fetched(t, "")
-	host := startNodes(t, 211, 3)[0].host
+	host := startCluster(t, 3)[0].host
 	prints(t, exec.Command(binary, "cql", "--host", host, "-f", "../../../examples/schema.cql"))
 	for _, c := range []struct{ path, ship string }{
 		{"go/main.go", "Calidris"}, {"python/tugs.py", "Alpina"}, {"node/tugs.js", "Tringa"}, {"java/Tugs.java", "Limosa"},
@@ -340,7 +342,7 @@ func TestSpark(t *testing.T) {
 		t.Fatal(err)
 	}
 	spark := exec.Command(fetched(t, "spark/java"), "-XX:TieredStopAtLevel=1", "--add-opens=java.base/sun.nio.ch=ALL-UNNAMED",
-		"-cp", jars, source, startNodes(t, 215, 3)[0].host)
+		"-cp", jars, source, startCluster(t, 3)[0].host)
 	spark.Dir = t.TempDir()
 	prints(t, spark, "count 100000\n", "sum [4999950000]", "slices [2000]", "point [7,3,703]")
 }

@@ -53,7 +53,7 @@ func TestSendersToFollowers(t *testing.T) {
 	if err := os.WriteFile(log, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	nodes := startNodes(t, 245, 3)
+	nodes := startCluster(t, 3)
 	t.Cleanup(func() { explain(t, nodes) })
 	w := &written{acked: map[string]time.Time{}}
 	balancer := httptest.NewServer(w.balance(nodes))

@@ -52,7 +52,7 @@ func randomPadding() []byte {
 // differ from. A single node drops the rows, and restarts before the wait that certifies the erasure.
 func TestEraseCommandClearsAnEmptiedWindow(t *testing.T) {
 	t.Parallel()
-	nodes := startAll(newNodesIn(t, 132, 1, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s"))
+	nodes := startCluster(t, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s")
 	n := nodes[0]
 	awaitNewestFeatures(t, nodes)
 	shows := func(sample string) bool {
@@ -111,7 +111,7 @@ func clientOfErasures(n *node) *client.Client {
 // the events and their dead letters from its files.
 func TestEraseCommandsFinishWithoutWait(t *testing.T) {
 	t.Parallel()
-	nodes := startAll(newNodesIn(t, 243, 1, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s"))
+	nodes := startCluster(t, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s")
 	n := nodes[0]
 	awaitNewestFeatures(t, nodes)
 	erased := slices.Concat(n.loadStream("user/ada", "login", 0, 1), n.loadStream("user/bob", "login", 0, 1))

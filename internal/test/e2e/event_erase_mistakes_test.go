@@ -15,7 +15,7 @@ import (
 // the refusal gives.
 func TestEventEraseMistakes(t *testing.T) {
 	t.Parallel()
-	nodes := startAll(newNodesIn(t, 132, 12, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s"))
+	nodes := startCluster(t, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s")
 	n, o := nodes[0], operator{n: nodes[0]}
 	awaitNewestFeatures(t, nodes)
 	password := newMarker()

@@ -21,7 +21,7 @@ import (
 // TestEventEraseCommand has real packs and synopses, a terminal, and a proxy that sees all URLs and headers.
 func TestEventEraseCommand(t *testing.T) {
 	t.Parallel()
-	nodes := startAll(newNodesIn(t, 132, 2, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s", "--log-level", "debug"))
+	nodes := startCluster(t, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s", "--log-level", "debug")
 	n, o := nodes[0], operator{n: nodes[0]}
 	awaitNewestFeatures(t, nodes)
 	password := newMarker()
@@ -106,7 +106,7 @@ func TestEventEraseCommand(t *testing.T) {
 // TestEventEraseReportsMetadata runs the command that an erasure prints, in a cluster and in its backups.
 func TestEventEraseReportsMetadata(t *testing.T) {
 	t.Parallel()
-	nodes := startAll(newNodesIn(t, 132, 40, 1))
+	nodes := startCluster(t, 1)
 	n := nodes[0]
 	awaitNewestFeatures(t, nodes)
 	const query = `{namespace="shop", app="cart"} |= "hunter2"`

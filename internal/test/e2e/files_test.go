@@ -38,7 +38,7 @@ func windowsFile(t *testing.T, text string, packed bool) string {
 // TestFilesAsPeopleSaveThem: every command that takes a file reads it through its
 // wrapping, and counts lines as the file does.
 func TestFilesAsPeopleSaveThem(t *testing.T) {
-	n := newNodes(t, 139, 1, "--join-token-file", windowsFile(t, "a-token-that-is-long-enough-for-a-cluster\n", false))[0]
+	n := newCluster(t, 1, "--join-token-file", windowsFile(t, "a-token-that-is-long-enough-for-a-cluster\n", false))[0]
 	n.env = []string{"DUNLIN_JOIN_TOKEN="}
 	n.start()
 	n.awaitReady()

@@ -19,6 +19,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 // typed is a command line in the documents: which machine it is typed on, and what.
@@ -167,10 +168,11 @@ func TestInit(t *testing.T) {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
 	file := writeFile(t, "a-token-of-at-least-26-characters")
-	nodes := newNodes(t, 151, 3)
+	hosts := loopback.Hosts(t, 3)
+	nodes := newClusterAt(t, hosts)
 	for _, n := range nodes {
 		n.env = []string{"DUNLIN_JOIN_TOKEN="}
-		n.args = []string{"serve", "--listen-host", n.host, "--data-dir", n.dir, "--join", "127.0.77.151,127.0.77.152,127.0.77.153", "--join-token-file", file}
+		n.args = []string{"serve", "--listen-host", n.host, "--data-dir", n.dir, "--join", strings.Join(hosts, ","), "--join-token-file", file}
 	}
 	for _, n := range nodes[:2] {
 		n.start()
@@ -178,7 +180,7 @@ func TestInit(t *testing.T) {
 	told := func(n *node) (code int, out string) { return cli(t, "init", "--data-dir", n.dir) }
 	await(t, readyDeadline, "a refusal while a node does not answer", func() bool {
 		code, out := told(nodes[1])
-		return code == 1 && strings.Contains(out, "127.0.77.153:7481 does not respond")
+		return code == 1 && strings.Contains(out, hosts[2]+":7481 does not respond")
 	})
 	nodes[2].start()
 	await(t, readyDeadline, "the cluster to be founded", func() bool {
@@ -213,7 +215,7 @@ func TestWhoMayJoin(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
-	nodes := startNodes(t, 161, 4)
+	nodes := startCluster(t, 4)
 	member, leaver := nodes[0], nodes[3]
 	invite := func(ttl string) (i client.Invitation) {
 		code, out := cli(t, "node", "invite", "--ttl", ttl, "--data-dir", member.dir, "-o", "json")

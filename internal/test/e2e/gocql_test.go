@@ -24,7 +24,7 @@ func TestGocql(t *testing.T) {
 func runGocql(t *testing.T, nodes int, skip []string, args ...string) {
 	suites := []string{fetched(t, "go/cassandra.test"), fetched(t, "go/integration.test")}
 	var hosts []string
-	for _, n := range startNodes(t, 221, nodes) {
+	for _, n := range startCluster(t, nodes) {
 		hosts = append(hosts, n.host)
 	}
 	leftOut := append(leftOutOf(t, suites), skip...)

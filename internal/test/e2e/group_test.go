@@ -96,7 +96,7 @@ func TestGroupCommands(t *testing.T) {
 		t.Skip("long: make test-all runs it")
 	}
 	audit := filepath.Join(t.TempDir(), "audit")
-	n := newNodes(t, 45, 1, "--log-audit-file", audit)[0]
+	n := newCluster(t, 1, "--log-audit-file", audit)[0]
 	n.start()
 	n.awaitReady()
 	c := connect(t, 1, n)

@@ -31,7 +31,7 @@ func TestWorkerEnds(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it waits for leases to end")
 	}
-	n := startNodes(t, 47, 1)[0]
+	n := startCluster(t, 1)[0]
 	await(t, groupPatience, "the feature level", func() bool {
 		s, _ := statusOf(n)
 		return s.FeatureLevel > 0 && s.FeatureLevel == s.SupportedFeatureLevel

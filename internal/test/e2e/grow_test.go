@@ -21,6 +21,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/bench"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 const (
@@ -304,10 +305,10 @@ func TestGrowUnderLoad(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
-	nodes := newNodes(t, 101, 3)
+	nodes := newCluster(t, 3)
 	known := slices.Clone(nodes)
-	for i := range 2 {
-		n := &node{t: t, host: fmt.Sprintf("127.0.77.%d", 104+i), dir: filepath.Join(t.TempDir(), "data")}
+	for i, host := range loopback.Hosts(t, 2) {
+		n := &node{t: t, host: host, dir: filepath.Join(t.TempDir(), "data")}
 		n.args = []string{"serve", "--listen-host", n.host, "--data-dir", n.dir, "--join", nodes[i].host}
 		known = append(known, n)
 	}

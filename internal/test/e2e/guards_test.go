@@ -50,7 +50,7 @@ func TestLeavingOutADatacenter(t *testing.T) {
 	if testing.Short() {
 		t.Skip("several topology changes")
 	}
-	nodes := newNodesIn(t, 136, 1, 2)
+	nodes := newCluster(t, 2)
 	nodes[0].args = append(nodes[0].args, "--replication-factor", "1")
 	nodes[1].args = append(nodes[1].args, "--datacenter", "dc2")
 	n := startAll(nodes)[0]
@@ -120,7 +120,7 @@ func TestDoctorNotesZonesAndSettings(t *testing.T) {
 		"limits.event_bytes": "4MiB", "limits.key_bytes": "2KiB", "limits.value_bytes": "3MiB",
 		"metrics.max_tables": "9", "metrics.public": "true", "storage.durability": "periodic", "tables.undo_window": "3h",
 	}
-	nodes := newNodesIn(t, 136, 11, 3)
+	nodes := newCluster(t, 3)
 	for i, zone := range []string{"a", "a", "b"} {
 		nodes[i].args = append(nodes[i].args, "--zone", zone)
 	}

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 // binary is the program under test, built by TestMain.
@@ -97,37 +98,59 @@ type node struct {
 	done    chan struct{} // closed when the process has ended
 }
 
-// newNodes lays out a cluster on 127.0.77.first and the addresses after it.
-func newNodes(t *testing.T, first, count int, extra ...string) []*node {
+// newCluster lays out an open cluster on addresses of its own.
+func newCluster(t *testing.T, count int, extra ...string) []*node {
 	t.Helper()
-	return newNodesIn(t, 77, first, count, extra...)
+	return newClusterAt(t, loopback.Hosts(t, count), extra...)
 }
 
-// newNodesIn lays out an open cluster on 127.0.subnet.first and the addresses after it. Tests run side
-// by side, so each needs addresses of its own, and few are left in subnet 77.
-func newNodesIn(t *testing.T, subnet, first, count int, extra ...string) []*node {
+// newClusterAt lays out an open cluster on addresses that the test has reserved.
+func newClusterAt(t *testing.T, hosts []string, extra ...string) []*node {
 	t.Helper()
 	var nodes []*node
-	for i := range count {
-		n := &node{t: t, host: fmt.Sprintf("127.0.%d.%d", subnet, first+i), dir: filepath.Join(t.TempDir(), "data")}
+	for i, host := range hosts {
+		n := &node{t: t, host: host, dir: filepath.Join(t.TempDir(), "data")}
 		n.args = append([]string{"serve", "--listen-host", n.host, "--data-dir", n.dir}, extra...)
 		if i == 0 {
-			n.args = append(n.args, "--bootstrap", "--insecure", "--replication-factor", fmt.Sprint(min(count, 3)))
+			n.args = append(n.args, "--bootstrap", "--insecure", "--replication-factor", fmt.Sprint(min(len(hosts), 3)))
 		} else {
-			n.args = append(n.args, "--join", nodes[0].host)
+			n.args = append(n.args, "--join", hosts[0])
 		}
 		nodes = append(nodes, n)
 	}
 	return nodes
 }
 
-// startNodes starts a cluster and waits until all nodes are ready, and all joins have ended.
+// newNodes lays out a cluster on 127.0.77.first and the addresses after it, which it does not reserve.
+// It is for the tests of releases, whose fixtures have addresses in their catalogs.
+func newNodes(t *testing.T, first, count int, extra ...string) []*node {
+	t.Helper()
+	return newNodesIn(t, 77, first, count, extra...)
+}
+
+// newNodesIn is newNodes on 127.0.subnet.first.
+func newNodesIn(t *testing.T, subnet, first, count int, extra ...string) []*node {
+	t.Helper()
+	var hosts []string
+	for i := range count {
+		hosts = append(hosts, fmt.Sprintf("127.0.%d.%d", subnet, first+i))
+	}
+	return newClusterAt(t, hosts, extra...)
+}
+
+// startNodes is startCluster on the addresses of newNodes.
 func startNodes(t *testing.T, first, count int) []*node {
 	t.Helper()
 	return startAll(newNodes(t, first, count))
 }
 
-// startAll is startNodes for a cluster that has been laid out.
+// startCluster starts a cluster and waits until all nodes are ready, and all joins have ended.
+func startCluster(t *testing.T, count int, extra ...string) []*node {
+	t.Helper()
+	return startAll(newCluster(t, count, extra...))
+}
+
+// startAll is startCluster for a cluster that has been laid out.
 func startAll(nodes []*node) []*node {
 	for _, n := range nodes {
 		n.start()

@@ -172,7 +172,7 @@ func (in invalidInput) send(t *testing.T, n *node) {
 }
 
 func TestInvalidBytesAreKeptAndIDsStay(t *testing.T) {
-	n := startAll(newNodesIn(t, 143, 1, 1))[0]
+	n := startCluster(t, 1)[0]
 	var earlier []string
 	for _, in := range slices.Concat(invalidFiles(), invalidShipments(), invalidLogs(), invalidInCharset()) {
 		in.send(t, n)

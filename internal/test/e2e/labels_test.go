@@ -36,7 +36,7 @@ func TestRequestIDInALabel(t *testing.T) {
 		t.Skip("pushes 11,000 streams")
 	}
 	const streams = 11_000
-	n := startNodes(t, 60, 1)[0]
+	n := startCluster(t, 1)[0]
 	way := pushWay{path: "/loki/api/v1/push", media: "application/json", encode: pushJSONBody, node: n}
 	at := []time.Time{time.Now().Add(-time.Minute)}
 	var request []podLines
@@ -71,7 +71,7 @@ func TestStatisticsAreEstimated(t *testing.T) {
 		t.Skip("pushes 120,000 lines")
 	}
 	const lines, gap = 120_000, 8 * time.Millisecond
-	n := startNodes(t, 60, 1)[0]
+	n := startCluster(t, 1)[0]
 	way := pushWay{path: "/loki/api/v1/push", media: "application/x-protobuf", encode: pushProtobufBody, node: n}
 	start := time.Now().Add(-time.Hour).Truncate(time.Second)
 	p := podLines{labels: [][2]string{{"app", "cart"}}}

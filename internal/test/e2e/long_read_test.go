@@ -70,7 +70,7 @@ func withoutQueries(t *testing.T, n *node) (address string) {
 func TestLongReads(t *testing.T) {
 	t.Parallel()
 	// With this lag, the erasure ends before the node forgets the idle read.
-	nodes := startAll(newNodesIn(t, 132, 249, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s"))
+	nodes := startCluster(t, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s")
 	n := nodes[0]
 	awaitNewestFeatures(t, nodes)
 	events, want := manyStreams(26_000)

@@ -3,11 +3,12 @@
 package e2e
 
 import (
-	"fmt"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 // TestFortyNodesForm: nodes that are all started alike, as by a StatefulSet, form one cluster after
@@ -18,11 +19,11 @@ func TestFortyNodesForm(t *testing.T) {
 	}
 	const count = 40
 	file := writeFile(t, "a-token-of-at-least-26-characters")
-	nodes := newNodes(t, 1, count)
-	for i, n := range nodes {
-		n.host = fmt.Sprint("127.0.79.", 1+i)
+	hosts := loopback.Hosts(t, count)
+	nodes := newClusterAt(t, hosts)
+	for _, n := range nodes {
 		n.env = []string{"DUNLIN_JOIN_TOKEN="}
-		n.args = []string{"serve", "--insecure", "--listen-host", n.host, "--data-dir", n.dir, "--join", "127.0.79.1,127.0.79.2,127.0.79.3", "--join-token-file", file}
+		n.args = []string{"serve", "--insecure", "--listen-host", n.host, "--data-dir", n.dir, "--join", strings.Join(hosts[:3], ","), "--join-token-file", file}
 		n.start()
 	}
 	await(t, time.Minute, "the cluster to be founded", func() bool {

@@ -32,7 +32,7 @@ func TestMerge(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it runs many commands")
 	}
-	nodes := startNodes(t, 135, 3)
+	nodes := startCluster(t, 3)
 	a := operator{nodes[0]}
 	await(t, readyDeadline, "the feature level", func() bool {
 		s, _ := statusOf(nodes[0])

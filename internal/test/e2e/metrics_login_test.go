@@ -23,7 +23,7 @@ func (n *node) adminURLAs(user, password, path string) string {
 // TestMetricsNeedALogin: no anonymous route names a user or a table. A monitor scrapes, also on
 // a node that has restarted without a majority, and may do nothing else.
 func TestMetricsNeedALogin(t *testing.T) {
-	nodes := startNodes(t, 194, 2)
+	nodes := startCluster(t, 2)
 	n := nodes[0]
 	awaitNewestFeatures(t, nodes)
 	runCQL(t, n, "CREATE KEYSPACE mergers WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}; CREATE TABLE mergers.acme_bid (k int PRIMARY KEY);")

@@ -20,13 +20,14 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 // TestMistakesDeleteNothing makes each ordinary mistake with each of the deleters, and looks at the data
 // afterwards. The deliberate spelling follows, which shows that the look would have seen a loss.
 func TestMistakesDeleteNothing(t *testing.T) {
 	t.Parallel()
-	newShell(startUpgraded(t, 41, 1)[0]).makeMistakes(t, oneNode, (*shellUser).readData)
+	newShell(startUpgraded(t, 1)[0]).makeMistakes(t, oneNode, (*shellUser).readData)
 }
 
 // TestMistakesCostNoMember is TestMistakesDeleteNothing for the deleters that need a cluster.
@@ -35,7 +36,7 @@ func TestMistakesCostNoMember(t *testing.T) {
 		t.Skip("it waits for nodes to be declared dead")
 	}
 	t.Parallel()
-	nodes := newNodesIn(t, safeguardSubnet, 45, 5)
+	nodes := newCluster(t, 5)
 	nodes[4].args = append(nodes[4].args, "--datacenter", "dc2")
 	o := operator{startAll(nodes)[0]}
 	u := newShell(o.n)
@@ -70,7 +71,7 @@ func newShell(n *node) *shellUser {
 	tomorrow := time.Now().UTC().Add(20 * time.Hour).Format("Jan 2 15:04:05")
 	return &shellUser{t: n.t, n: n, dir: n.t.TempDir(), cluster: status.ClusterID, vars: map[string]string{
 		"PATH": filepath.Dir(binary) + ":" + os.Getenv("PATH"), "DUNLIN_NODE": n.host, "DUNLIN_DATA_DIR": n.dir,
-		"HTTP": n.url(), "ADMIN": n.admin(), "SELF": status.Node, "SPARE": fmt.Sprintf("127.0.%d.42", safeguardSubnet),
+		"HTTP": n.url(), "ADMIN": n.admin(), "SELF": status.Node, "SPARE": loopback.Host(n.t),
 		"EVENT": "2cdf7600-1f6b-11f1-be23-e8160039594a", "TOMORROW_TEXT": tomorrow, "TOMORROW": url.QueryEscape(tomorrow),
 	}}
 }

@@ -14,12 +14,12 @@ func TestMonitoringOfClients(t *testing.T) {
 	if *prometheusDir == "" {
 		t.Skip("run it with make monitoring")
 	}
-	nodes := startAll(newNodesIn(t, 170, 1, 3))
+	nodes := startCluster(t, 3)
 	var targets []scrapeTarget
 	for _, n := range nodes {
 		targets = append(targets, scrapeTarget{Targets: []string{n.host + ":7483"}})
 	}
-	p := startPrometheus(t, "127.0.170.9:9090", targets)
+	p := startPrometheus(t, targets)
 	exportGroupMetrics(t, nodes...)
 	await(t, time.Minute, "all nodes to be scraped", func() bool { return p.values("sum(up)") == "3" })
 

@@ -17,7 +17,7 @@ func TestMonitoringEvents(t *testing.T) {
 	if *prometheusDir == "" {
 		t.Skip("run it with make monitoring")
 	}
-	nodes := startNodes(t, 194, 3)
+	nodes := startCluster(t, 3)
 	awaitNewestFeatures(t, nodes)
 	blocks := regexp.MustCompile("(?s)\n```yaml\n(.*?)\n```").FindAllStringSubmatch(contents("../../../docs/event-alerts.md"), -1)
 	if len(blocks) < 2 {
@@ -40,7 +40,7 @@ func TestMonitoringEvents(t *testing.T) {
 		}
 	}
 	rules := strings.Replace(blocks[1][1], "for: 1h", "for: 20m", 1) // which becomes 20 s
-	p := startPrometheusWith(t, "127.0.77.198:9090", rules, strings.NewReplacer(shorter...).Replace(blocks[0][1]))
+	p := startPrometheusWith(t, rules, strings.NewReplacer(shorter...).Replace(blocks[0][1]))
 	await(t, readyDeadline, "a service that logs to raise no alert", func() bool {
 		push(1, "all is well")
 		return p.values("sum(up)") == "6" && p.values("min(checkout_lines > 0)") != "" && len(p.firing()) == 0
@@ -63,7 +63,7 @@ func TestMonitoringOfTenantsAndMistakes(t *testing.T) {
 	if *prometheusDir == "" {
 		t.Skip("run it with make monitoring")
 	}
-	nodes := startNodes(t, 194, 1)
+	nodes := startCluster(t, 1)
 	awaitNewestFeatures(t, nodes)
 	line := fmt.Sprintf(`{"streams":[{"stream":{"app":"cart"},"values":[["%d","paid"]]}]}`, time.Now().UnixNano())
 	pushAsShop(t, nodes[0], nodes[0].host, line, http.StatusNoContent)
@@ -72,7 +72,7 @@ func TestMonitoringOfTenantsAndMistakes(t *testing.T) {
 		jobs += fmt.Sprintf("  - {job_name: %s, metrics_path: /v1/query/metrics, static_configs: [{targets: ['%s:7480']}], "+
 			"params: {name: [lines], tenant: [shop], query: ['sum(count_over_time(%s [1h])) or vector(0)']}}\n", name, nodes[0].host, selector)
 	}
-	p := startPrometheusWith(t, "127.0.77.198:9090", "groups: []", jobs)
+	p := startPrometheusWith(t, "groups: []", jobs)
 	for query, want := range map[string]string{
 		`lines{job="right"}`: "1", `lines{job="misspelt"}`: "0", `up{job="pattern"}`: "0",
 		`dunlin_scrape_warnings{job="misspelt"}`: "1", `count(dunlin_scrape_warnings)`: "1",

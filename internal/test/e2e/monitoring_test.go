@@ -55,7 +55,7 @@ func exportSizeLimitMetrics(t *testing.T, nodes ...*node) {
 // TestIdleSeries holds an idle node to the manual's 1,250 series, also with more tables than get their own labels.
 // Every metric that an alert uses must be among them, except those that need a consumer group or a size limit.
 func TestIdleSeries(t *testing.T) {
-	nodes := startNodes(t, 191, 3)
+	nodes := startCluster(t, 3)
 	check := func() {
 		t.Helper()
 		for _, n := range nodes {
@@ -100,8 +100,8 @@ func TestMonitoring(t *testing.T) {
 	if *prometheusDir == "" {
 		t.Skip("run it with make monitoring")
 	}
-	nodes := startNodes(t, 194, 3)
-	bystander := startNodes(t, 197, 1)[0]
+	nodes := startCluster(t, 3)
+	bystander := startCluster(t, 1)[0]
 	exportGroupMetrics(t, nodes...)
 	exportGroupMetrics(t, bystander)
 	exportSizeLimitMetrics(t, nodes...)
@@ -121,7 +121,7 @@ func TestMonitoring(t *testing.T) {
 	jobs := manualJob(t, ca, addUser(t, nodes[0], "prometheus", "--monitor"), targets) +
 		fmt.Sprintf("  - {job_name: open, static_configs: [{targets: ['%s:7483'], labels: {instance: dunlin-0}}]}\n", bystander.host) +
 		fmt.Sprintf("  - {job_name: no-login, static_configs: [{targets: ['%s:7483']}]}\n", nodes[0].host)
-	p := startPrometheusWith(t, "127.0.77.198:9090", contents(alertRulesPath), jobs)
+	p := startPrometheusWith(t, contents(alertRulesPath), jobs)
 	await(t, readyDeadline, "all nodes to be scraped, but not without a login", func() bool {
 		return p.values("sum(up)") == "4" && p.values(`up{job="no-login"}`) == "0"
 	})

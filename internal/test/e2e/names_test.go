@@ -25,7 +25,7 @@ func TestNamesAndPeriodsInCommands(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it runs many commands")
 	}
-	n := newNodes(t, 149, 1, "--replication-factor", "1")[0]
+	n := newCluster(t, 1, "--replication-factor", "1")[0]
 	n.start()
 	n.awaitReady()
 	await(t, readyDeadline, "the feature level", func() bool {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 const (
@@ -22,6 +24,7 @@ const (
 // address, and clients through others. A node restarts and another joins while drivers work.
 func TestThroughPortMappings(t *testing.T) {
 	proxyPath(t, "")
+	loopback.Reserve(t, natHost) // it stands for the public addresses too
 	t.Run("an address for each node", func(t *testing.T) {
 		throughMappings(t, startPrograms(t), func(i int) (string, int) { return fmt.Sprintf("127.0.77.%d", 131+i), 9042 })
 	})
@@ -34,7 +37,7 @@ func TestThroughPortMappings(t *testing.T) {
 
 func throughMappings(t *testing.T, apps programs, public func(node int) (host string, cqlPort int)) {
 	t.Setenv("DUNLIN_REBALANCE_LATENCY_PERCENT", "0")
-	nodes := newNodes(t, 121, 4, "--listen-cql-port", fmt.Sprint(privateCQLPort), "--shutdown-delay", "3s")
+	nodes := newCluster(t, 4, "--listen-cql-port", fmt.Sprint(privateCQLPort), "--shutdown-delay", "3s")
 	for i, n := range nodes {
 		host, cqlPort := public(i)
 		mapPorts(t, n, i, host, cqlPort)

@@ -15,6 +15,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -50,6 +51,9 @@ func ip(args ...string) error {
 	return nil
 }
 
+// networks counts those of this process, because the names of namespaces are global.
+var networks atomic.Int64
+
 // newNetwork lays cables for some nodes. Where that is not allowed the test is
 // skipped.
 func newNetwork(t *testing.T, nodes int) *network {
@@ -57,7 +61,7 @@ func newNetwork(t *testing.T, nodes int) *network {
 	if os.Geteuid() != 0 {
 		t.Skip("network namespaces need root")
 	}
-	w := &network{t: t, prefix: fmt.Sprintf("dunlin-%d", os.Getpid())}
+	w := &network{t: t, prefix: fmt.Sprintf("dunlin-%d-%d", os.Getpid(), networks.Add(1))}
 	for i := range nodes + 1 {
 		if err := ip("netns", "add", w.space(i)); err != nil {
 			t.Skipf("no network namespaces here: %v", err)

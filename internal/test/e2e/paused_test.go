@@ -106,7 +106,7 @@ func TestAResumedNode(t *testing.T) {
 		lease, held   = 12 * time.Second, 6 * time.Second // less clock.max_skew and a second
 		beyondSkew    = 8 * time.Second
 	)
-	nodes := newNodesIn(t, clocksSubnet, 31, 3)
+	nodes := newCluster(t, 3)
 	other, resumed := nodes[0], makePausable(nodes[2])
 	awaitNewestFeatures(t, startAll(nodes))
 	resumed.pauseDuring(func() {

@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 var prometheusDir = flag.String("prometheus", "", "where scripts/prometheus.sh has put Prometheus; empty: TestMonitoring is skipped")
@@ -46,17 +48,18 @@ func hastenRules(t *testing.T, rules string) string {
 	})
 }
 
-func startPrometheus(t *testing.T, address string, targets []scrapeTarget) *prometheusServer {
+func startPrometheus(t *testing.T, targets []scrapeTarget) *prometheusServer {
 	t.Helper()
 	static, err := json.Marshal(targets)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return startPrometheusWith(t, address, contents(alertRulesPath), "scrape_configs: [{job_name: any-name, static_configs: "+string(static)+"}]")
+	return startPrometheusWith(t, contents(alertRulesPath), "scrape_configs: [{job_name: any-name, static_configs: "+string(static)+"}]")
 }
 
-func startPrometheusWith(t *testing.T, address, rules, scrapeConfigs string) *prometheusServer {
+func startPrometheusWith(t *testing.T, rules, scrapeConfigs string) *prometheusServer {
 	t.Helper()
+	address := loopback.Host(t) + ":9090"
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"alerts.yaml":    hastenRules(t, rules),

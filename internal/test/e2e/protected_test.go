@@ -53,7 +53,7 @@ func (n *node) dropFlag(flag string) {
 // The command in its first-login file logs in.
 func TestLoopbackIsProtected(t *testing.T) {
 	t.Parallel()
-	n := newNodesIn(t, 131, 240, 1)[0]
+	n := newCluster(t, 1)[0]
 	n.dropFlag("--insecure")
 	n.start()
 	n.awaitReady()
@@ -91,7 +91,7 @@ func TestLoopbackIsProtected(t *testing.T) {
 // TestAClientsVariableFoundsNoOpenCluster: clients advise DUNLIN_INSECURE, which is also a node's setting.
 func TestAClientsVariableFoundsNoOpenCluster(t *testing.T) {
 	t.Parallel()
-	n := newNodesIn(t, 131, 241, 1)[0]
+	n := newCluster(t, 1)[0]
 	n.dropFlag("--insecure")
 	n.env = []string{"DUNLIN_INSECURE=true", "DUNLIN_USER=ali", "DUNLIN_PASSWORD=open-sesame"}
 	n.start()
@@ -114,7 +114,7 @@ func TestAClientsVariableFoundsNoOpenCluster(t *testing.T) {
 // TestAuthOn: an open cluster is neither served to a network nor joined from there until it is
 // protected. Then the Go client works over TLS, with the right to append alone.
 func TestAuthOn(t *testing.T) {
-	nodes := newNodes(t, 235, 2, "--log-level", "error")
+	nodes := newCluster(t, 2, "--log-level", "error")
 	first, second := nodes[0], nodes[1]
 	audit := filepath.Join(t.TempDir(), "audit")
 	first.args = append(first.args, "--replication-factor", "1", "--log-audit-file", audit)
@@ -220,15 +220,16 @@ func TestRunItForReal(t *testing.T) {
 		return fmt.Sprintf("export DUNLIN_USER=%s DUNLIN_PASSWORD=%s DUNLIN_CA=/var/lib/dunlin/ca.pem\n", user, secret)
 	}
 	tugs := strings.Fields(says(1, "dunlin user add tugs --append 'harbour/*'", "tugs  "))[1]
-	says(1, as("admin", password)+"echo open-sesame | dunlin user add ali --password-stdin --read '*' --admin https://10.0.0.3:7483", "ali has 1 password")
+	ali := newMarker() // other tests' command lines must not have it
+	says(1, as("admin", password)+"echo "+ali+" | dunlin user add ali --password-stdin --read '*' --admin https://10.0.0.3:7483", "ali has 1 password")
 	says(2, as("tugs", tugs)+`echo '{"data":"Knot"}' | dunlin event append harbour/tugs --w all --http https://10.0.0.1:7480`, "1 stored")
-	says(2, as("ali", "open-sesame")+"dunlin event read harbour/tugs --http https://10.0.0.2:7480", "Knot")
+	says(2, as("ali", ali)+"dunlin event read harbour/tugs --http https://10.0.0.2:7480", "Knot")
 	says(2, as("tugs", tugs)+"dunlin event read harbour/tugs --http https://10.0.0.2:7480", "tugs may not read")
 	says(2, as(password, tugs)+"dunlin status --admin https://10.0.0.1:7483", "wrong user name or password")
 	says(2, "dunlin event read harbour/tugs --http http://10.0.0.1:7480", "this cluster needs TLS")
 	says(2, "dunlin status --admin https://10.0.0.1:7483", "Set DUNLIN_CA")
 
-	seen, secrets := map[string]string{}, []string{password, token, tugs, "open-sesame"}
+	seen, secrets := map[string]string{}, []string{password, token, tugs, ali}
 	for i := range libs {
 		key := file(i, client.KeyFile)
 		for _, path := range []string{"/metrics", "/v1/status", "/v1/users", "/debug/pprof/cmdline", "/debug/pprof/heap?debug=1", "/debug/pprof/goroutine?debug=1"} {

@@ -67,7 +67,7 @@ func TestEventReadByAQuery(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
-	n := startNodes(t, 108, 1)[0]
+	n := startCluster(t, 1)[0]
 	events, middle := awkwardEvents()
 	mustAppend(t, n, events)
 	proxy, queries := queryProxy(t, n)
@@ -112,7 +112,7 @@ func TestEventReadByAQuery(t *testing.T) {
 
 // TestQueryCommand asks the usual questions of more events than a page holds, all of one time.
 func TestQueryCommand(t *testing.T) {
-	n := startNodes(t, 109, 1)[0]
+	n := startCluster(t, 1)[0]
 	t.Setenv("DUNLIN_NODE", n.host)
 	at := client.FormatTime(time.Now().Add(-10 * time.Minute))
 	events := []client.Event{{Stream: "shop/pay", Time: at, Type: "ERROR", Data: []byte(`{"trace":"35b68519a1","status":504,"m":"timeout"}`)}}

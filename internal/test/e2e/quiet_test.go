@@ -15,7 +15,7 @@ func TestHealthyLifecycleLogsNoWarning(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
-	nodes := startNodes(t, 25, 3)
+	nodes := startCluster(t, 3)
 	stop := func(nodes ...*node) {
 		t.Helper()
 		for _, n := range nodes {

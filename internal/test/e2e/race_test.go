@@ -39,7 +39,7 @@ func TestNodesHaveNoDataRace(t *testing.T) {
 		t.Skip("make race runs it")
 	}
 	failOnRaceReports(t)
-	r := &releaseCluster{t: t, release: *raceBinary, nodes: newNodes(t, 176, 3, "--timeouts-cql", "8s"), events: newJournal()}
+	r := &releaseCluster{t: t, release: *raceBinary, nodes: newCluster(t, 3, "--timeouts-cql", "8s"), events: newJournal()}
 	t.Cleanup(r.showLogsOnFailure)
 	for _, n := range r.nodes {
 		n.program = *raceBinary

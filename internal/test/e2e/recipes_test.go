@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 const (
@@ -25,6 +27,7 @@ const (
 // TestRecipes runs the commands of two pages as they are printed: a keyspace moves from a real
 // Cassandra into Dunlin, and from there into Parquet.
 func TestRecipes(t *testing.T) {
+	loopback.Reserve(t, recipeDunlin) // it stands for the other nodes and Cassandra too
 	sh := newRecipeShell(t)
 	sh.serve(t, "bash $SCRIPTS/cassandra/node.sh $OLD cassandra")
 	sh.serve(t, "bin/dunlin dev --sample --base $NEW >run.out")

@@ -11,13 +11,12 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
-const (
-	recoverySubnet = 135
-	// recoveryPatience allows for restarts and topology changes on a busy machine.
-	recoveryPatience = 2 * time.Minute
-)
+// recoveryPatience allows for restarts and topology changes on a busy machine.
+const recoveryPatience = 2 * time.Minute
 
 // operate runs a command with a node's admin key, and returns all that it prints.
 func (n *node) operate(args ...string) (code int, out string) {
@@ -102,7 +101,7 @@ func TestRecoveryReportsItsLoss(t *testing.T) {
 		t.Skip("long: make test-all runs it")
 	}
 	const rows = 200
-	nodes := startAll(newNodesIn(t, recoverySubnet, 1, 4))
+	nodes := startCluster(t, 4)
 	survivor, lost := nodes[0], nodes[1:]
 	survivor.runCQL(`CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}
 		CREATE TABLE shop.orders (id int PRIMARY KEY)`)
@@ -168,7 +167,7 @@ func TestRecoveryIsRefused(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
-	nodes := startAll(newNodesIn(t, recoverySubnet, 41, 4))
+	nodes := startCluster(t, 4)
 	o := operator{nodes[0]}
 	keys := o.fillKeys("once", 1)
 	var survivor []string
@@ -229,7 +228,7 @@ func TestNodeRestorePrintsHowToSetRetention(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
-	n := startAll(newNodesIn(t, recoverySubnet, 11, 1))[0]
+	n := startCluster(t, 1)[0]
 	n.setRetention()
 	n.stopCleanly()
 	printed := outputOf(t, "", "node", "restore", "--name", "dunlin", "--data-dir", n.dir)
@@ -243,13 +242,13 @@ func TestMovedClusterIsAdvisedToJoin(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
-	nodes := startAll(newNodesIn(t, recoverySubnet, 21, 2))
+	nodes := startCluster(t, 2)
 	outputOf(t, `{"stream": "s", "data": "before the move"}`, "event", "load", "-f", "-", "--node", nodes[0].host)
 	for _, n := range nodes {
 		n.stopCleanly()
 	}
-	for i, n := range nodes {
-		n.host = fmt.Sprintf("127.0.%d.%d", recoverySubnet, 31+i)
+	for _, n := range nodes {
+		n.host = loopback.Host(t)
 		n.args = []string{"serve", "--listen-host", n.host, "--data-dir", n.dir}
 		n.start()
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 // TestRefusals: one clear line at the end, and an exit code that scripts can use.
@@ -23,13 +24,13 @@ func TestRefusals(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
-	member := startNodes(t, 51, 1)[0]
-	foreign := startNodes(t, 52, 1)[0]
+	member := startCluster(t, 1)[0]
+	foreign := startCluster(t, 1)[0]
 	foreign.signal(syscall.SIGTERM)
 	foreign.awaitEnd(15 * time.Second)
-	empty := t.TempDir()
+	empty, host := t.TempDir(), loopback.Host(t)
 	serve := func(args ...string) []string {
-		return append([]string{"serve", "--listen-host", "127.0.77.60"}, args...)
+		return append([]string{"serve", "--listen-host", host}, args...)
 	}
 	for _, tc := range []struct {
 		name string
@@ -96,7 +97,7 @@ func TestOlderCopyIsRefused(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
-	nodes := startNodes(t, 61, 3)
+	nodes := startCluster(t, 3)
 	last := nodes[2]
 	stop := func() {
 		last.signal(syscall.SIGTERM)
@@ -170,7 +171,7 @@ func TestGarbage(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
-	nodes := startNodes(t, 71, 1)
+	nodes := startCluster(t, 1)
 	before := memory(t, nodes[0])
 	junk := make([]byte, 256<<10)
 	_, _ = crand.Read(junk) // never fails

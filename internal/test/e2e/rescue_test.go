@@ -18,7 +18,7 @@ func TestSafeguardsOfARescue(t *testing.T) {
 	}
 	t.Parallel()
 	const loaded = 600
-	n := startAll(newNodesIn(t, 141, 1, 1))[0]
+	n := startCluster(t, 1)[0]
 	o := operator{n}
 	locationUser{t, n}.load(loaded)
 	n.stopCleanly()

@@ -141,12 +141,12 @@ type restoreFixture struct {
 
 func newRestoreFixture(t *testing.T, nodes, events int) *restoreFixture {
 	skipRestoreIfShort(t)
-	source := startNodes(t, restoreSource, 1)[0]
+	source := startCluster(t, 1)[0]
 	source.fillShop()
 	source.loadEvents(events)
 	f := &restoreFixture{location: source.backUp(), want: source.dump()}
 	source.kill()
-	f.nodes = startNodes(t, restoreTarget, nodes)
+	f.nodes = startCluster(t, nodes)
 	f.proxy = newRestoreProxy(t, f.nodes[0])
 	return f
 }

@@ -20,12 +20,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/restore"
 )
 
-// The first addresses of the clusters in the tests of restores.
-const (
-	restoreSource = 85
-	restoreTarget = 106
-)
-
 func skipRestoreIfShort(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes several seconds")
@@ -57,7 +51,7 @@ func tailUntilNow(t *testing.T, n *node, after string) (ids []string, next strin
 
 func TestRestoreIntoAnotherCluster(t *testing.T) {
 	skipRestoreIfShort(t)
-	source := startNodes(t, restoreSource, 1)[0]
+	source := startCluster(t, 1)[0]
 	source.fillShop()
 	source.loadEvents(2000)
 	_, cursor := tailUntilNow(t, source, "start")
@@ -69,7 +63,7 @@ func TestRestoreIntoAnotherCluster(t *testing.T) {
 	location := source.backUp()
 	await(t, 10*time.Second, "a row to expire", func() bool { return len(source.selectAll(`SELECT value FROM shop.readings`)) == 1 })
 
-	nodes := startNodes(t, restoreTarget, 3)
+	nodes := startCluster(t, 3)
 	target := nodes[1]
 	bobsSecret := addUser(t, target, "bob", "--read", "other")
 	if plan := target.restore(location, "--dry-run"); len(plan.Tables) != 4 || len(plan.NewKeyspaces) != 2 {
@@ -133,7 +127,7 @@ func TestRestoreIntoAnotherCluster(t *testing.T) {
 }
 
 func TestRestoreOverwritesOnlyWithReplace(t *testing.T) {
-	n := startNodes(t, restoreSource, 1)[0]
+	n := startCluster(t, 1)[0]
 	n.fillShop()
 	location := n.backUp()
 	orders := func(table string) []string { return n.selectAll(`SELECT JSON * FROM ` + table) }
@@ -176,7 +170,7 @@ CREATE TYPE clash.address (street int)`)
 
 func TestRestoreWithoutAnUndoWindow(t *testing.T) {
 	skipRestoreIfShort(t)
-	n := newNodes(t, restoreSource, 1)[0]
+	n := newCluster(t, 1)[0]
 	n.env = []string{"DUNLIN_TABLES_UNDO_WINDOW=0"}
 	n.start()
 	n.awaitReady()
@@ -195,11 +189,11 @@ INSERT INTO shop.readings (sensor, at, value) VALUES ('brief', toTimestamp(now()
 
 func TestRestoreOfADamagedBackupChangesNothing(t *testing.T) {
 	skipRestoreIfShort(t)
-	source := startNodes(t, restoreSource, 1)[0]
+	source := startCluster(t, 1)[0]
 	source.fillShop()
 	source.loadEvents(5000)
 	location := source.backUp()
-	target := startNodes(t, restoreTarget, 1)[0]
+	target := startCluster(t, 1)[0]
 	outputOf(t, `{"stream":"mine","data":1}`, "event", "load", "-f", "-", "--node", target.host)
 	state := func() []string {
 		return slices.Concat(
@@ -230,7 +224,7 @@ func TestRestoreOfADamagedBackupChangesNothing(t *testing.T) {
 
 func TestRestoreOfTheLargestRows(t *testing.T) {
 	skipRestoreIfShort(t)
-	source := newNodes(t, restoreSource, 1)[0]
+	source := newCluster(t, 1)[0]
 	source.env = []string{"DUNLIN_LIMITS_CQL_ROW_BYTES=32MiB", "DUNLIN_LIMITS_VALUE_BYTES=8MiB"}
 	source.start()
 	source.awaitReady()
@@ -248,7 +242,7 @@ CREATE TABLE big.t (k int PRIMARY KEY, v blob, m map<int, blob>)`)
 	}
 	location := source.backUp()
 
-	target := startNodes(t, restoreTarget, 3)[0] // with the default limits
+	target := startCluster(t, 3)[0] // with the default limits
 	cmd := exec.Command(binary, "restore", location, "--data-dir", target.dir, "--replication", "3")
 	peak := peakMemory(t, cmd)
 	t.Logf("the command has taken %d MiB", peak>>20)
@@ -299,7 +293,7 @@ func peakMemory(t *testing.T, cmd *exec.Cmd) (peak int64) {
 
 func TestExportRoundTrip(t *testing.T) {
 	skipRestoreIfShort(t)
-	source := startNodes(t, restoreSource, 1)[0]
+	source := startCluster(t, 1)[0]
 	source.fillShop()
 	source.loadEvents(12_000)
 	location := source.backUp()
@@ -324,7 +318,7 @@ func TestExportRoundTrip(t *testing.T) {
 	}
 	requireSameLines(t, "a prefix", sortedLines(live(source, "harbour/*")), sortedLines(harbour))
 
-	target := startNodes(t, restoreTarget, 1)[0]
+	target := startCluster(t, 1)[0]
 	outputOf(t, live(source, "harbour/*"), "event", "load", "-f", "-", "--node", target.host)
 	outputOf(t, export("--table", "dunlin.events"), "event", "load", "-f", "-", "--node", target.host)
 	const events = `SELECT JSON * FROM dunlin.events`

@@ -54,7 +54,7 @@ func (n *auditedNode) inConsole(t *testing.T, user, statement string) (status in
 func TestOneRightAndOneRecordForEachDeletion(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "audit")
-	n := &auditedNode{node: startUpgraded(t, 231, 1, "--log-audit-file", file)[0], file: file}
+	n := &auditedNode{node: startUpgraded(t, 1, "--log-audit-file", file)[0], file: file}
 	n.runCQL(`CREATE KEYSPACE k WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}
 CREATE TABLE k.t (a int, b int, c text, PRIMARY KEY (a, b))`)
 	n.secrets = map[string]string{

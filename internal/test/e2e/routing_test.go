@@ -21,6 +21,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/test/kit"
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 )
@@ -51,8 +52,8 @@ func TestDriversComputeReplicas(t *testing.T) {
 	}
 	var hosts []string
 	var views []*schema.View
-	for i, top := range topologies {
-		v := top.view(t, i)
+	for _, top := range topologies {
+		v := top.view(t)
 		for m := range v.Ring.Members() {
 			serveCatalog(t, v, v.Ring.Member(uint16(m)))
 		}
@@ -109,12 +110,12 @@ func keyOfEachRange() []string {
 	return keys
 }
 
-func (top topology) view(t *testing.T, number int) *schema.View {
-	members := kit.Members(top.nodes)
+func (top topology) view(t *testing.T) *schema.View {
+	members, hosts := kit.Members(top.nodes), loopback.Hosts(t, top.nodes)
 	for i := range members {
 		m := &members[i]
 		m.Datacenter, m.Zone = fmt.Sprint("dc", 1+i%top.datacenters), fmt.Sprint("z", i/top.datacenters%top.zones)
-		m.CQL = fmt.Sprintf("127.255.%d.%d:9042", number, i+1)
+		m.CQL = hosts[i] + ":9042"
 	}
 	joined := len(members)
 	if top.phase != "" {

@@ -20,7 +20,7 @@ func (n *node) awaitLog(text string) {
 // TestSignals reloads a node, has it drain, and cuts the delay short.
 func TestSignals(t *testing.T) {
 	file := writeFile(t, "log: {level: error}")
-	n := newNodes(t, 115, 1, "--config", file, "--shutdown-delay", "10m")[0]
+	n := newCluster(t, 1, "--config", file, "--shutdown-delay", "10m")[0]
 	n.start()
 	n.awaitReady()
 	reload := func(content, want string) {
@@ -65,7 +65,7 @@ func TestSignals(t *testing.T) {
 }
 
 func TestReadyWithoutQuorum(t *testing.T) {
-	n := newNodes(t, 115, 1)[0]
+	n := newCluster(t, 1)[0]
 	n.args = append(n.args, "--replication-factor", "3")
 	n.start()
 	n.awaitLog("msg=ready")
@@ -78,7 +78,7 @@ func TestReadyWithoutQuorum(t *testing.T) {
 
 // TestJoinAtAClientPort: those ports fail a node's handshake differently with and without TLS.
 func TestJoinAtAClientPort(t *testing.T) {
-	nodes := newNodes(t, 116, 2)
+	nodes := newCluster(t, 2)
 	member, joiner := nodes[0], nodes[1]
 	member.args = append(member.args, "--replication-factor", "1")
 	member.start()
@@ -103,7 +103,7 @@ func TestReplacementAtTheSameAddress(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
-	nodes := startNodes(t, 117, 3)
+	nodes := startCluster(t, 3)
 	dead := nodes[2]
 	status, _ := statusOf(dead)
 	dead.kill()

@@ -45,7 +45,7 @@ func TestSafeguardsOfRemovals(t *testing.T) {
 		t.Skip("it restarts nodes")
 	}
 	t.Parallel()
-	nodes := startUpgraded(t, 11, 4)
+	nodes := startUpgraded(t, 4)
 	o, last := operator{nodes[0]}, nodes[3]
 	keys := o.fillKeys("thrice", 3)
 	o.fillKeys("once", 1)
@@ -132,7 +132,7 @@ func TestSafeguardsOfSnapshots(t *testing.T) {
 		t.Skip("it waits for tombstone GC")
 	}
 	t.Parallel()
-	nodes := startUpgraded(t, 21, 2, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "1s")
+	nodes := startUpgraded(t, 2, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "1s")
 	o := operator{nodes[0]}
 	o.n.runCQL(insertEvent("private", "t") + insertEvent("public", "t"))
 	nodes[1].stopCleanly()
@@ -179,7 +179,7 @@ func TestSafeguardsOfASoleReplica(t *testing.T) {
 		t.Skip("it waits for the node to locate damage")
 	}
 	t.Parallel()
-	n := startUpgraded(t, 31, 1)[0]
+	n := startUpgraded(t, 1)[0]
 	user := locationUser{t, n}
 	user.load(600)
 	events := user.events()

@@ -17,16 +17,15 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 // The tests of safeguards run a command, and then look at the data (docs/reference/safeguards.md).
 
-const safeguardSubnet = 137
-
 // startUpgraded starts a cluster, and waits until it has all features.
-func startUpgraded(t *testing.T, first, count int, extra ...string) []*node {
+func startUpgraded(t *testing.T, count int, extra ...string) []*node {
 	t.Helper()
-	nodes := startAll(newNodesIn(t, safeguardSubnet, first, count, extra...))
+	nodes := startCluster(t, count, extra...)
 	for _, n := range nodes {
 		await(t, readyDeadline, "the feature level", func() bool {
 			s, _ := statusOf(n)
@@ -88,7 +87,7 @@ func insertEvent(stream, kind string) string {
 // TestSafeguardsOfOneNode shares a node between the safeguards that need no other.
 func TestSafeguardsOfOneNode(t *testing.T) {
 	t.Parallel()
-	n := startUpgraded(t, 1, 1)[0]
+	n := startUpgraded(t, 1)[0]
 	for _, safeguard := range []struct {
 		name string
 		test func(*testing.T, operator)
@@ -341,7 +340,7 @@ func TestWipeStaysInItsDirectory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	dev := &node{t: t, host: fmt.Sprintf("127.0.%d.5", safeguardSubnet)}
+	dev := &node{t: t, host: loopback.Host(t)}
 	dev.args = []string{"dev", "--nodes", "1", "--wipe", "--base", dev.host, "--dir", filepath.Join(root, "dev[1]")}
 	dev.start()
 	defer dev.stopCleanly() // a kill would leave its node running

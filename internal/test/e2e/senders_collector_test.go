@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	collectorAddress = "127.0.77.241:4318"
+	collectorAddress = sendersHost + ":4318"
 	// The collector's default queue holds 1,000 requests.
 	requestsInOutage = 1500
 	// sdkPatience is how long OpenTelemetry's SDKs wait for the collector before they drop their records.

@@ -61,7 +61,7 @@ var lokiSenders = map[string]lokiSender{
 // A program that retries must also send lines again that its node has stored already.
 func TestSendersOfLoki(t *testing.T) {
 	bin := sendersBin(t)
-	nodes := startNodes(t, 241, 3)
+	nodes := startCluster(t, 3)
 	ca := protect(t, nodes)
 	secret := addUser(t, nodes[0], "shipper", "--append", "loki/*")
 	reader := connect(t, 1, nodes[1])

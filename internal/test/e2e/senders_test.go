@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 var sendersDir = flag.String("senders", "", "where scripts/senders/get.sh has put programs that send events; empty: TestSenders is skipped")
@@ -115,11 +116,15 @@ func sendersBin(t *testing.T) string {
 	return bin
 }
 
+// sendersHost has the ports of the senders that listen.
+const sendersHost = "127.0.77.241"
+
 // TestSenders runs each program while the node that it sends to is killed and comes back:
 // every line is stored, and once. They have TLS, and a login that may only append.
 func TestSenders(t *testing.T) {
 	bin := sendersBin(t)
-	nodes := startNodes(t, 241, 3)
+	loopback.Reserve(t, sendersHost)
+	nodes := startCluster(t, 3)
 	ca := protect(t, nodes)
 	secret, url := addUser(t, nodes[0], "shipper", "--append", "table:dunlin.events"), "https://"+nodes[0].host+":7480"
 	others := connect(t, 1, nodes[1:]...)
@@ -177,10 +182,10 @@ func TestSenders(t *testing.T) {
 	})
 	t.Run("prometheus", func(t *testing.T) {
 		monitor := addUser(t, nodes[0], "prometheus", "--monitor")
-		s := sender{ca: ca, secret: monitor, config: scrapes, command: debian + "bin/prometheus --config.file=CONFIG --storage.tsdb.path=DIR/data --web.listen-address=127.0.77.241:9090"}
+		s := sender{ca: ca, secret: monitor, config: scrapes, command: debian + "bin/prometheus --config.file=CONFIG --storage.tsdb.path=DIR/data --web.listen-address=" + sendersHost + ":9090"}
 		s.start(t, bin, t.TempDir(), "", nodes[0].host+":7483")
 		query := func(text string) string {
-			_, body := get("http://127.0.77.241:9090/api/v1/query?query=" + text)
+			_, body := get("http://" + sendersHost + ":9090/api/v1/query?query=" + text)
 			return body
 		}
 		const metric = "dunlin_tls_certificate_expiry_seconds"

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 const tugsScript = `-- a comment; with a semicolon
@@ -25,11 +27,11 @@ APPLY BATCH;
 
 // TestShell: `dunlin cql` in scripts, on a terminal, and with a login.
 func TestShell(t *testing.T) {
-	n := startNodes(t, 225, 1)[0]
+	n, dead := startCluster(t, 1)[0], loopback.Host(t)
 	says := func(code int, want string, args ...string) {
 		t.Helper()
 		if !slices.Contains(args, "--host") {
-			args = append(args, "--host", "127.0.77.226,"+n.host)
+			args = append(args, "--host", dead+","+n.host)
 		}
 		if got, out := cli(t, append([]string{"cql"}, args...)...); got != code || !strings.Contains(out, want) {
 			t.Fatalf("%q: exit code %d, want %d and %q:\n%s", args, got, code, want, out)
@@ -41,7 +43,7 @@ func TestShell(t *testing.T) {
 	}
 	says(0, "", "-f", writeFile(t, tugsScript))
 	says(1, "nothing was run", "-k", "Harbour", "-f", writeFile(t, "TRUNCATE tugs; DELETE FROM tugs WHERE quay = 1"))
-	says(1, "Give a running node with --node", "--host", "127.0.77.226", "-e", "USE system")
+	says(1, "Give a running node with --node", "--host", dead, "-e", "USE system")
 	runs("CONSISTENCY two; SELECT * FROM tugs WHERE quay = 1; TRUNCATE tugs", 1, "statement 2 of 3: Cannot achieve consistency level TWO")
 	runs("CONSISTENCY most", 1, "CONSISTENCY takes one of ANY, ONE")
 	runs("EXIT; TRUNCATE tugs", 0, "")

@@ -82,7 +82,7 @@ func TestDiskLimitOutlastsAWriter(t *testing.T) {
 // startOnSmallDisks starts three nodes, each on a file system of its own. They trust their clocks, or
 // they would drop nothing for five minutes.
 func startOnSmallDisks(t *testing.T) []*node {
-	nodes := newNodesIn(t, 190, 1, 3, "--events-window", "1h", "--storage-disk-reserve", "32MiB")
+	nodes := newCluster(t, 3, "--events-window", "1h", "--storage-disk-reserve", "32MiB")
 	program := filepath.Join(t.TempDir(), "dunlin")
 	for _, n := range nodes {
 		volume := filepath.Dir(n.dir)

@@ -112,7 +112,7 @@ func TestSoakCommand(t *testing.T) {
 		t.Skip("waits for the lease of a killed command")
 	}
 	t.Parallel()
-	nodes := startAll(newNodesIn(t, 193, 1, 1))
+	nodes := startCluster(t, 1)
 	n, s := nodes[0], newSoakUser(t)
 	s.env = []string{"DUNLIN_CA=" + protect(t, nodes)}
 	s.refused(s.start(nodes), 4, "administrator's login")
@@ -221,7 +221,7 @@ func TestSoakCommandFindsSkippedDeliveries(t *testing.T) {
 		t.Skip("waits for the group's watermark")
 	}
 	t.Parallel()
-	nodes := startAll(newNodesIn(t, 193, 2, 1))
+	nodes := startCluster(t, 1)
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: nodes[0].host + ":7480"})
 	proxy.ModifyResponse = func(resp *http.Response) error {
 		if resp.Request.Method == http.MethodGet && resp.Request.URL.Path == "/v1/events" {

@@ -16,18 +16,18 @@ import (
 
 func TestEveryThreadOfANodeHasItsTimerSlack(t *testing.T) {
 	for _, c := range []struct {
-		name, host      string
+		name            string
 		inherited, want uintptr // ns
 	}{
-		{"Linux's default is raised", "127.31.1.41", 50_000, 250_000},
-		{"an operator's choice stays", "127.31.1.42", 20_000, 20_000},
+		{"Linux's default is raised", 50_000, 250_000},
+		{"an operator's choice stays", 20_000, 20_000},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			runtime.LockOSThread() // for good: the thread's slack must not reach other tests
 			if err := unix.Prctl(unix.PR_SET_TIMERSLACK, c.inherited, 0, 0, 0); err != nil {
 				t.Fatal(err)
 			}
-			n := startAlone(t, c.host)
+			n := startAlone(t)
 			threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", n.cmd.Process.Pid))
 			if err != nil || len(threads) < 2 {
 				t.Fatalf("the node has %d threads: %v", len(threads), err)

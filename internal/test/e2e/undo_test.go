@@ -45,7 +45,7 @@ func TestUndo(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it restarts a cluster")
 	}
-	nodes := startNodes(t, 131, 3)
+	nodes := startCluster(t, 3)
 	a, b := operator{nodes[0]}, operator{nodes[1]}
 	await(t, readyDeadline, "the feature level", func() bool {
 		s, _ := statusOf(nodes[0])

@@ -13,7 +13,7 @@ import (
 )
 
 func TestExitCodeZeroMeansAWholeResult(t *testing.T) {
-	n := startAll(newNodesIn(t, 143, 2, 1))[0]
+	n := startCluster(t, 1)[0]
 	for name, test := range map[string]func(locationUser){
 		"a file is no stream": fileIsNoStream,
 		"half a line":         halfLineIsNoEvent,

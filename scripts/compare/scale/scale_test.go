@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 )
 
@@ -35,7 +36,7 @@ func TestBadOptionsAreRefusedBeforeTheLoad(t *testing.T) {
 }
 
 func testOptions(t *testing.T, binary string) *options {
-	return &options{binaries: [2]string{report.Candidate: binary}, out: t.TempDir(), host: netip.MustParseAddr("127.39.8.200"), nodes: 1, budget: 160 << 20}
+	return &options{binaries: [2]string{report.Candidate: binary}, out: t.TempDir(), host: netip.MustParseAddr(loopback.Host(t)), nodes: 1, budget: 160 << 20}
 }
 
 func TestAppendsGoIntoTheNewestWindow(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 // TestNodesThatEnd: a node that ends by itself without a fault is no failure, one
@@ -58,20 +59,21 @@ func TestNodesThatEnd(t *testing.T) {
 // TestFree: the next node takes no number of a member, none that has data, and none
 // whose ports are in use.
 func TestFree(t *testing.T) {
-	o := Options{Nodes: 3, Base: "127.0.79.1", Dir: t.TempDir(), Ports: Ports{HTTP: 27480, Internode: 27481, Gossip: 27482, Admin: 27483}}
+	hosts := loopback.Hosts(t, 4)
+	o := Options{Nodes: 3, Base: hosts[0], Dir: t.TempDir(), Ports: Ports{HTTP: 27480, Internode: 27481, Gossip: 27482, Admin: 27483}}
 	if err := os.MkdirAll(filepath.Join(o.Dir, "n2"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.MkdirAll(filepath.Join(o.Dir, "n4.left"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	l, err := net.Listen("tcp", "127.0.79.3:27482")
+	l, err := net.Listen("tcp", hosts[2]+":27482")
 	if err != nil {
-		t.Skipf("no loopback address of its own: %v", err)
+		t.Fatal(err)
 	}
 	defer l.Close()
-	n, err := o.free([]admin.Member{{ID: "a", HTTP: "127.0.79.1:27480"}}, "linux")
-	if err != nil || n.name != "n4" || n.host != "127.0.79.4" {
+	n, err := o.free([]admin.Member{{ID: "a", HTTP: hosts[0] + ":27480"}}, "linux")
+	if err != nil || n.name != "n4" || n.host != hosts[3] {
 		t.Errorf("%+v %v", n, err)
 	}
 	o.Base = "127.0.79.253"
@@ -105,7 +107,7 @@ func TestLeaver(t *testing.T) {
 
 // TestSetAside: the data of a node that has left moves over that of an earlier one.
 func TestSetAside(t *testing.T) {
-	o := Options{Nodes: 1, Base: "127.0.79.9", Dir: t.TempDir(), Ports: Ports{HTTP: 27480, Internode: 27481, Gossip: 27482, Admin: 27483}}
+	o := Options{Nodes: 1, Base: loopback.Host(t), Dir: t.TempDir(), Ports: Ports{HTTP: 27480, Internode: 27481, Gossip: 27482, Admin: 27483}}
 	n := o.node(1, "linux")
 	for _, dir := range []string{n.dir, filepath.Join(n.left(), "old")} {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -133,7 +135,7 @@ func TestSetAside(t *testing.T) {
 	}
 	l, err := net.Listen("tcp", n.address(n.ports.Gossip))
 	if err != nil {
-		t.Skipf("no loopback address of its own: %v", err)
+		t.Fatal(err)
 	}
 	defer l.Close()
 	ctx, cancel := context.WithCancel(t.Context())
