@@ -77,6 +77,7 @@ func TestAdvise(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the simulator covers the measurements")
 	}
+	// Not parallel: a change of load between the measurement and its check would break the bound.
 	const delay = 80 * time.Millisecond
 	nodes := newCluster(t, 3)
 	far := nodes[2]
@@ -135,6 +136,7 @@ func TestAdviseCheckPermissions(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it writes for seconds")
 	}
+	parallel(t)
 	audit := filepath.Join(t.TempDir(), "audit")
 	nodes := newCluster(t, 1, "--log-audit-file", audit)
 	n := nodes[0]
@@ -149,19 +151,17 @@ func TestAdviseCheckPermissions(t *testing.T) {
 		t.Fatal(out)
 	}
 	secret := addUser(t, n, "prober", "--read", "dunlin/refused")
-	t.Setenv("DUNLIN_CA", protect(t, nodes))
-	t.Setenv("DUNLIN_USER", "prober")
-	t.Setenv("DUNLIN_PASSWORD", secret)
+	prober := loginEnv(protect(t, nodes), "prober", secret)
 
 	const table = "table:other." + stalecheck.OwnTable
-	if code, out := cli(t, check...); code != 1 || !strings.Contains(out, "--read "+table+" --write "+table) {
+	if code, out := cliWith(t, prober, check...); code != 1 || !strings.Contains(out, "--read "+table+" --write "+table) {
 		t.Errorf("exit code %d: %s", code, out)
 	}
 	if denials := strings.Count(contents(audit), "who=prober"); denials != 1 {
 		t.Errorf("%d denials in the audit log:\n%s", denials, contents(audit))
 	}
 	changeAccess(t, n, "user", "grant", "prober", "--read", table, "--write", table)
-	if code, out := cli(t, check...); code != 0 {
+	if code, out := cliWith(t, prober, check...); code != 0 {
 		t.Errorf("exit code %d: %s", code, out)
 	}
 }

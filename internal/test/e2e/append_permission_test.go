@@ -13,7 +13,7 @@ import (
 
 // TestAppendPermissionKeepsAStoredEvent also after a kill, when the node reads both versions from its log.
 func TestAppendPermissionKeepsAStoredEvent(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	n := startUpgraded(t, 1)[0]
 	secret := addUser(t, n, "bank", "--append", "audit/*", "--read", "audit/*")
 	ca := protect(t, []*node{n})

@@ -38,7 +38,8 @@ func filesWith(t *testing.T, dir, text string) (names []string) {
 
 // TestErasureFromAnArchive has the text escaped, with a TTL, in an extract, in a backup and in an unfinished one.
 func TestErasureFromAnArchive(t *testing.T) {
-	u := locationUser{t, startCluster(t, 1, "--events-window", "1d")[0]}
+	parallel(t)
+	u := locationUser{t: t, node: startCluster(t, 1, "--events-window", "1d")[0]}
 	dir := t.TempDir()
 	const secret, query = "example.com", `{stream=~"shop/.+"} |= "ada@example.com"`
 	fill := func() {

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -30,18 +29,8 @@ type versionedBucket struct {
 func (b versionedBucket) location() string { return "s3://" + b.name + "/prod" }
 
 func newVersionedBucket(t *testing.T, endpoint string, locking bool) versionedBucket {
-	for _, variable := range os.Environ() {
-		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
-			t.Setenv(name, "")
-		}
-	}
-	for name, value := range map[string]string{
-		"HOME": t.TempDir(), "AWS_EC2_METADATA_DISABLED": "true", "AWS_ENDPOINT_URL": endpoint,
-		"AWS_ACCESS_KEY_ID": "WRITER", "AWS_SECRET_ACCESS_KEY": "secret", "AWS_REGION": "us-east-1",
-	} {
-		t.Setenv(name, value)
-	}
-	b := versionedBucket{locationUser{t, startCluster(t, 1)[0]}, s3Writer(endpoint), "versioned"}
+	b := versionedBucket{newLocationUser(t), s3Writer(endpoint), "versioned"}
+	b.env = append(s3Env(t, endpoint), "AWS_REGION=us-east-1")
 	_, err := b.client.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &b.name, ObjectLockEnabledForBucket: &locking})
 	b.must(err)
 	b.setVersioning(types.BucketVersioningStatusEnabled)
@@ -99,7 +88,7 @@ func (b versionedBucket) packs() (with, without []types.ObjectVersion) {
 func (b versionedBucket) erase(code int, flags string, texts ...string) {
 	b.t.Helper()
 	args := []string{"event", "erase", "--archive", b.location(), `{stream=~".+"} |= "ada@example.com"`}
-	got, out := cli(b.t, append(args, strings.Fields(flags)...)...)
+	got, out := cliWith(b.t, b.env, append(args, strings.Fields(flags)...)...)
 	lacks := slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(out, text) })
 	if claims := regexp.MustCompile(`Erased|"erased": ?true`).MatchString(out); got != code || lacks || (claims && code != 0) {
 		b.t.Fatalf("%s: exit code %d, want %d and %q:\n%s", flags, got, code, texts, out)
@@ -116,6 +105,7 @@ func (b versionedBucket) expectErased() {
 }
 
 func TestErasureFromAVersionedBucket(t *testing.T) {
+	parallel(t)
 	var denied atomic.Pointer[regexp.Regexp] // matches a request's method and query
 	fake := gofakes3.New(s3mem.New()).Server()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

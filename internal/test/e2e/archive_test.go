@@ -63,7 +63,8 @@ func archiveAnswers(t *testing.T, end time.Time, source ...string) (answers []st
 }
 
 func TestArchiveLifeCycle(t *testing.T) {
-	u := locationUser{t, startCluster(t, 1, "--events-window", "1d")[0]}
+	parallel(t)
+	u := locationUser{t: t, node: startCluster(t, 1, "--events-window", "1d")[0]}
 	dir, end := t.TempDir(), time.Now().UTC().Truncate(time.Second)
 	u.loadMonth(end)
 	want := archiveAnswers(t, end, "--node", u.node.host)
@@ -90,9 +91,9 @@ func TestArchiveLifeCycle(t *testing.T) {
 		t.Helper()
 		u.expect(code, text, append([]string{"backup", "prune", dir, "--keep", "0"}, args...)...)
 	}
-	t.Setenv("BACKUP_KEEP_EVENTS", "365d")
+	u.env = []string{"BACKUP_KEEP_EVENTS=365d"}
 	prune(0, "keeps events for 365d")
-	t.Setenv("BACKUP_KEEP_EVENTS", "")
+	u.env = []string{"BACKUP_KEEP_EVENTS="}
 	prune(0, "keeps events for 365d")
 	prune(2, "Would delete the events", "--keep-events", "10d")
 	prune(2, "ends the archive", "--keep-events", "0")
@@ -115,8 +116,9 @@ func TestArchiveLifeCycle(t *testing.T) {
 
 // TestArchiveOutlastsAnOlderDisk: a single node starts from a copy that lacks all events, and knows of no loss.
 func TestArchiveOutlastsAnOlderDisk(t *testing.T) {
+	parallel(t)
 	nodes := startCluster(t, 1)
-	u, dir, older := locationUser{t, nodes[0]}, t.TempDir(), t.TempDir()
+	u, dir, older := locationUser{t: t, node: nodes[0]}, t.TempDir(), t.TempDir()
 	u.backUp(dir)
 	u.node.kill()
 	if err := os.CopyFS(older, os.DirFS(u.node.dir)); err != nil {

@@ -186,6 +186,7 @@ func TestBackupCommandIsKilled(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
+	parallel(t)
 	c := startBackupCluster(t)
 	dir := t.TempDir()
 	g := newEventGenerator(50)
@@ -211,6 +212,7 @@ func TestBackupCommandIsKilled(t *testing.T) {
 
 // TestBackupOutlivesANode kills the node that the command was given, at each step, while clients write.
 func TestBackupOutlivesANode(t *testing.T) {
+	parallel(t)
 	c := startBackupCluster(t)
 	generated, _ := c.load(newEventGenerator(1), 2<<20)
 	writers := startLoad(t, c.nodes[1:2], 1)
@@ -242,6 +244,7 @@ func TestBackupWithoutAQuorum(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
+	parallel(t)
 	c := startBackupCluster(t)
 	dir := t.TempDir()
 	generated, _ := c.load(newEventGenerator(50), 2<<20)
@@ -267,6 +270,7 @@ func TestBackupWithoutAQuorum(t *testing.T) {
 
 // TestBackupEvery keeps going until it is stopped, with a node's key.
 func TestBackupEvery(t *testing.T) {
+	parallel(t)
 	c := &backupCluster{t: t, nodes: startCluster(t, 1), env: os.Environ()}
 	dir := t.TempDir()
 	denied := c.create(dir, "--node", c.nodes[0].host, "--every", "1s")
@@ -274,7 +278,7 @@ func TestBackupEvery(t *testing.T) {
 		t.Errorf("without a login: exit code %d: %s", code, denied.log)
 	}
 	p := c.create(dir, "--data-dir", c.nodes[0].dir, "--every", "2s")
-	await(t, readyDeadline, "two backups", func() bool { return strings.Count(p.log.String(), "The next backup") == 2 })
+	await(t, readyDeadline, "two backups", func() bool { return strings.Count(p.log.String(), "The next backup") >= 2 })
 	if err := p.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}

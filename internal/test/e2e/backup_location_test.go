@@ -29,10 +29,11 @@ var seaweed = flag.String("seaweedfs", "", "SeaweedFS's program, weed; TestS3 ne
 type locationUser struct {
 	t    *testing.T
 	node *node
+	env  []string // of the commands of expect, besides that of the tests
 }
 
 func newLocationUser(t *testing.T) locationUser {
-	return locationUser{t, startCluster(t, 1)[0]}
+	return locationUser{t: t, node: startCluster(t, 1)[0]}
 }
 
 func (u locationUser) expect(code int, text string, args ...string) string {
@@ -43,7 +44,7 @@ func (u locationUser) expect(code int, text string, args ...string) string {
 	case args[0] == "restore" || args[1] == "create":
 		args = append(args, "--data-dir", u.node.dir)
 	}
-	got, out := cli(u.t, args...)
+	got, out := cliWith(u.t, u.env, args...)
 	if got != code || !strings.Contains(out, text) {
 		u.t.Fatalf("%q: exit code %d, want %d and %q:\n%.2000s", args, got, code, text, out)
 	}
@@ -83,6 +84,7 @@ func (u locationUser) events() []string {
 }
 
 func TestBackupLifeCycle(t *testing.T) {
+	parallel(t)
 	source, target := newLocationUser(t), newLocationUser(t)
 	dir := filepath.Join(t.TempDir(), "backups")
 	source.expect(1, "has no backups", "backup", "list", dir)
@@ -123,6 +125,7 @@ func TestBackupLifeCycle(t *testing.T) {
 }
 
 func TestBackupToAFullOrReadOnlyDisk(t *testing.T) {
+	parallel(t)
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); err != nil {
 		t.Skip("cannot mount a file system:", err)
@@ -149,6 +152,17 @@ func TestBackupToAFullOrReadOnlyDisk(t *testing.T) {
 	u.expect(0, first+"  ok: 100 rows", "backup", "verify", dir, "--read")
 	remount(0, "size=8m")
 	u.expect(0, u.backUp(dir)+"  ok: 3100 rows", "backup", "verify", dir, "--read")
+}
+
+// s3Env has a command use an S3 server as the writer, and nothing of this machine's AWS settings.
+func s3Env(t *testing.T, endpoint string) (env []string) {
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
+			env = append(env, name+"=")
+		}
+	}
+	return append(env, "HOME="+t.TempDir(), "AWS_EC2_METADATA_DISABLED=true", "AWS_ENDPOINT_URL="+endpoint,
+		"AWS_ACCESS_KEY_ID=WRITER", "AWS_SECRET_ACCESS_KEY=secret")
 }
 
 // s3Writer looks at a bucket without Dunlin's code. It reads no variables, and does not retry.

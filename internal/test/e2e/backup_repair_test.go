@@ -60,6 +60,7 @@ func (u locationUser) hasRecordedDamage() bool {
 }
 
 func TestBackupsRepairThemselves(t *testing.T) {
+	parallel(t)
 	u, dir := newLocationUser(t), t.TempDir()
 	u.runCQL(`CREATE TABLE dunlin.calls (port text, n int, harbour text STATIC, tags set<text>, crew map<text, int>, log list<text>, PRIMARY KEY (port, n));
 		CREATE TABLE dunlin.visits (port text PRIMARY KEY, n counter)`)
@@ -87,6 +88,7 @@ func TestBackupsRepairThemselves(t *testing.T) {
 }
 
 func TestABackupThatCannotRepairFails(t *testing.T) {
+	parallel(t)
 	u, dir := newLocationUser(t), t.TempDir()
 	u.load(100)
 	u.expect(0, "This is the first backup in "+dir, "backup", "create", dir, "--data-dir", u.node.dir)
@@ -122,6 +124,7 @@ func TestABackupThatCannotRepairFails(t *testing.T) {
 }
 
 func TestABackupCreatesOnlyItsLocation(t *testing.T) {
+	parallel(t)
 	u, mount := newLocationUser(t), t.TempDir()
 	u.expect(1, filepath.Join(mount, "backup")+" does not exist", "backup", "create", filepath.Join(mount, "backup", "dunlin"))
 	if files, _ := os.ReadDir(mount); len(files) > 0 {
@@ -139,8 +142,8 @@ type tieredS3 struct {
 	packReads int
 }
 
-// newTieredS3 makes the commands of a test use the bucket "backups".
-func newTieredS3(t *testing.T) *tieredS3 {
+// newTieredS3 returns a user whose commands reach the bucket "backups".
+func newTieredS3(t *testing.T) (locationUser, *tieredS3) {
 	backend := s3mem.New()
 	if err := backend.CreateBucket("backups"); err != nil {
 		t.Fatal(err)
@@ -148,17 +151,9 @@ func newTieredS3(t *testing.T) *tieredS3 {
 	s := &tieredS3{next: gofakes3.New(backend).Server()}
 	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
-	for _, variable := range os.Environ() {
-		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
-			t.Setenv(name, "")
-		}
-	}
-	t.Setenv("HOME", t.TempDir())
-	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-	t.Setenv("AWS_ENDPOINT_URL", server.URL)
-	t.Setenv("AWS_ACCESS_KEY_ID", "KEY")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
-	return s
+	u := newLocationUser(t)
+	u.env = s3Env(t, server.URL)
+	return u, s
 }
 
 // archive replaces the set of archived objects.
@@ -194,8 +189,9 @@ func (s *tieredS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func TestDailyBackupsReadNoPackOfABucket(t *testing.T) {
+	parallel(t)
 	const location = "s3://backups/prod"
-	u, s3 := newLocationUser(t), newTieredS3(t)
+	u, s3 := newTieredS3(t)
 	u.runCQL("CREATE TABLE dunlin.small (k int PRIMARY KEY); INSERT INTO dunlin.small (k) VALUES (1)")
 	u.load(100)
 	first := u.backUp(location)
@@ -220,8 +216,9 @@ func TestDailyBackupsReadNoPackOfABucket(t *testing.T) {
 }
 
 func TestAColdBackupIsNotCalledDamaged(t *testing.T) {
+	parallel(t)
 	const location = "s3://backups/prod"
-	u, s3 := newLocationUser(t), newTieredS3(t)
+	u, s3 := newTieredS3(t)
 	u.load(10)
 	first := u.backUp(location)
 	u.backUp(location)

@@ -16,7 +16,7 @@ import (
 
 // TestBenchUnderASizeLimit: a limit of 1% is exceeded on any disk that has a Go toolchain, and one of 99% on none.
 func TestBenchUnderASizeLimit(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	nodes := startCluster(t, 1)
 	awaitNewestFeatures(t, nodes)
 	n := nodes[0]

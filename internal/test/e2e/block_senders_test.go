@@ -87,10 +87,10 @@ func (u blockUser) run(input string, piped bool, args ...string) {
 }
 
 func TestRealSendersGetBlocks(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	const streams, lines, events = 10, 300, 3000
 	n := startCluster(t, 1)[0]
-	u := blockUser{locationUser{t, n}, connect(t, 1, n)}
+	u := blockUser{locationUser{t: t, node: n}, connect(t, 1, n)}
 	var sent []shipments.Shipment
 	send := func(what string, share float64, form int, by func(shipments.Shipment)) {
 		u.expectBlocks(what, share, func(suffix string) int {

@@ -58,7 +58,7 @@ func TestBlocksThatLieOnlyInALog(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
-	t.Parallel()
+	parallel(t)
 	nodes := startCluster(t, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s")
 	n, o := nodes[0], operator{nodes[0]}
 	awaitNewestFeatures(t, nodes)

@@ -3,11 +3,13 @@
 package e2e
 
 import (
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -22,6 +24,16 @@ type skewedCluster struct {
 	nodes []*node
 }
 
+// skewedBinary links, once, a program whose nodes read the offset of their clock from a file.
+var skewedBinary = sync.OnceValues(func() (string, error) {
+	program := binary + "-skewed"
+	const linked = "-w -X github.com/dunlindb/dunlin/internal/node.clockFileVariable=CLOCK_FILE"
+	if out, err := exec.Command("go", "build", "-ldflags", linked, "-o", program, "../../../cmd/dunlin").CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build: %w\n%s", err, out)
+	}
+	return program, nil
+})
+
 func startSkewed(t *testing.T, flags ...string) skewedCluster {
 	c := newSkewed(t, 3, flags...)
 	awaitNewestFeatures(t, startAll(c.nodes))
@@ -32,10 +44,10 @@ func newSkewed(t *testing.T, count int, flags ...string) skewedCluster {
 	if testing.Short() {
 		t.Skip("it links another binary, and waits for leases")
 	}
-	t.Parallel()
-	program := filepath.Join(t.TempDir(), "dunlin")
-	const linked = "-w -X github.com/dunlindb/dunlin/internal/node.clockFileVariable=CLOCK_FILE"
-	prints(t, exec.Command("go", "build", "-ldflags", linked, "-o", program, "../../../cmd/dunlin"))
+	program, err := skewedBinary()
+	if err != nil {
+		t.Fatal(err)
+	}
 	nodes := newCluster(t, count, flags...)
 	for _, n := range nodes {
 		n.program, n.env = program, []string{"CLOCK_FILE=" + n.dir + ".clock"}
@@ -96,6 +108,7 @@ func (c skewedCluster) expectValue(n *node, key, want string) {
 }
 
 func TestACorrectionEndsTheHarm(t *testing.T) {
+	parallel(t)
 	c := startSkewed(t)
 	c.does(0, "Nothing waits for the time", "clock")
 	c.setClocks(time.Hour, c.nodes[0])
@@ -126,6 +139,7 @@ func TestACorrectionEndsTheHarm(t *testing.T) {
 }
 
 func TestOnlyAConfirmationLetsALeapDelete(t *testing.T) {
+	parallelFirst(t)
 	const outage = 13 * 24 * time.Hour
 	c := startSkewed(t)
 	c.does(0, "", "table set dunlin.events --retention 7d")
@@ -156,6 +170,7 @@ func TestOnlyAConfirmationLetsALeapDelete(t *testing.T) {
 
 // TestAProtectedClusterIsConfirmedAfterAYear: certificates of its last run's time have long expired.
 func TestAProtectedClusterIsConfirmedAfterAYear(t *testing.T) {
+	parallel(t)
 	c := newSkewed(t, 3)
 	c.setClocks(-year, c.nodes...)
 	ca := protect(t, startAll(c.nodes))
@@ -184,6 +199,7 @@ func TestAProtectedClusterIsConfirmedAfterAYear(t *testing.T) {
 
 // TestATrustedClockGoesOn is a development cluster on a laptop that has slept over a weekend.
 func TestATrustedClockGoesOn(t *testing.T) {
+	parallel(t)
 	const weekend = 62 * time.Hour
 	c := startSkewed(t, "--clock-trust")
 	c.setClocks(weekend, c.nodes...)

@@ -83,6 +83,7 @@ func TestConditionalAppendsWhileANodeIsKilled(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
+	parallel(t)
 	nodes := startCluster(t, 3)
 	ctx, stop := context.WithCancel(t.Context())
 	var ch chain

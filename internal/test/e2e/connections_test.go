@@ -28,6 +28,7 @@ func startAlone(t *testing.T) *node {
 
 // TestOtherPortsLeadToTheNode pins the bytes by which all clients recognize each listener.
 func TestOtherPortsLeadToTheNode(t *testing.T) {
+	parallel(t)
 	n := startAlone(t)
 	check := func(env ...string) {
 		t.Helper()
@@ -47,6 +48,7 @@ func TestOtherPortsLeadToTheNode(t *testing.T) {
 }
 
 func TestAForwardedPortReachesNoOtherCluster(t *testing.T) {
+	parallel(t)
 	n := startAlone(t)
 	local := loopback.Host(t)
 	listen := func(port string, handler http.Handler) *httptest.Server {
@@ -78,6 +80,7 @@ func TestAForwardedPortReachesNoOtherCluster(t *testing.T) {
 }
 
 func TestStatusShowsAPendingRotation(t *testing.T) {
+	parallel(t)
 	n := startAlone(t)
 	protect(t, []*node{n})
 	pending := func() bool {

@@ -34,6 +34,7 @@ func TestRollingCopyIsRestoredBesideOriginal(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
+	parallel(t)
 	originals := startCluster(t, 3)
 	copies := newCluster(t, 3)
 	appendAll := func(nodes []*node, data string) {

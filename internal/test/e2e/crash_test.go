@@ -10,6 +10,7 @@ import (
 
 // TestANodeRemembersItsCrash: SIGABRT makes the runtime write a trace, as a panic does.
 func TestANodeRemembersItsCrash(t *testing.T) {
+	parallel(t)
 	n := startCluster(t, 1)[0]
 	const noCrash = "\ndunlin_node_last_crash_timestamp_seconds 0\n"
 	restart := func(by syscall.Signal) (code int, diagnosis, metrics string) {

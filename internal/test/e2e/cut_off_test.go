@@ -18,7 +18,7 @@ func TestCutOffNodeReportsNothingUnconfirmed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it restarts three nodes")
 	}
-	t.Parallel()
+	parallel(t)
 	nodes := startCluster(t, 3)
 	first, stale := operator{n: nodes[0]}, operator{n: nodes[2]}
 	cql := func(n *node, statement string) (int, string) { return cli(t, "cql", "--host", n.host, "-e", statement) }

@@ -59,6 +59,7 @@ func TestDamagedFile(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
+	parallel(t)
 	nodes := startCluster(t, 3)
 	bad, rest := nodes[2], nodes[:2]
 	j, c := newJournal(), connect(t, 1, rest...)

@@ -27,7 +27,6 @@ func startForDamagedLogs(t *testing.T, count int) []*node {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
-	t.Parallel()
 	return startCluster(t, count, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s")
 }
 
@@ -133,6 +132,7 @@ func awaitTombstoneGC(t *testing.T, nodes []*node) {
 // The damaged records are the delete of a key, and the purge of its tombstone, which all nodes have made.
 // One node, and then two at once, are left with a value that no tombstone shadows anywhere.
 func TestDamagedLogBringsNoDeletedRowBack(t *testing.T) {
+	parallelFirst(t)
 	for damaged := 1; damaged <= 2; damaged++ {
 		t.Run(fmt.Sprint(damaged, " of 3"), func(t *testing.T) {
 			nodes := startForDamagedLogs(t, 3)
@@ -167,6 +167,7 @@ func TestDamagedLogBringsNoDeletedRowBack(t *testing.T) {
 
 // Each row that any replica can read survives, although it is older than the GC horizon.
 func TestDamagedLogsOnAllReplicas(t *testing.T) {
+	parallelFirst(t)
 	nodes := startForDamagedLogs(t, 3)
 	keys := []string{"before", "on-one-node", "on-two-nodes", "on-no-node", "after"}
 	for _, key := range keys {
@@ -193,6 +194,7 @@ func TestDamagedLogsOnAllReplicas(t *testing.T) {
 }
 
 func TestDamagedLogOfASingleNode(t *testing.T) {
+	parallel(t)
 	n := startForDamagedLogs(t, 1)[0]
 	for _, key := range []string{"before", "damaged", "after"} {
 		n.writeKV(http.MethodPut, key, "value of "+key)
@@ -258,7 +260,7 @@ func TestValuesThatImitateLogsStopNoStart(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
-	t.Parallel()
+	parallel(t)
 	n := startCluster(t, 1, "--memory-budget", "64MiB")[0]
 	value := string(imitate.Value(1, 95<<10))
 	for i := range 120 { // enough for Pebble to recycle a log

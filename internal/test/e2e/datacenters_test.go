@@ -38,6 +38,7 @@ func TestSecondDatacenterOutlivesTheFirst(t *testing.T) {
 	if testing.Short() {
 		t.Skip("six processes")
 	}
+	parallelFirst(t)
 	const (
 		rows  = 50
 		alter = "ALTER KEYSPACE %s WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 3%s};"

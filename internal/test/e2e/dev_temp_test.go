@@ -46,6 +46,7 @@ func tempCommand(parent string, args ...string) *exec.Cmd {
 }
 
 func TestTempNodesRunSideBySide(t *testing.T) {
+	// Not parallel: so many nodes would starve other tests.
 	parent := t.TempDir()
 	signals := []syscall.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT}
 	var ready, ended sync.WaitGroup
@@ -80,6 +81,7 @@ func TestTempNodesRunSideBySide(t *testing.T) {
 }
 
 func TestTempNodeEndsWithItsParent(t *testing.T) {
+	parallel(t)
 	shell := tempCommand(t.TempDir(), "sh", "-c", `"$0" dev --temp & wait`, binary)
 	n := startTemp(t, shell)
 	if _, err := os.Stat(n.Dir); err != nil {
@@ -94,6 +96,7 @@ func TestTempNodeEndsWithItsParent(t *testing.T) {
 }
 
 func TestTempNodeTakesNoDirectory(t *testing.T) {
+	parallel(t)
 	dir := t.TempDir()
 	for _, flags := range [][]string{{"--dir", dir}, {"--dir=./dunlin-dev"}, {"--wipe"}, {"--nodes", "3"}, {"--add"}} {
 		if code, out := cli(t, append([]string{"dev", "--temp"}, flags...)...); code != 2 || !strings.Contains(out, "--temp") {

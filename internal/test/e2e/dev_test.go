@@ -21,6 +21,7 @@ func TestDev(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
+	parallel(t)
 	dir := filepath.Join(t.TempDir(), "dev")
 	base := loopback.Hosts(t, 3)[0]
 	for round := range 2 {

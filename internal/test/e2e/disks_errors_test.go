@@ -103,6 +103,7 @@ func finding(t *testing.T, asked *node, checks ...string) (text string) {
 
 // TestDiskHasABadSector wants the other replicas to repair the sector, and tombstone GC to go on.
 func TestDiskHasABadSector(t *testing.T) {
+	parallelFirst(t)
 	b := newBadSectors(t, 3)
 	worn := b.nodes[2]
 	b.wear(2)
@@ -127,6 +128,7 @@ func TestDiskHasABadSector(t *testing.T) {
 // TestDiskKeepsItsOnlyCopy has a read error that passes, as on shared storage. No other replica
 // can read the rows meanwhile, so the node must keep their block.
 func TestDiskKeepsItsOnlyCopy(t *testing.T) {
+	parallel(t)
 	b := newBadSectors(t, 1)
 	n := b.nodes[0]
 	file := b.wear(0)

@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"strings"
 	"syscall"
@@ -28,6 +27,7 @@ func hang(matches func(sickfs.Op) bool) sickfs.Fault {
 
 // TestDiskHangs wants the node to report its own disk, whichever operations hang, and its stop to end.
 func TestDiskHangs(t *testing.T) {
+	parallel(t)
 	nodes := newDiskNodes(t, 3, "--stop-timeout", "1s")
 	sick := nodes[2]
 	disk := mountDisk(sick)
@@ -70,6 +70,7 @@ func TestDiskHangs(t *testing.T) {
 
 // TestDiskIsSlowEverywhere wants reads served while each sync takes 3 s. No other node would do better.
 func TestDiskIsSlowEverywhere(t *testing.T) {
+	parallel(t)
 	nodes := newDiskNodes(t, 1)
 	n, disk := nodes[0], mountDisk(nodes[0])
 	defer disk.SetFault(nil)
@@ -87,7 +88,7 @@ func TestDiskIsSlowEverywhere(t *testing.T) {
 	})
 	for i, tick := 0, time.Tick(500*time.Millisecond); i < 24; i++ {
 		<-tick
-		if status, body := get(fmt.Sprint(n.url(), "/v1/streams/slow/events")); status != http.StatusOK {
+		if status, body := getWithin(2*time.Second, n.url()+"/v1/streams/slow/events"); status != http.StatusOK { // sooner than a sync
 			t.Fatalf("read %d gets %d: %s", i, status, body)
 		}
 	}

@@ -16,6 +16,7 @@ const lostSyncsMetric = "dunlin_node_last_lost_synced_writes_timestamp_seconds"
 // TestDiskLiesAboutSyncs cuts the power of one node under writes, while its peers watch: first on an honest
 // disk, and then on one that has just begun to report syncs without making them.
 func TestDiskLiesAboutSyncs(t *testing.T) {
+	parallelFirst(t)
 	for _, durability := range []string{"sync", "periodic"} {
 		t.Run(durability, func(t *testing.T) {
 			nodes := newDiskNodes(t, 3, "--storage-durability", durability)

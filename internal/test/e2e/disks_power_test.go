@@ -30,6 +30,7 @@ const diskPatience = 2 * time.Minute
 // synced. Every node must start again, no acknowledged write may be lost, and no deleted key may
 // come back.
 func TestDiskLosesPower(t *testing.T) {
+	parallelFirst(t)
 	for i, setup := range []struct {
 		nodes      int
 		durability string

@@ -7,6 +7,9 @@
 // loopback, so that a run can share a machine with other runs and a development cluster.
 // Partitions and the manual's commands have networks of their own, in namespaces, where that is allowed.
 //
+// Tests run side by side unless they say why not, and -parallel limits how many.
+// So a test passes variables to its commands, and does not call t.Setenv.
+//
 // Nothing here asserts times on a wall clock beyond generous deadlines. Linux only:
 // other systems have one loopback address. The short run keeps the loss of nodes.
 package e2e

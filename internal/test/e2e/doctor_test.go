@@ -54,6 +54,7 @@ func TestDoctor(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the simulator covers the diagnosis")
 	}
+	parallel(t)
 	nodes := startCluster(t, 3)
 	asked, lost := nodes[0], nodes[2]
 	expect := func(wantCode int, want string, args ...string) {

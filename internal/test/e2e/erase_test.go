@@ -51,7 +51,7 @@ func randomPadding() []byte {
 // TestEraseCommandClearsAnEmptiedWindow has real packs, synopses and compactions, which the simulator's
 // differ from. A single node drops the rows, and restarts before the wait that certifies the erasure.
 func TestEraseCommandClearsAnEmptiedWindow(t *testing.T) {
-	t.Parallel()
+	parallelFirst(t)
 	nodes := startCluster(t, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s")
 	n := nodes[0]
 	awaitNewestFeatures(t, nodes)
@@ -110,7 +110,7 @@ func clientOfErasures(n *node) *client.Client {
 // TestEraseCommandsFinishWithoutWait: both commands return at once, and the node is killed. It must still remove
 // the events and their dead letters from its files.
 func TestEraseCommandsFinishWithoutWait(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	nodes := startCluster(t, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s")
 	n := nodes[0]
 	awaitNewestFeatures(t, nodes)

@@ -14,7 +14,7 @@ import (
 // TestEventEraseMistakes makes each kind of mistake, looks at the data, and then uses the spelling that
 // the refusal gives.
 func TestEventEraseMistakes(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	nodes := startCluster(t, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s")
 	n, o := nodes[0], operator{n: nodes[0]}
 	awaitNewestFeatures(t, nodes)

@@ -20,7 +20,7 @@ import (
 
 // TestEventEraseCommand has real packs and synopses, a terminal, and a proxy that sees all URLs and headers.
 func TestEventEraseCommand(t *testing.T) {
-	t.Parallel()
+	parallelFirst(t)
 	nodes := startCluster(t, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s", "--log-level", "debug")
 	n, o := nodes[0], operator{n: nodes[0]}
 	awaitNewestFeatures(t, nodes)
@@ -105,7 +105,7 @@ func TestEventEraseCommand(t *testing.T) {
 
 // TestEventEraseReportsMetadata runs the command that an erasure prints, in a cluster and in its backups.
 func TestEventEraseReportsMetadata(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	nodes := startCluster(t, 1)
 	n := nodes[0]
 	awaitNewestFeatures(t, nodes)
@@ -125,7 +125,7 @@ func TestEventEraseReportsMetadata(t *testing.T) {
 	push("a", "till")
 	push("b", "cart")
 	dir := t.TempDir()
-	locationUser{t, n}.backUp(dir)
+	locationUser{t: t, node: n}.backUp(dir)
 
 	for _, c := range []struct{ where, read []string }{
 		{[]string{"--node", n.host}, []string{"event", "read", "loki/*", "--node", n.host}},

@@ -38,10 +38,12 @@ func windowsFile(t *testing.T, text string, packed bool) string {
 // TestFilesAsPeopleSaveThem: every command that takes a file reads it through its
 // wrapping, and counts lines as the file does.
 func TestFilesAsPeopleSaveThem(t *testing.T) {
+	parallel(t)
 	n := newCluster(t, 1, "--join-token-file", windowsFile(t, "a-token-that-is-long-enough-for-a-cluster\n", false))[0]
 	n.env = []string{"DUNLIN_JOIN_TOKEN="}
 	n.start()
 	n.awaitReady()
+	var login []string
 	says := func(code int, want string, args ...string) {
 		t.Helper()
 		if args[0] == "cql" {
@@ -49,7 +51,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		} else {
 			args = append(args, "--http", n.url())
 		}
-		if got, out := cli(t, args...); got != code || !strings.Contains(out, want) {
+		if got, out := cliWith(t, login, args...); got != code || !strings.Contains(out, want) {
 			t.Errorf("%q: exit code %d, want %d and %q:\n%s", args, got, code, want, out)
 		}
 	}
@@ -85,13 +87,11 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 	if out, err := add.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	t.Setenv(client.UserVariable, "ada")
-	t.Setenv(client.PasswordVariable, "sésame-ouvre-toi")
-	t.Setenv(client.CAVariable, windowsFile(t, ca, false))
+	login = loginEnv(windowsFile(t, ca, false), "ada", "sésame-ouvre-toi")
 	says(0, "(1 row)", "cql", "-e", "SELECT rack FROM system.local")
 
-	login := client.Login{CA: []byte(contents(windowsFile(t, ca, false)))}
-	if _, err := login.Transport(); err != nil {
+	trusting := client.Login{CA: []byte(contents(windowsFile(t, ca, false)))}
+	if _, err := trusting.Transport(); err != nil {
 		t.Errorf("the Go client: %v", err)
 	}
 }

@@ -15,6 +15,7 @@ import (
 // TestFollowSurvivesItsNode: dunlin query --follow prints each pushed line once, while it starts
 // and while its node is killed.
 func TestFollowSurvivesItsNode(t *testing.T) {
+	parallel(t)
 	nodes := startCluster(t, 3)
 	t.Cleanup(func() { explain(t, nodes) })
 	pushed := 0

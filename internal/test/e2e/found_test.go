@@ -49,6 +49,7 @@ func TestThreeCommands(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
+	parallel(t)
 	commands := threeCommands(t, "docs/install.md", "Bootstrap a cluster")
 	w := newNetwork(t, 3)
 	screens := make([]*screen, 3)
@@ -167,6 +168,7 @@ func TestInit(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
+	parallel(t)
 	file := writeFile(t, "a-token-of-at-least-26-characters")
 	hosts := loopback.Hosts(t, 3)
 	nodes := newClusterAt(t, hosts)
@@ -215,6 +217,7 @@ func TestWhoMayJoin(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
+	parallel(t)
 	nodes := startCluster(t, 4)
 	member, leaver := nodes[0], nodes[3]
 	invite := func(ttl string) (i client.Invitation) {

@@ -52,6 +52,7 @@ func TestGroupUnderFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it waits for several leases to end")
 	}
+	parallelFirst(t)
 	net := newNetwork(t, 3)
 	nodes := []*apart{net.start(1), net.start(2), net.start(3)}
 	await(t, groupPatience, "the joins to end", func() bool {
@@ -62,7 +63,6 @@ func TestGroupUnderFaults(t *testing.T) {
 	c := nodes[0].beside
 	createGroup(t, c, "g", client.GroupConfig{Prefix: "g/", LeaseSeconds: 15})
 	sink := filepath.Join(t.TempDir(), "sink")
-	t.Setenv("SINK", sink)
 	inside := func(space int, start func()) {
 		if err := net.inside(space, start); err != nil {
 			t.Fatal(err)
@@ -72,7 +72,7 @@ func TestGroupUnderFaults(t *testing.T) {
 		hosts := net.host(1) + "," + net.host(2) + "," + net.host(3)
 		flags := strings.Fields("--batch-size 20 --parallel 4 --exec-timeout 5s --attempts 2 --dead-letter " + deadLetterStream)
 		args := append([]string{"group", "consume", "g", "--node", hosts, "--exec", sinkScript}, flags...)
-		inside(space, func() { w = startWorker(t, binary, args...) })
+		inside(space, func() { w = startWorkerWith(t, []string{"SINK=" + sink}, binary, args...) })
 		return w
 	}
 	acked := &written{acked: map[string]time.Time{}}

@@ -38,7 +38,12 @@ func exportGroupMetrics(t *testing.T, nodes ...*node) {
 
 // startWorker runs a program with the harness of a node's process.
 func startWorker(t *testing.T, program string, args ...string) *node {
-	w := &node{t: t, host: "a worker", program: program, args: args}
+	return startWorkerWith(t, nil, program, args...)
+}
+
+// startWorkerWith is startWorker with further environment variables.
+func startWorkerWith(t *testing.T, env []string, program string, args ...string) *node {
+	w := &node{t: t, host: "a worker", program: program, args: args, env: env}
 	w.start()
 	t.Cleanup(func() {
 		if log := w.log.String(); t.Failed() {
@@ -95,6 +100,7 @@ func TestGroupCommands(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
+	parallel(t)
 	audit := filepath.Join(t.TempDir(), "audit")
 	n := newCluster(t, 1, "--log-audit-file", audit)[0]
 	n.start()
@@ -111,14 +117,12 @@ func TestGroupCommands(t *testing.T) {
 		secrets[user] = addUser(t, n, user, "--read", scope)
 	}
 	secrets["writer"] = addUser(t, n, "writer", "--append", "orders/*")
-	t.Setenv("DUNLIN_CA", protect(t, []*node{n}))
-	t.Setenv("DUNLIN_NODE", n.host)
+	ca := protect(t, []*node{n})
+	envOf := func(user string) []string { return append(loginEnv(ca, user, secrets[user]), "DUNLIN_NODE="+n.host) }
 	secrets[n.login.User] = n.login.Password
 	as := func(user, command string, wantCode int, want string) {
 		t.Helper()
-		t.Setenv("DUNLIN_USER", user)
-		t.Setenv("DUNLIN_PASSWORD", secrets[user])
-		code, out := cli(t, strings.Fields("group "+command)...)
+		code, out := cliWith(t, envOf(user), strings.Fields("group "+command)...)
 		t.Logf("%s$ dunlin group %s\n%s", user, command, out)
 		if code != wantCode || !strings.Contains(out, want) {
 			t.Errorf("exit code %d, want %d with %q", code, wantCode, want)
@@ -155,8 +159,8 @@ func TestGroupCommands(t *testing.T) {
 	as("biller", "consume g --exec=", 2, "--exec is empty")
 	as("biller", "consume g --exec ./missing.sh", 1, "cannot run")
 
-	t.Setenv("TRIED", filepath.Join(t.TempDir(), "tried"))
-	w := startWorker(t, binary, "group", "consume", "g", "--exec", `(mkdir "$TRIED" 2>/dev/null && cat >/dev/null && exit 3; cat) | cat`)
+	env := append(envOf("biller"), "TRIED="+filepath.Join(t.TempDir(), "tried"))
+	w := startWorkerWith(t, env, binary, "group", "consume", "g", "--exec", `(mkdir "$TRIED" 2>/dev/null && cat >/dev/null && exit 3; cat) | cat`)
 	printed := func(times int) func() bool {
 		return func() bool { return strings.Count(w.log.String(), `"$(paid)"`) >= times }
 	}

@@ -31,6 +31,7 @@ func TestWorkerEnds(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it waits for leases to end")
 	}
+	parallelFirst(t)
 	n := startCluster(t, 1)[0]
 	await(t, groupPatience, "the feature level", func() bool {
 		s, _ := statusOf(n)

@@ -305,6 +305,7 @@ func TestGrowUnderLoad(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
+	// Not parallel: no request may time out, and the load must keep its rate.
 	nodes := newCluster(t, 3)
 	known := slices.Clone(nodes)
 	for i, host := range loopback.Hosts(t, 2) {

@@ -50,6 +50,7 @@ func TestLeavingOutADatacenter(t *testing.T) {
 	if testing.Short() {
 		t.Skip("several topology changes")
 	}
+	parallel(t)
 	nodes := newCluster(t, 2)
 	nodes[0].args = append(nodes[0].args, "--replication-factor", "1")
 	nodes[1].args = append(nodes[1].args, "--datacenter", "dc2")
@@ -115,6 +116,7 @@ func TestDoctorNotesZonesAndSettings(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the doctor's own tests cover the findings")
 	}
+	parallel(t)
 	other := map[string]string{
 		"antientropy.purge_lag": "7m", "clock.max_skew": "6s", "events.max_future": "2d", "hints.enabled": "false",
 		"limits.event_bytes": "4MiB", "limits.key_bytes": "2KiB", "limits.value_bytes": "3MiB",

@@ -42,6 +42,10 @@ func run(m *testing.M) int {
 	defer os.RemoveAll(dir)
 	binary = filepath.Join(dir, "dunlin")
 	flag.Parse()
+	if err := takeOverParallelism(); err != nil {
+		fmt.Println(err)
+		return 1
+	}
 	build := exec.Command("go", "build", "-ldflags", "-w "+*linkerFlags, "-o", binary, "../../../cmd/dunlin") // without DWARF, it links faster
 	if out, err := build.CombinedOutput(); err != nil {
 		fmt.Printf("build: %v\n%s", err, out)
@@ -265,7 +269,11 @@ func await(t testing.TB, patience time.Duration, what string, holds func() bool)
 
 // get fetches a page; status 0 is no answer.
 func get(url string) (status int, body string) {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	return getWithin(10*time.Second, url)
+}
+
+func getWithin(patience time.Duration, url string) (status int, body string) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -319,10 +327,22 @@ func impatient(t *testing.T, seed uint64, nodes ...*node) *client.Client {
 // cli runs a command to its end.
 func cli(t *testing.T, args ...string) (code int, out string) {
 	t.Helper()
+	return cliWith(t, nil, args...)
+}
+
+// cliWith is cli with further environment variables.
+func cliWith(t *testing.T, env []string, args ...string) (code int, out string) {
+	t.Helper()
 	cmd := exec.Command(binary, args...)
+	cmd.Env = append(os.Environ(), env...)
 	b, err := cmd.CombinedOutput()
 	if cmd.ProcessState == nil {
 		t.Fatal(err)
 	}
 	return cmd.ProcessState.ExitCode(), strings.TrimSpace(string(b))
+}
+
+// loginEnv has a command trust the CA in a file, and log in.
+func loginEnv(ca, user, password string) []string {
+	return []string{"DUNLIN_CA=" + ca, "DUNLIN_USER=" + user, "DUNLIN_PASSWORD=" + password}
 }

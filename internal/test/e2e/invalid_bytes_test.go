@@ -172,6 +172,7 @@ func (in invalidInput) send(t *testing.T, n *node) {
 }
 
 func TestInvalidBytesAreKeptAndIDsStay(t *testing.T) {
+	parallel(t)
 	n := startCluster(t, 1)[0]
 	var earlier []string
 	for _, in := range slices.Concat(invalidFiles(), invalidShipments(), invalidLogs(), invalidInCharset()) {

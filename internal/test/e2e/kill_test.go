@@ -147,6 +147,7 @@ func (l *load) awaitGrowth(t *testing.T, more int) {
 // TestKillOneOfThree under load at quorum: writes go on, clients that try another
 // node see no error, and after the restart nothing acknowledged is missing.
 func TestKillOneOfThree(t *testing.T) {
+	parallel(t)
 	nodes := startCluster(t, 3)
 	l := startMixedLoad(t, nodes)
 	l.awaitGrowth(t, 100)
@@ -189,6 +190,7 @@ func post(t *testing.T, n *node, query string) (a answer) {
 
 // TestTwoOfThreeDown: one still writes, quorum says at once why it cannot.
 func TestTwoOfThreeDown(t *testing.T) {
+	// Not parallel: it times a refusal.
 	nodes := startCluster(t, 3)
 	c := connect(t, 1, nodes[0])
 	if _, err := c.Append(t.Context(), "s", client.Event{Data: json.RawMessage(`1`)}, "all"); err != nil {
@@ -219,6 +221,7 @@ func TestTwoOfThreeDown(t *testing.T) {
 // TestWritesTakeEffectAfterACrash: a node that was killed stamps ahead of its physical
 // clock for a while. Who writes over what it stamped must not lose to it.
 func TestWritesTakeEffectAfterACrash(t *testing.T) {
+	parallel(t)
 	nodes := startCluster(t, 3)
 	put := func(key, value string) {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodPut, nodes[0].url()+"/v1/kv/b/"+key+"?w=all", strings.NewReader(value))
@@ -262,6 +265,7 @@ func TestKillAll(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
+	parallel(t)
 	nodes := startCluster(t, 3)
 	for range 2 {
 		l := startMixedLoad(t, nodes)
@@ -304,6 +308,7 @@ func TestGracefulStop(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
+	parallel(t)
 	nodes := startCluster(t, 1)
 	l := startMixedLoad(t, nodes)
 	l.awaitGrowth(t, 100)
@@ -330,6 +335,7 @@ func TestDeletedAndLoadedAgain(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
+	parallel(t)
 	nodes := startCluster(t, 1)
 	const file, stream = "../../../cmd/dunlin/internal/serve/sample/events.ndjson", "harbour/tugs"
 	count := func() (n int) {

@@ -35,6 +35,7 @@ func TestRequestIDInALabel(t *testing.T) {
 	if testing.Short() {
 		t.Skip("pushes 11,000 streams")
 	}
+	parallel(t)
 	const streams = 11_000
 	n := startCluster(t, 1)[0]
 	way := pushWay{path: "/loki/api/v1/push", media: "application/json", encode: pushJSONBody, node: n}
@@ -70,6 +71,7 @@ func TestStatisticsAreEstimated(t *testing.T) {
 	if testing.Short() {
 		t.Skip("pushes 120,000 lines")
 	}
+	parallel(t)
 	const lines, gap = 120_000, 8 * time.Millisecond
 	n := startCluster(t, 1)[0]
 	way := pushWay{path: "/loki/api/v1/push", media: "application/x-protobuf", encode: pushProtobufBody, node: n}

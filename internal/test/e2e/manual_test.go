@@ -76,6 +76,7 @@ func TestManual(t *testing.T) {
 	if testing.Short() {
 		t.Skip("make test-all runs the manual")
 	}
+	parallelFirst(t)
 	if recipe := "\n\t$(BIN) dev --sample\n"; !strings.Contains(contents("../../../Makefile"), recipe) {
 		t.Fatalf("make run is not %q any more", recipe)
 	}

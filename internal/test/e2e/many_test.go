@@ -17,6 +17,7 @@ func TestFortyNodesForm(t *testing.T) {
 	if testing.Short() {
 		t.Skip("forty processes")
 	}
+	// Not parallel: so many nodes would starve other tests.
 	const count = 40
 	file := writeFile(t, "a-token-of-at-least-26-characters")
 	hosts := loopback.Hosts(t, count)

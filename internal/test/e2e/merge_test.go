@@ -32,6 +32,7 @@ func TestMerge(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it runs many commands")
 	}
+	parallel(t)
 	nodes := startCluster(t, 3)
 	a := operator{nodes[0]}
 	await(t, readyDeadline, "the feature level", func() bool {

@@ -23,12 +23,13 @@ func (n *node) adminURLAs(user, password, path string) string {
 // TestMetricsNeedALogin: no anonymous route names a user or a table. A monitor scrapes, also on
 // a node that has restarted without a majority, and may do nothing else.
 func TestMetricsNeedALogin(t *testing.T) {
+	parallel(t)
 	nodes := startCluster(t, 2)
 	n := nodes[0]
 	awaitNewestFeatures(t, nodes)
 	runCQL(t, n, "CREATE KEYSPACE mergers WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}; CREATE TABLE mergers.acme_bid (k int PRIMARY KEY);")
 	password := addUser(t, n, "jane_roe", "--monitor")
-	t.Setenv("DUNLIN_CA", protect(t, nodes))
+	ca := protect(t, nodes)
 	scrapes := func(url string) {
 		t.Helper()
 		await(t, readyDeadline, "a scrape with the table", func() bool {
@@ -42,7 +43,7 @@ func TestMetricsNeedALogin(t *testing.T) {
 		t.Errorf("a monitor lists the users: %d %s", status, page)
 	}
 
-	checkBenchLogsIn(t, n)
+	checkBenchLogsIn(t, n, ca)
 
 	nodes[1].kill()
 	n.kill()
@@ -66,13 +67,10 @@ func TestMetricsNeedALogin(t *testing.T) {
 }
 
 // checkBenchLogsIn: "bench --admin" reads the CPU time from the metrics.
-func checkBenchLogsIn(t *testing.T, n *node) {
+func checkBenchLogsIn(t *testing.T, n *node, ca string) {
 	t.Helper()
-	t.Setenv("DUNLIN_USER", n.login.User)
-	t.Setenv("DUNLIN_PASSWORD", n.login.Password)
-	if code, out := cli(t, "bench", "write", "--duration", "300ms", "--clients", "1", "--http", "https://"+n.host+":7480", "--admin", "https://"+n.host+":7483"); code != 0 {
+	login := loginEnv(ca, n.login.User, n.login.Password)
+	if code, out := cliWith(t, login, "bench", "write", "--duration", "300ms", "--clients", "1", "--http", "https://"+n.host+":7480", "--admin", "https://"+n.host+":7483"); code != 0 {
 		t.Errorf("bench: %s", out)
 	}
-	t.Setenv("DUNLIN_USER", "")
-	t.Setenv("DUNLIN_PASSWORD", "")
 }

@@ -25,6 +25,7 @@ func TestNamesAndPeriodsInCommands(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it runs many commands")
 	}
+	parallel(t)
 	n := newCluster(t, 1, "--replication-factor", "1")[0]
 	n.start()
 	n.awaitReady()

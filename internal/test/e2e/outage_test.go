@@ -73,6 +73,7 @@ func TestOutageHeals(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
+	parallel(t)
 	nodes := startCluster(t, 3)
 	back, rest := nodes[2], nodes[:2]
 	j, c := newJournal(), connect(t, 1, rest...)

@@ -251,6 +251,7 @@ func TestPartitionInNamespaces(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
+	parallel(t)
 	w := newNetwork(t, 5)
 	var nodes []*apart
 	for i := 1; i <= 5; i++ {

@@ -100,7 +100,7 @@ func TestAResumedNode(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it waits for a pause")
 	}
-	t.Parallel()
+	parallel(t)
 	const (
 		rounds, apart = 40, 50 * time.Millisecond
 		lease, held   = 12 * time.Second, 6 * time.Second // less clock.max_skew and a second

@@ -52,7 +52,7 @@ func (n *node) dropFlag(flag string) {
 // TestLoopbackIsProtected: a node with default settings serves no account that lacks a login.
 // The command in its first-login file logs in.
 func TestLoopbackIsProtected(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	n := newCluster(t, 1)[0]
 	n.dropFlag("--insecure")
 	n.start()
@@ -90,7 +90,7 @@ func TestLoopbackIsProtected(t *testing.T) {
 
 // TestAClientsVariableFoundsNoOpenCluster: clients advise DUNLIN_INSECURE, which is also a node's setting.
 func TestAClientsVariableFoundsNoOpenCluster(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	n := newCluster(t, 1)[0]
 	n.dropFlag("--insecure")
 	n.env = []string{"DUNLIN_INSECURE=true", "DUNLIN_USER=ali", "DUNLIN_PASSWORD=open-sesame"}
@@ -114,6 +114,7 @@ func TestAClientsVariableFoundsNoOpenCluster(t *testing.T) {
 // TestAuthOn: an open cluster is neither served to a network nor joined from there until it is
 // protected. Then the Go client works over TLS, with the right to append alone.
 func TestAuthOn(t *testing.T) {
+	parallel(t)
 	nodes := newCluster(t, 2, "--log-level", "error")
 	first, second := nodes[0], nodes[1]
 	audit := filepath.Join(t.TempDir(), "audit")
@@ -191,6 +192,7 @@ func (w *network) shell(i int, lib, line string) (*exec.Cmd, *buffer) {
 // TestRunItForReal: the install page's three commands, as they are printed, give a protected cluster.
 // No secret is anywhere that others can look.
 func TestRunItForReal(t *testing.T) {
+	parallel(t)
 	w := newNetwork(t, 3)
 	libs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 	file := func(i int, name string) string {

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
 	"os/exec"
 	"strings"
 	"sync/atomic"
@@ -67,6 +68,7 @@ func TestEventReadByAQuery(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
+	parallel(t)
 	n := startCluster(t, 1)[0]
 	events, middle := awkwardEvents()
 	mustAppend(t, n, events)
@@ -112,8 +114,8 @@ func TestEventReadByAQuery(t *testing.T) {
 
 // TestQueryCommand asks the usual questions of more events than a page holds, all of one time.
 func TestQueryCommand(t *testing.T) {
+	parallel(t)
 	n := startCluster(t, 1)[0]
-	t.Setenv("DUNLIN_NODE", n.host)
 	at := client.FormatTime(time.Now().Add(-10 * time.Minute))
 	events := []client.Event{{Stream: "shop/pay", Time: at, Type: "ERROR", Data: []byte(`{"trace":"35b68519a1","status":504,"m":"timeout"}`)}}
 	for i := range 6000 {
@@ -136,7 +138,7 @@ func TestQueryCommand(t *testing.T) {
 		`dunlin query '{stream="shop/pay"} | json | line_format "{{.m}}"'`:                 `{…"type":"ERROR","line":"timeout","data":{…}}` + "\n",
 	} {
 		cmd := exec.Command("bash", "-c", `dunlin() { "$0" "$@"; }; `+line, binary)
-		cmd.Dir = t.TempDir()
+		cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), "DUNLIN_NODE="+n.host)
 		if out, err := cmd.CombinedOutput(); err != nil || !shows(want, string(out)) {
 			t.Errorf("%s: %v\n%s\nwant:\n%s", line, err, out, want)
 		}

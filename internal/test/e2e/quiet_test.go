@@ -15,6 +15,7 @@ func TestHealthyLifecycleLogsNoWarning(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
+	// Not parallel: nodes warn of a slow machine.
 	nodes := startCluster(t, 3)
 	stop := func(nodes ...*node) {
 		t.Helper()

@@ -100,6 +100,7 @@ func TestRecoveryReportsItsLoss(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
+	parallelFirst(t)
 	const rows = 200
 	nodes := startCluster(t, 4)
 	survivor, lost := nodes[0], nodes[1:]
@@ -167,6 +168,7 @@ func TestRecoveryIsRefused(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
+	parallel(t)
 	nodes := startCluster(t, 4)
 	o := operator{nodes[0]}
 	keys := o.fillKeys("once", 1)
@@ -228,6 +230,7 @@ func TestNodeRestorePrintsHowToSetRetention(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
+	parallel(t)
 	n := startCluster(t, 1)[0]
 	n.setRetention()
 	n.stopCleanly()
@@ -242,6 +245,7 @@ func TestMovedClusterIsAdvisedToJoin(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
+	parallel(t)
 	nodes := startCluster(t, 2)
 	outputOf(t, `{"stream": "s", "data": "before the move"}`, "event", "load", "-f", "-", "--node", nodes[0].host)
 	for _, n := range nodes {

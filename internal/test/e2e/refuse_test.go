@@ -24,6 +24,7 @@ func TestRefusals(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
+	parallel(t)
 	member := startCluster(t, 1)[0]
 	foreign := startCluster(t, 1)[0]
 	foreign.signal(syscall.SIGTERM)
@@ -97,6 +98,7 @@ func TestOlderCopyIsRefused(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
+	parallel(t)
 	nodes := startCluster(t, 3)
 	last := nodes[2]
 	stop := func() {
@@ -171,6 +173,7 @@ func TestGarbage(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
+	parallel(t)
 	nodes := startCluster(t, 1)
 	before := memory(t, nodes[0])
 	junk := make([]byte, 256<<10)

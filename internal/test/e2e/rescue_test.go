@@ -16,11 +16,11 @@ func TestSafeguardsOfARescue(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: make test-all runs it")
 	}
-	t.Parallel()
+	parallel(t)
 	const loaded = 600
 	n := startCluster(t, 1)[0]
 	o := operator{n}
-	locationUser{t, n}.load(loaded)
+	locationUser{t: t, node: n}.load(loaded)
 	n.stopCleanly()
 	n.start()
 	n.awaitReady()

@@ -156,6 +156,7 @@ func (f *restoreFixture) empty() {
 }
 
 func TestRestoreResumesAfterKill(t *testing.T) {
+	parallel(t)
 	f := newRestoreFixture(t, 1, 20_000)
 	n, proxy := f.nodes[0], f.proxy
 	proxy.succeeds(t, f.location)
@@ -194,6 +195,7 @@ func TestRestoreResumesAfterKill(t *testing.T) {
 }
 
 func TestRestoreSurvivesKilledNodes(t *testing.T) {
+	parallel(t)
 	f := newRestoreFixture(t, 3, 5000)
 	for i, at := range []string{"plan", "begin", "rows", "rows", "checksum", "checksum", "finish", "finish"} {
 		victim := f.nodes[0] // the one that the command talks to
@@ -232,6 +234,7 @@ func TestRestoreSurvivesKilledNodes(t *testing.T) {
 }
 
 func TestRestoreChecksWhatIsInTheCluster(t *testing.T) {
+	parallel(t)
 	f := newRestoreFixture(t, 1, 5000)
 	n, proxy := f.nodes[0], f.proxy
 

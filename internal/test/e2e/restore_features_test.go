@@ -15,6 +15,7 @@ import (
 // count: those of a copy have a number.
 func TestRestoreComparesIndexes(t *testing.T) {
 	skipRestoreIfShort(t)
+	parallel(t)
 	n := startCluster(t, 1)[0]
 	n.runCQL(`CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}
 CREATE TABLE ks.t (k int PRIMARY KEY, a int, b int)
@@ -50,6 +51,7 @@ INSERT INTO ks.t (k, a, b) VALUES (1, 2, 3)`)
 // The versions in a backup are current again after its restore, and later ones are not.
 func TestConditionsAfterARestore(t *testing.T) {
 	skipRestoreIfShort(t)
+	parallel(t)
 	n := startCluster(t, 1)[0]
 	c := connect(t, 1, n)
 	writes := map[string]func(client.Condition) (version string, err error){

@@ -51,6 +51,7 @@ func tailUntilNow(t *testing.T, n *node, after string) (ids []string, next strin
 
 func TestRestoreIntoAnotherCluster(t *testing.T) {
 	skipRestoreIfShort(t)
+	parallel(t)
 	source := startCluster(t, 1)[0]
 	source.fillShop()
 	source.loadEvents(2000)
@@ -59,9 +60,9 @@ func TestRestoreIntoAnotherCluster(t *testing.T) {
 	all, _ := tailUntilNow(t, source, "start")
 	secret := addUser(t, source, "ada", "--read", "table:shop.orders", "--read", "harbour/*")
 	addUser(t, source, "bob", "--read", "keyspace:*")
-	source.runCQL(`INSERT INTO shop.readings (sensor, at, value) VALUES ('brief', toTimestamp(now()), 1) USING TTL 4`)
+	source.runCQL(`INSERT INTO shop.readings (sensor, at, value) VALUES ('brief', toTimestamp(now()), 1) USING TTL 15`) // it outlasts the backup
 	location := source.backUp()
-	await(t, 10*time.Second, "a row to expire", func() bool { return len(source.selectAll(`SELECT value FROM shop.readings`)) == 1 })
+	await(t, readyDeadline, "a row to expire", func() bool { return len(source.selectAll(`SELECT value FROM shop.readings`)) == 1 })
 
 	nodes := startCluster(t, 3)
 	target := nodes[1]
@@ -127,6 +128,7 @@ func TestRestoreIntoAnotherCluster(t *testing.T) {
 }
 
 func TestRestoreOverwritesOnlyWithReplace(t *testing.T) {
+	parallel(t)
 	n := startCluster(t, 1)[0]
 	n.fillShop()
 	location := n.backUp()
@@ -170,6 +172,7 @@ CREATE TYPE clash.address (street int)`)
 
 func TestRestoreWithoutAnUndoWindow(t *testing.T) {
 	skipRestoreIfShort(t)
+	parallel(t)
 	n := newCluster(t, 1)[0]
 	n.env = []string{"DUNLIN_TABLES_UNDO_WINDOW=0"}
 	n.start()
@@ -189,6 +192,7 @@ INSERT INTO shop.readings (sensor, at, value) VALUES ('brief', toTimestamp(now()
 
 func TestRestoreOfADamagedBackupChangesNothing(t *testing.T) {
 	skipRestoreIfShort(t)
+	parallel(t)
 	source := startCluster(t, 1)[0]
 	source.fillShop()
 	source.loadEvents(5000)
@@ -224,6 +228,7 @@ func TestRestoreOfADamagedBackupChangesNothing(t *testing.T) {
 
 func TestRestoreOfTheLargestRows(t *testing.T) {
 	skipRestoreIfShort(t)
+	parallel(t)
 	source := newCluster(t, 1)[0]
 	source.env = []string{"DUNLIN_LIMITS_CQL_ROW_BYTES=32MiB", "DUNLIN_LIMITS_VALUE_BYTES=8MiB"}
 	source.start()
@@ -293,6 +298,7 @@ func peakMemory(t *testing.T, cmd *exec.Cmd) (peak int64) {
 
 func TestExportRoundTrip(t *testing.T) {
 	skipRestoreIfShort(t)
+	parallel(t)
 	source := startCluster(t, 1)[0]
 	source.fillShop()
 	source.loadEvents(12_000)

@@ -52,7 +52,7 @@ func (n *auditedNode) inConsole(t *testing.T, user, statement string) (status in
 }
 
 func TestOneRightAndOneRecordForEachDeletion(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	file := filepath.Join(t.TempDir(), "audit")
 	n := &auditedNode{node: startUpgraded(t, 1, "--log-audit-file", file)[0], file: file}
 	n.runCQL(`CREATE KEYSPACE k WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}

@@ -19,6 +19,7 @@ func (n *node) awaitLog(text string) {
 
 // TestSignals reloads a node, has it drain, and cuts the delay short.
 func TestSignals(t *testing.T) {
+	parallel(t)
 	file := writeFile(t, "log: {level: error}")
 	n := newCluster(t, 1, "--config", file, "--shutdown-delay", "10m")[0]
 	n.start()
@@ -65,6 +66,7 @@ func TestSignals(t *testing.T) {
 }
 
 func TestReadyWithoutQuorum(t *testing.T) {
+	parallel(t)
 	n := newCluster(t, 1)[0]
 	n.args = append(n.args, "--replication-factor", "3")
 	n.start()
@@ -78,6 +80,7 @@ func TestReadyWithoutQuorum(t *testing.T) {
 
 // TestJoinAtAClientPort: those ports fail a node's handshake differently with and without TLS.
 func TestJoinAtAClientPort(t *testing.T) {
+	parallel(t)
 	nodes := newCluster(t, 2)
 	member, joiner := nodes[0], nodes[1]
 	member.args = append(member.args, "--replication-factor", "1")
@@ -103,6 +106,7 @@ func TestReplacementAtTheSameAddress(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
+	// Not parallel: nodes warn of a slow machine.
 	nodes := startCluster(t, 3)
 	dead := nodes[2]
 	status, _ := statusOf(dead)

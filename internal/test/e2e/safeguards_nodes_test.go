@@ -44,7 +44,7 @@ func TestSafeguardsOfRemovals(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it restarts nodes")
 	}
-	t.Parallel()
+	parallelFirst(t)
 	nodes := startUpgraded(t, 4)
 	o, last := operator{nodes[0]}, nodes[3]
 	keys := o.fillKeys("thrice", 3)
@@ -131,7 +131,7 @@ func TestSafeguardsOfSnapshots(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it waits for tombstone GC")
 	}
-	t.Parallel()
+	parallel(t)
 	nodes := startUpgraded(t, 2, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "1s")
 	o := operator{nodes[0]}
 	o.n.runCQL(insertEvent("private", "t") + insertEvent("public", "t"))
@@ -178,9 +178,9 @@ func TestSafeguardsOfASoleReplica(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it waits for the node to locate damage")
 	}
-	t.Parallel()
+	parallel(t)
 	n := startUpgraded(t, 1)[0]
-	user := locationUser{t, n}
+	user := locationUser{t: t, node: n}
 	user.load(600)
 	events := user.events()
 	n.stopCleanly()

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -86,7 +85,7 @@ func insertEvent(stream, kind string) string {
 
 // TestSafeguardsOfOneNode shares a node between the safeguards that need no other.
 func TestSafeguardsOfOneNode(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	n := startUpgraded(t, 1)[0]
 	for _, safeguard := range []struct {
 		name string
@@ -230,7 +229,7 @@ func filesIn(t *testing.T, dir string) map[string]string {
 
 // pruneKeepsWhatItSays, and a full backup with a prune removes a deleted stream from the location.
 func pruneKeepsWhatItSays(t *testing.T, o operator) {
-	location, user := filepath.Join(t.TempDir(), "backups"), locationUser{t, o.n}
+	location, user := filepath.Join(t.TempDir(), "backups"), locationUser{t: t, node: o.n}
 	exports := func(id, want string) {
 		t.Helper()
 		out := outputOf(t, "", "backup", "export", location, "--backup", id, "--table", "dunlin.events")
@@ -318,21 +317,9 @@ DROP TABLE dunlin.dropped`)
 	}
 }
 
-// cliWith is cli with further environment variables.
-func cliWith(t *testing.T, env []string, args ...string) (code int, out string) {
-	t.Helper()
-	cmd := exec.Command(binary, args...)
-	cmd.Env = append(os.Environ(), env...)
-	printed, err := cmd.CombinedOutput()
-	if cmd.ProcessState == nil {
-		t.Fatal(err)
-	}
-	return cmd.ProcessState.ExitCode(), string(printed)
-}
-
 // TestWipeStaysInItsDirectory: the name of the directory is no pattern, and only nodes' files go.
 func TestWipeStaysInItsDirectory(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	root := t.TempDir()
 	stays := map[string]bool{"dev[1]/n2/rows": false, "dev[1]/n2.left/rows": false, "dev[1]/notes/rows": true, "dev1/n2/rows": true}
 	for path := range stays {

@@ -27,13 +27,15 @@ APPLY BATCH;
 
 // TestShell: `dunlin cql` in scripts, on a terminal, and with a login.
 func TestShell(t *testing.T) {
+	parallel(t)
 	n, dead := startCluster(t, 1)[0], loopback.Host(t)
+	var login []string
 	says := func(code int, want string, args ...string) {
 		t.Helper()
 		if !slices.Contains(args, "--host") {
 			args = append(args, "--host", dead+","+n.host)
 		}
-		if got, out := cli(t, append([]string{"cql"}, args...)...); got != code || !strings.Contains(out, want) {
+		if got, out := cliWith(t, login, append([]string{"cql"}, args...)...); got != code || !strings.Contains(out, want) {
 			t.Fatalf("%q: exit code %d, want %d and %q:\n%s", args, got, code, want, out)
 		}
 	}
@@ -61,11 +63,9 @@ func TestShell(t *testing.T) {
 
 	ca := protect(t, []*node{n})
 	runs("SELECT n FROM tugs", 1, "this cluster requires authentication: set DUNLIN_USER")
-	t.Setenv("DUNLIN_CA", ca)
-	t.Setenv("DUNLIN_USER", n.login.User)
-	t.Setenv("DUNLIN_PASSWORD", n.login.Password)
+	login = loginEnv(ca, n.login.User, n.login.Password)
 	runs("SELECT ssl_enabled FROM system_views.clients", 0, "true")
-	t.Setenv("DUNLIN_PASSWORD", "open-barley")
+	login = loginEnv(ca, n.login.User, "open-barley")
 	runs("SELECT n FROM tugs", 1, "password are incorrect")
 }
 

@@ -111,7 +111,7 @@ func TestSoakCommand(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for the lease of a killed command")
 	}
-	t.Parallel()
+	parallelFirst(t)
 	nodes := startCluster(t, 1)
 	n, s := nodes[0], newSoakUser(t)
 	s.env = []string{"DUNLIN_CA=" + protect(t, nodes)}
@@ -220,7 +220,7 @@ func TestSoakCommandFindsSkippedDeliveries(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for the group's watermark")
 	}
-	t.Parallel()
+	parallel(t)
 	nodes := startCluster(t, 1)
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: nodes[0].host + ":7480"})
 	proxy.ModifyResponse = func(resp *http.Response) error {

@@ -166,6 +166,7 @@ func follow(t *testing.T, nodes []*node) (until func(time.Time) *followed) {
 // TestTail: a reader goes from node to node with nothing but its last mark, while nodes are
 // killed and started again. It misses nothing.
 func TestTail(t *testing.T) {
+	parallel(t)
 	nodes := startCluster(t, 3)
 	t.Cleanup(func() { explain(t, nodes) })
 	w := &written{acked: map[string]time.Time{}}

@@ -15,6 +15,7 @@ import (
 )
 
 func TestEveryThreadOfANodeHasItsTimerSlack(t *testing.T) {
+	// Not parallel: the end of a thread kills the nodes that any test has started on it.
 	for _, c := range []struct {
 		name            string
 		inherited, want uintptr // ns

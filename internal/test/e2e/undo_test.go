@@ -45,6 +45,7 @@ func TestUndo(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it restarts a cluster")
 	}
+	parallel(t)
 	nodes := startCluster(t, 3)
 	a, b := operator{nodes[0]}, operator{nodes[1]}
 	await(t, readyDeadline, "the feature level", func() bool {

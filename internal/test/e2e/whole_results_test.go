@@ -13,6 +13,7 @@ import (
 )
 
 func TestExitCodeZeroMeansAWholeResult(t *testing.T) {
+	parallel(t)
 	n := startCluster(t, 1)[0]
 	for name, test := range map[string]func(locationUser){
 		"a file is no stream": fileIsNoStream,
@@ -21,7 +22,7 @@ func TestExitCodeZeroMeansAWholeResult(t *testing.T) {
 		"replays keep TTLs":   replaysKeepTTLs,
 		"exports keep TTLs":   exportsKeepTTLs,
 	} {
-		t.Run(name, func(t *testing.T) { test(locationUser{t, n}) })
+		t.Run(name, func(t *testing.T) { test(locationUser{t: t, node: n}) })
 	}
 }
 
