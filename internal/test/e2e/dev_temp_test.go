@@ -106,6 +106,7 @@ func TestTempNodeTakesNoDirectory(t *testing.T) {
 }
 
 func TestHelperForGoTests(t *testing.T) {
+	// Not parallel: the helper reads a variable of this process.
 	t.Setenv("DUNLINTEST_BINARY", binary)
 	if _, _, err := dunlintest.Start(t).Client.CreateGroup(t.Context(), "g", client.GroupConfig{}); err != nil {
 		t.Fatal(err)

@@ -128,7 +128,7 @@ func TestDiskHasABadSector(t *testing.T) {
 // TestDiskKeepsItsOnlyCopy has a read error that passes, as on shared storage. No other replica
 // can read the rows meanwhile, so the node must keep their block.
 func TestDiskKeepsItsOnlyCopy(t *testing.T) {
-	parallel(t)
+	parallelFirst(t)
 	b := newBadSectors(t, 1)
 	n := b.nodes[0]
 	file := b.wear(0)

@@ -68,7 +68,7 @@ func withoutQueries(t *testing.T, n *node) (address string) {
 
 // TestLongReads: the commands print the same lines by a query and by reads, and an erasure ends a paused read's file.
 func TestLongReads(t *testing.T) {
-	parallel(t)
+	parallelFirst(t)
 	// With this lag, the erasure ends before the node forgets the idle read.
 	nodes := startCluster(t, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s")
 	n := nodes[0]

@@ -26,7 +26,7 @@ import (
 // TestMistakesDeleteNothing makes each ordinary mistake with each of the deleters, and looks at the data
 // afterwards. The deliberate spelling follows, which shows that the look would have seen a loss.
 func TestMistakesDeleteNothing(t *testing.T) {
-	parallel(t)
+	parallelFirst(t)
 	newShell(startUpgraded(t, 1)[0]).makeMistakes(t, oneNode, (*shellUser).readData)
 }
 
@@ -35,7 +35,7 @@ func TestMistakesCostNoMember(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it waits for nodes to be declared dead")
 	}
-	parallel(t)
+	parallelFirst(t)
 	nodes := newCluster(t, 5)
 	nodes[4].args = append(nodes[4].args, "--datacenter", "dc2")
 	o := operator{startAll(nodes)[0]}

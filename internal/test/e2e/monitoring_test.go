@@ -55,6 +55,7 @@ func exportSizeLimitMetrics(t *testing.T, nodes ...*node) {
 // TestIdleSeries holds an idle node to the manual's 1,250 series, also with more tables than get their own labels.
 // Every metric that an alert uses must be among them, except those that need a consumer group or a size limit.
 func TestIdleSeries(t *testing.T) {
+	parallel(t)
 	nodes := startCluster(t, 3)
 	check := func() {
 		t.Helper()

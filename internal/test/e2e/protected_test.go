@@ -222,7 +222,7 @@ func TestRunItForReal(t *testing.T) {
 		return fmt.Sprintf("export DUNLIN_USER=%s DUNLIN_PASSWORD=%s DUNLIN_CA=/var/lib/dunlin/ca.pem\n", user, secret)
 	}
 	tugs := strings.Fields(says(1, "dunlin user add tugs --append 'harbour/*'", "tugs  "))[1]
-	ali := newMarker() // other tests' command lines must not have it
+	ali := fmt.Sprint("open-sesame-", rand.Uint64()) // other tests' command lines must not have it
 	says(1, as("admin", password)+"echo "+ali+" | dunlin user add ali --password-stdin --read '*' --admin https://10.0.0.3:7483", "ali has 1 password")
 	says(2, as("tugs", tugs)+`echo '{"data":"Knot"}' | dunlin event append harbour/tugs --w all --http https://10.0.0.1:7480`, "1 stored")
 	says(2, as("ali", ali)+"dunlin event read harbour/tugs --http https://10.0.0.2:7480", "Knot")

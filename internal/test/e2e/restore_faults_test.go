@@ -156,7 +156,7 @@ func (f *restoreFixture) empty() {
 }
 
 func TestRestoreResumesAfterKill(t *testing.T) {
-	parallel(t)
+	parallelFirst(t)
 	f := newRestoreFixture(t, 1, 20_000)
 	n, proxy := f.nodes[0], f.proxy
 	proxy.succeeds(t, f.location)
@@ -195,7 +195,7 @@ func TestRestoreResumesAfterKill(t *testing.T) {
 }
 
 func TestRestoreSurvivesKilledNodes(t *testing.T) {
-	parallel(t)
+	parallelFirst(t)
 	f := newRestoreFixture(t, 3, 5000)
 	for i, at := range []string{"plan", "begin", "rows", "rows", "checksum", "checksum", "finish", "finish"} {
 		victim := f.nodes[0] // the one that the command talks to

@@ -131,7 +131,7 @@ func TestSafeguardsOfSnapshots(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it waits for tombstone GC")
 	}
-	parallel(t)
+	parallelFirst(t)
 	nodes := startUpgraded(t, 2, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "1s")
 	o := operator{nodes[0]}
 	o.n.runCQL(insertEvent("private", "t") + insertEvent("public", "t"))
@@ -178,7 +178,7 @@ func TestSafeguardsOfASoleReplica(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it waits for the node to locate damage")
 	}
-	parallel(t)
+	parallelFirst(t)
 	n := startUpgraded(t, 1)[0]
 	user := locationUser{t: t, node: n}
 	user.load(600)
