@@ -180,24 +180,12 @@ planted: ## tests must find planted bugs: SET=cluster, clients or package; PART=
 	SET='$(SET)' PART='$(PART)' scripts/planted.sh '$(ONLY)'
 
 .PHONY: compat
-compat: ## hold this tree against each release: Go programs, surface, upgrade; RELEASE=0.4 picks one
+compat: ## each release's Go programs and surface, and a rolling upgrade from the previous release
 	$(LAZY_GC) bash scripts/compat/check.sh
 
-MIGRATED = 0.1:96b2979 $(shell awk '/^[0-9]/ { print $$1 ":" $$2 }' scripts/compat/releases)
-
-# The fixtures of the quick tests are kept from such runs: FIXTURES=1 writes them again.
 .PHONY: migrate
-migrate: ## back up and restore the directories that each release has written; RELEASE=0.4 picks one
-	$(if $(RELEASE),$(if $(filter $(RELEASE):%,$(MIGRATED)),,$(error RELEASE is '$(RELEASE)': give 0.1 or a release in scripts/compat/releases)))
-	set -e; for release in $(MIGRATED); do \
-	  name=$${release%:*}; \
-	  [ "$${RELEASE:-$$name}" = $$name ] || continue; \
-	  rm -rf bin/migrate && mkdir -p bin/migrate && git archive $${release#*:} | tar -x -C bin/migrate; \
-	  $(GO) build -C bin/migrate -buildvcs=false -o ../dunlin-$$name ./cmd/dunlin; \
-	  rm -rf bin/migrate; \
-	  $(GOTEST) ./internal/test/e2e -run '^TestMigrateFromRelease$$' -v -timeout 15m -args -migrate-from ../../../bin/dunlin-$$name \
-	    $(if $(FIXTURES),-write-fixture ../../backup/datadir/testdata/$$name.tar.gz); \
-	done
+migrate: ## upgrade, back up and restore the stored directories of each release
+	$(GOTEST) ./internal/test/e2e -run '^Test(UpgradeFromFrozenReleases|StartFixtures|MigrateFixtures)$$' -timeout 15m
 
 ##@ Test with other programs
 

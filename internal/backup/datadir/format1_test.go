@@ -21,7 +21,7 @@ import (
 )
 
 // The fixtures are four directories that a release has written, and what it serves from them.
-// "make migrate FIXTURES=1" makes them, and package e2e restores them.
+// scripts/compat/freeze.sh makes them, and package e2e restores them.
 func TestValuesOfReleases(t *testing.T) {
 	for _, release := range []string{"0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7", "0.8"} {
 		t.Run(release, func(t *testing.T) {

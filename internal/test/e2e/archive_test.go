@@ -154,11 +154,7 @@ func (r *releaseCluster) checkReleaseArchive(restored *node) {
 	search := []string{"query", `{stream=~".+"}`, "--since", "2000-01-01", "--limit", "0"}
 	want := resultOf(r.t, append(search, "--node", restored.host)...)
 	succeed(r.t, "backup", "prune", r.features.backup, "--keep", "0", "--keep-events", "36500d")
-	out, err := exec.Command(r.release, "backup", "prune", r.features.backup, "--keep", "0").CombinedOutput()
-	refused := strings.Contains(string(out), "use a newer release")
-	if knowsArchives := r.archive != nil; (knowsArchives && err != nil) || (!knowsArchives && !refused) {
-		r.t.Errorf("the release prunes an archive: %v: %s", err, out)
-	}
+	r.runRelease("backup", "prune", r.features.backup, "--keep", "0")
 	// The times before the first backup may be a gap, for which the exit code is 1.
 	got, _ := exec.Command(binary, append(search, "--archive", r.features.backup, "--allow-gaps")...).Output()
 	if string(got) != want || len(got) == 0 {

@@ -12,7 +12,22 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
+
+// fixtureHosts reserves the addresses that are in the catalogs of the fixtures.
+func fixtureHosts(t *testing.T) []string { return reserveHosts(t, 77, 141, 4) }
+
+// reserveHosts reserves 127.0.subnet.first and the addresses after it.
+func reserveHosts(t *testing.T, subnet, first, count int) []string {
+	hosts := make([]string, count)
+	for i := range hosts {
+		hosts[i] = fmt.Sprintf("127.0.%d.%d", subnet, first+i)
+		loopback.Reserve(t, hosts[i])
+	}
+	return hosts
+}
 
 // TestStartFixtures starts this version in the directories that each release has left after a crash of
 // all four nodes. One of them has missed deletions, and some acknowledged writes are only in hints.
@@ -24,19 +39,21 @@ func TestStartFixtures(t *testing.T) {
 	}
 	for _, fixture := range fixtures {
 		release := strings.TrimSuffix(filepath.Base(fixture), ".tar.gz")
-		if release == "0.1" { // it migrates through a backup
-			continue
-		}
 		t.Run(release, func(t *testing.T) {
-			nodes := newNodes(t, 141, 4) // the addresses in the catalog
+			nodes := newClusterAt(t, fixtureHosts(t))
 			if release == "0.5" {
-				nodes = newNodesIn(t, 103, 1, 4) // as containers do, these get new ones
+				nodes = newCluster(t, 4) // as containers do, these get new addresses
 			}
 			root := unpackFixture(t, fixture)
 			for i, n := range nodes {
 				if err := os.Rename(filepath.Join(root, fmt.Sprint("n", i+1)), n.dir); err != nil {
 					t.Fatal(err)
 				}
+			}
+			if release == "0.1" { // it migrates through a backup
+				nodes[0].start()
+				nodes[0].awaitRefusal("format version 1", "dunlin backup create DEST --from-data-dir")
+				return
 			}
 			c := &oldCluster{releaseCluster: &releaseCluster{t: t, nodes: nodes}}
 			t.Cleanup(c.showLogsOnFailure)

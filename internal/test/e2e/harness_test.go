@@ -125,29 +125,6 @@ func newClusterAt(t *testing.T, hosts []string, extra ...string) []*node {
 	return nodes
 }
 
-// newNodes lays out a cluster on 127.0.77.first and the addresses after it, which it does not reserve.
-// It is for the tests of releases, whose fixtures have addresses in their catalogs.
-func newNodes(t *testing.T, first, count int, extra ...string) []*node {
-	t.Helper()
-	return newNodesIn(t, 77, first, count, extra...)
-}
-
-// newNodesIn is newNodes on 127.0.subnet.first.
-func newNodesIn(t *testing.T, subnet, first, count int, extra ...string) []*node {
-	t.Helper()
-	var hosts []string
-	for i := range count {
-		hosts = append(hosts, fmt.Sprintf("127.0.%d.%d", subnet, first+i))
-	}
-	return newClusterAt(t, hosts, extra...)
-}
-
-// startNodes is startCluster on the addresses of newNodes.
-func startNodes(t *testing.T, first, count int) []*node {
-	t.Helper()
-	return startAll(newNodes(t, first, count))
-}
-
 // startCluster starts a cluster and waits until all nodes are ready, and all joins have ended.
 func startCluster(t *testing.T, count int, extra ...string) []*node {
 	t.Helper()

@@ -30,23 +30,16 @@ const servedFile = "served.json"
 // into a new cluster, and compares that with what the release serves.
 func TestMigrateFromRelease(t *testing.T) {
 	if *migrateFrom == "" {
-		t.Skip("make migrate runs it")
+		t.Skip("scripts/compat/freeze.sh runs it")
 	}
-	c, root := fillOldCluster(t, *migrateFrom)
+	root := fillOldCluster(t, *migrateFrom, newClusterAt(t, fixtureHosts(t)))
 	if *writeFixture != "" && !t.Failed() {
 		tar := exec.Command("tar", "-czf", *writeFixture, "-C", root, "--owner=0", "--group=0", "--exclude=admin.*", ".")
 		if out, err := tar.CombinedOutput(); err != nil {
 			t.Fatalf("tar: %v\n%s", err, out)
 		}
 	}
-	migrate(t, root, 145)
-
-	if !c.hasCQL {
-		n := c.nodes[0]
-		n.program = binary
-		n.start()
-		n.awaitRefusal("format version 1", "dunlin backup create DEST --from-data-dir")
-	}
+	migrate(t, root)
 }
 
 // TestMigrateFromThisVersion is the same with today's directories.
@@ -54,8 +47,8 @@ func TestMigrateFromThisVersion(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it starts five nodes")
 	}
-	_, root := fillOldCluster(t, binary)
-	migrate(t, root, 145)
+	t.Parallel()
+	migrate(t, fillOldCluster(t, binary, newCluster(t, 4)))
 }
 
 // TestMigrateFixtures migrates the directories that TestMigrateFromRelease has kept of each release.
@@ -67,7 +60,7 @@ func TestMigrateFixtures(t *testing.T) {
 	}
 	for _, fixture := range fixtures {
 		t.Run(filepath.Base(fixture), func(t *testing.T) {
-			migrate(t, unpackFixture(t, fixture), 146)
+			migrate(t, unpackFixture(t, fixture))
 		})
 	}
 }
@@ -80,12 +73,11 @@ func unpackFixture(t *testing.T, fixture string) (root string) {
 	return root
 }
 
-// fillOldCluster returns a stopped cluster, and a directory with copies of its nodes' directories
-// and with what it serves from them.
-func fillOldCluster(t *testing.T, program string) (c *oldCluster, root string) {
+// fillOldCluster returns a directory with copies of a crashed cluster's directories, and with what it serves from them.
+func fillOldCluster(t *testing.T, program string, nodes []*node) (root string) {
 	help, err := exec.Command(program, "serve", "--help").Output()
-	c = &oldCluster{
-		releaseCluster: &releaseCluster{t: t, release: program, nodes: newNodes(t, 141, 4)},
+	c := &oldCluster{
+		releaseCluster: &releaseCluster{t: t, release: program, nodes: nodes},
 		hasCQL:         strings.Contains(string(help), "--listen-cql-port"),
 	}
 	c.must(err)
@@ -108,11 +100,11 @@ func fillOldCluster(t *testing.T, program string) (c *oldCluster, root string) {
 	text, err := json.Marshal(all)
 	c.must(err)
 	c.must(os.WriteFile(filepath.Join(root, servedFile), text, 0o600))
-	return c, root
+	return root
 }
 
-// migrate backs up the directories under root, and restores them into a new node at an address.
-func migrate(t *testing.T, root string, address int) {
+// migrate backs up the directories under root, and restores them into a new node.
+func migrate(t *testing.T, root string) {
 	c := &oldCluster{releaseCluster: &releaseCluster{t: t}}
 	want := c.readServed(root)
 	dirs, err := filepath.Glob(filepath.Join(root, "n?"))
@@ -126,7 +118,7 @@ func migrate(t *testing.T, root string, address int) {
 	}
 	succeed(t, "backup", "verify", "--read", location)
 
-	n := startNodes(t, address, 1)[0]
+	n := startCluster(t, 1)[0]
 	restore := []string{"restore", location, "--yes", "--data-dir", n.dir}
 	if c.hasCQL {
 		restore = append(restore, "--users", "--replication", "1")

@@ -18,7 +18,9 @@ func (r *releaseCluster) appendDense(where string, through ...*node) {
 		c := connect(r.t, uint64(1000+r.denseBatches), n)
 		events := denseBatch(c, denseStream, fmt.Sprint(r.denseBatches))
 		var entries []*entry
-		for _, ev := range events {
+		for i := range events {
+			ev := &events[i]
+			ev.ID = c.NewID(r.now()).String()
 			entries = append(entries, r.events.expect(ev.Stream, ev.ID, string(ev.Data)))
 		}
 		_, err := c.AppendBatch(r.t.Context(), events, "all")

@@ -27,7 +27,7 @@ var absent = client.Condition{NoneMatch: true}
 func (r *releaseCluster) conditionalRequests(through *node) [2]error {
 	c := connect(r.t, 7, through)
 	_, put := c.PutIf(r.t.Context(), "b", "conditional", client.Value{Data: []byte("v")}, 0, absent)
-	_, appended := c.AppendIf(r.t.Context(), "conditional", []client.Event{{Data: []byte("1")}}, absent)
+	_, appended := c.AppendIf(r.t.Context(), "conditional", []client.Event{{ID: c.NewID(r.now()).String(), Data: []byte("1")}}, absent)
 	return [2]error{put, appended}
 }
 

@@ -84,7 +84,7 @@ func (r *releaseCluster) passDeadLetters(n *node) {
 	c := connect(r.t, 20, n)
 	handled := filepath.Join(r.t.TempDir(), "handled")
 	w := r.startParking(binary, n, fmt.Sprintf("cat >>'%s'", handled))
-	awaitCommittedBy(r.t, c, parkedGroup)
+	r.awaitCommitted(c, parkedGroup)
 	stopWorker(w)
 	text, err := os.ReadFile(handled)
 	r.must(err)
@@ -98,7 +98,9 @@ func (r *releaseCluster) passDeadLetters(n *node) {
 		r.t.Errorf("the repaired handler gets the events %q, want %q", got, stalledEvents)
 	}
 	r.requireParked("the handler works", c)
-	r.superviseOlderWorker(n)
+	if !r.isThawed() {
+		r.superviseOlderWorker(n)
+	}
 }
 
 // superviseOlderWorker pauses the release's worker, whose letters the upgraded cluster must not count as none.
@@ -128,10 +130,5 @@ func (r *releaseCluster) superviseOlderWorker(n *node) {
 	r.must(err)
 	awaitCommittedBy(r.t, c, group)
 	stopWorker(w)
-	if !r.releaseHasPauses() { // its workers do not name their dead-letter stream
-		awaitGroup("an unknown number of letters", func(g client.Group) bool { return g.DeadLetters.Unnamed && g.DeadLetters.Count == nil })
-		_, err = c.SetGroup(ctx, group, client.GroupChange{DeadLetterStreams: []string{stream}})
-		r.must(err)
-	}
 	awaitGroup("the letter to be counted", func(g client.Group) bool { return g.DeadLetters.Count != nil && g.DeadLetters.Count.Waiting == 1 })
 }

@@ -29,9 +29,9 @@ const (
 
 // storedLines is one push that the release has taken.
 type storedLines struct {
-	body  []byte
-	lines []string // in the order of their times
-	ids   []string // that the release has given them
+	Body  json.RawMessage
+	Lines []string // in the order of their times
+	IDs   []string // that the release has given them
 }
 
 func (r *releaseCluster) releaseHasSynopses() bool {
@@ -47,19 +47,19 @@ func (r *releaseCluster) storeLines() {
 		if i%(pushedLines/pushedErrors) == 0 {
 			line = fmt.Sprintf("level=error n=%d msg=aground", i)
 		}
-		r.lines.lines = append(r.lines.lines, line)
+		r.lines.Lines = append(r.lines.Lines, line)
 		values = append(values, []any{fmt.Sprint(first + int64(i)*1_000_037), line, map[string]string{"voyage": fmt.Sprint("v", i)}})
 	}
 	stream := map[string]any{"stream": map[string]string{"namespace": "port", "app": "tug"}, "values": values}
 	body, err := json.Marshal(map[string]any{"streams": []any{stream}})
 	r.must(err)
-	r.lines.body = body
+	r.lines.Body = body
 	r.pushLines(r.nodes[0])
-	r.lines.ids, _ = r.findLines(r.nodes[0], `{app="tug"}`, pushedTenant)
+	r.lines.IDs, _ = r.findLines(r.nodes[0], `{app="tug"}`, pushedTenant)
 }
 
 func (r *releaseCluster) pushLines(n *node) {
-	request, err := http.NewRequestWithContext(r.t.Context(), http.MethodPost, n.url()+"/loki/api/v1/push", bytes.NewReader(r.lines.body))
+	request, err := http.NewRequestWithContext(r.t.Context(), http.MethodPost, n.url()+"/loki/api/v1/push", bytes.NewReader(r.lines.Body))
 	r.must(err)
 	request.SetBasicAuth(n.login.User, n.login.Password)
 	request.Header.Set("Content-Type", "application/json")
@@ -90,7 +90,7 @@ func (r *releaseCluster) checkLines(while string, through ...*node) {
 	if r.lines == nil {
 		return
 	}
-	all := r.lines.lines
+	all := r.lines.Lines
 	step := pushedLines / pushedErrors
 	failures := []string{all[0], all[step], all[2*step]}
 	r.checkSynopses(while)
@@ -112,7 +112,7 @@ func (r *releaseCluster) checkLines(while string, through ...*node) {
 	for _, n := range through[:2] {
 		r.pushLines(n)
 		ids, lines := r.findLines(n, `{app="tug"}`, pushedTenant)
-		if !slices.Equal(ids, r.lines.ids) || !slices.Equal(lines, all) {
+		if !slices.Equal(ids, r.lines.IDs) || !slices.Equal(lines, all) {
 			r.t.Errorf("%s, through %s: after a retry the stream has %d lines, want the release's %d with their ids", while, n.host, len(lines), len(all))
 		}
 	}
@@ -122,7 +122,7 @@ func (r *releaseCluster) checkLines(while string, through ...*node) {
 // written. A node that could not read them would give the same results, and only be slow.
 func (r *releaseCluster) checkSynopses(while string) {
 	for _, n := range r.running() {
-		if n.program != binary {
+		if n.program == r.release {
 			continue
 		}
 		// The synopses of 0.5 count as outdated.

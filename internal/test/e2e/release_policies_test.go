@@ -21,11 +21,11 @@ import (
 
 // storedPolicies is what the release was given, and what became of that.
 type storedPolicies struct {
-	positions []client.GroupPosition // as the last worker of the group has left them
-	backlog   map[string]bool        // the ids of the events after those positions
-	rules     []client.RetentionRule
-	expired   []client.Event // that a rule must delete
-	retained  []client.Event // that no rule may delete
+	Positions []client.GroupPosition // as the last worker of the group has left them
+	Backlog   map[string]bool        // the ids of the events after those positions
+	Rules     []client.RetentionRule
+	Expired   []client.Event // that a rule must delete
+	Retained  []client.Event // that no rule may delete
 }
 
 func (r *releaseCluster) releaseHasPolicies() bool {
@@ -44,8 +44,8 @@ func (r *releaseCluster) storePolicies() {
 	r.consumeBacklog("the release runs", r.nodes[0])
 
 	await(r.t, upgradePatience, "the cutoff of the retention rule", func() bool {
-		r.policies.rules = r.retentionRules(r.nodes[0])
-		return len(r.policies.rules) == 2 && !r.policies.rules[0].Cutoff.IsZero()
+		r.policies.Rules = r.retentionRules(r.nodes[0])
+		return len(r.policies.Rules) == 2 && !r.policies.Rules[0].Cutoff.IsZero()
 	})
 }
 
@@ -63,11 +63,12 @@ func (r *releaseCluster) checkPolicies(while string, n *node) {
 
 // appendBacklog appends events to enough streams that each part of the group gets some.
 func (r *releaseCluster) appendBacklog(c *client.Client) {
-	r.policies.backlog = map[string]bool{}
+	r.policies.Backlog = map[string]bool{}
 	for i := range 32 {
-		appended, err := c.Append(r.t.Context(), fmt.Sprint("orders/", i), client.Event{Data: json.RawMessage("1")}, "all")
+		ev := client.Event{ID: c.NewID(r.now()).String(), Data: json.RawMessage("1")}
+		_, err := c.Append(r.t.Context(), fmt.Sprint("orders/", i), ev, "all")
 		r.must(err)
-		r.policies.backlog[appended.ID] = true
+		r.policies.Backlog[ev.ID] = true
 	}
 }
 
@@ -75,8 +76,8 @@ func (r *releaseCluster) checkCursors(where string, n *node) {
 	g, err := connect(r.t, 12, n).Group(r.t.Context(), "g")
 	r.must(err)
 	sameCursor := func(a, b client.GroupPosition) bool { return a.After == b.After && a.Complete.Equal(b.Complete) }
-	if g.Prefix != "orders/" || g.LeaseSeconds != 15 || !slices.EqualFunc(g.Positions, r.policies.positions, sameCursor) {
-		r.t.Errorf("%s: the group is %+v, want the positions %+v", where, g, r.policies.positions)
+	if g.Prefix != "orders/" || g.LeaseSeconds != 15 || !slices.EqualFunc(g.Positions, r.policies.Positions, sameCursor) {
+		r.t.Errorf("%s: the group is %+v, want the positions %+v", where, g, r.policies.Positions)
 	}
 }
 
@@ -88,17 +89,17 @@ func (r *releaseCluster) checkCursors(where string, n *node) {
 func (r *releaseCluster) consumeBacklog(where string, n *node) {
 	c := connect(r.t, 13, n)
 	got := map[string]bool{}
-	if n.program == binary || r.level() >= schema.OldestFeatureLevel { // it refuses older nodes
+	if n.program != r.release || r.level() >= schema.OldestFeatureLevel { // it refuses older nodes
 		r.consumePart(where, c, got)
 	}
 
 	old := &node{t: r.t, host: "the release's worker", program: r.release, args: []string{"group", "consume", "g", "--http", n.url()}}
-	if r.level() >= release08 { // it refuses to print into a pipe
+	if r.isThawed() || r.level() >= release08 { // it refuses to print into a pipe
 		old.args = append(old.args, "--", "cat")
 	}
 	old.env = []string{"DUNLIN_USER=" + n.login.User, "DUNLIN_PASSWORD=" + n.login.Password}
 	old.start()
-	awaitCommitted(r.t, c)
+	r.awaitCommitted(c, "g")
 	stopWorker(old)
 	for line := range strings.Lines(old.log.String()) {
 		var ev client.Event
@@ -106,14 +107,24 @@ func (r *releaseCluster) consumeBacklog(where string, n *node) {
 			got[ev.ID] = true
 		}
 	}
-	if !maps.Equal(got, r.policies.backlog) {
+	if !maps.Equal(got, r.policies.Backlog) {
 		r.t.Errorf("%s: the group delivers %d events, want exactly the %d after its cursors:\n got %v\nwant %v",
-			where, len(got), len(r.policies.backlog), got, r.policies.backlog)
+			where, len(got), len(r.policies.Backlog), got, r.policies.Backlog)
 	}
 	g, err := c.Group(r.t.Context(), "g")
 	r.must(err)
-	r.policies.positions = g.Positions
+	r.policies.Positions = g.Positions
 	r.appendBacklog(c)
+}
+
+// awaitCommitted is awaitCommittedBy on the nodes' clock.
+func (r *releaseCluster) awaitCommitted(c *client.Client, group string) {
+	r.t.Helper()
+	now := r.now()
+	await(r.t, groupPatience, "the group "+group+" to catch up", func() bool {
+		g, err := c.Group(r.t.Context(), group)
+		return err == nil && g.Complete.After(now)
+	})
 }
 
 // consumePart runs this tree's worker for a few small batches, and adds their events to got.
@@ -129,7 +140,7 @@ func (r *releaseCluster) consumePart(where string, c *client.Client, got map[str
 		}
 		return nil
 	}))
-	if len(got) < 6 || len(got) == len(r.policies.backlog) {
+	if len(got) < 6 || len(got) == len(r.policies.Backlog) {
 		r.t.Errorf("%s: this tree's worker has handled %d events, want a part of the backlog", where, len(got))
 	}
 }
@@ -153,9 +164,9 @@ func (r *releaseCluster) appendAroundCutoff() {
 		return ev
 	}
 	// A new stream, because an earlier tombstone may be recent enough to cover the event.
-	stream := fmt.Sprint("debug/", len(r.policies.expired))
-	r.policies.expired = append(r.policies.expired, appendAged(stream, 6))
-	r.policies.retained = append(r.policies.retained, appendAged(stream, 2), appendAged("debug/payments/0", 6))
+	stream := fmt.Sprint("debug/", len(r.policies.Expired))
+	r.policies.Expired = append(r.policies.Expired, appendAged(stream, 6))
+	r.policies.Retained = append(r.policies.Retained, appendAged(stream, 2), appendAged("debug/payments/0", 6))
 }
 
 func (r *releaseCluster) retentionRules(n *node) []client.RetentionRule {
@@ -171,8 +182,8 @@ func (r *releaseCluster) checkRules(where string, n *node) {
 		is.Cutoff, is.MembersPending = was.Cutoff, was.MembersPending
 		return is == was && (advanced == 0 || advanced == 24*time.Hour)
 	}
-	if !slices.EqualFunc(got, r.policies.rules, same) {
-		r.t.Errorf("%s: the retention rules are %+v, want %+v", where, got, r.policies.rules)
+	if !slices.EqualFunc(got, r.policies.Rules, same) {
+		r.t.Errorf("%s: the retention rules are %+v, want %+v", where, got, r.policies.Rules)
 	}
 }
 
@@ -187,10 +198,10 @@ func (r *releaseCluster) awaitRetention() {
 		_, err := c.Event(r.t.Context(), ev.Stream, ev.ID, "all")
 		return httpStatus(err)
 	}
-	for _, ev := range r.policies.expired {
+	for _, ev := range r.policies.Expired {
 		await(r.t, upgradePatience, "the rule to delete the old event of "+ev.Stream, func() bool { return status(ev) == http.StatusNotFound })
 	}
-	for _, ev := range r.policies.retained {
+	for _, ev := range r.policies.Retained {
 		if got := status(ev); got != http.StatusOK {
 			r.t.Errorf("the event %s of %s, which no rule covers: %d, want 200", ev.ID, ev.Stream, got)
 		}

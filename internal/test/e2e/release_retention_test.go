@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -31,8 +32,16 @@ const (
 // storedArchive is a location that the release has pruned.
 type storedArchive struct {
 	location string
-	search   []string // a command that finds the archived events
-	found    string   // its output before the prune
+	Oldest   time.Time // of the archived events
+	Found    string    // the output of search before the prune
+}
+
+// search is a command that finds the archived events.
+func (a *storedArchive) search() []string {
+	return []string{
+		"query", `{stream=~"archived/.*"}`, "--archive", a.location,
+		"--since", a.Oldest.Add(-time.Minute).Format(time.RFC3339), "--until", a.Oldest.Add(archivedEvents * releaseWindow).Format(time.RFC3339),
+	}
 }
 
 func (r *releaseCluster) releaseHasSizeLimits() bool {
@@ -49,7 +58,7 @@ func (r *releaseCluster) narrowWindows() []string {
 
 // storeArchive has the release back up old events, drop them, and keep them in an extract.
 func (r *releaseCluster) storeArchive() {
-	n, location := r.nodes[0], r.t.TempDir()
+	n, location := r.nodes[0], filepath.Join(r.root, archiveDir)
 	c := connect(r.t, 23, n)
 	oldest := time.Now().Add(-2 * releasePeriod)
 	events := make([]client.Event, archivedEvents)
@@ -61,13 +70,10 @@ func (r *releaseCluster) storeArchive() {
 	r.must(err)
 	r.runRelease("backup", "create", location, "--data-dir", n.dir)
 
-	r.archive = &storedArchive{location: location, search: []string{
-		"query", `{stream=~"archived/.*"}`, "--archive", location,
-		"--since", oldest.Add(-time.Minute).Format(time.RFC3339), "--until", oldest.Add(archivedEvents * releaseWindow).Format(time.RFC3339),
-	}}
-	r.archive.found = r.runRelease(r.archive.search...)
-	if got := strings.Count(r.archive.found, "\n"); got != archivedEvents {
-		r.t.Fatalf("the release finds %d events in its backup, want %d:\n%s", got, archivedEvents, r.archive.found)
+	r.archive = &storedArchive{location: location, Oldest: oldest}
+	r.archive.Found = r.runRelease(r.archive.search()...)
+	if got := strings.Count(r.archive.Found, "\n"); got != archivedEvents {
+		r.t.Fatalf("the release finds %d events in its backup, want %d:\n%s", got, archivedEvents, r.archive.Found)
 	}
 
 	r.runRelease("table", "set", "dunlin.events", "--retention", units.FormatDuration(releasePeriod),
@@ -77,7 +83,8 @@ func (r *releaseCluster) storeArchive() {
 		return cutoff != nil && cutoff.After(oldest.Add(archivedEvents*releaseWindow))
 	})
 	r.runRelease("backup", "create", location, "--data-dir", n.dir)
-	r.runRelease("backup", "prune", location, "--keep", "0", "--keep-events", "365d")
+	// Each later prune applies this period by the real date, also to a frozen archive.
+	r.runRelease("backup", "prune", location, "--keep", "0", "--keep-events", "36500d")
 	if list := r.runRelease("backup", "list", location); !strings.Contains(list, "archived") {
 		r.t.Fatalf("the release's prune has written no extract:\n%s", list)
 	}
@@ -89,12 +96,12 @@ func (r *releaseCluster) storeArchive() {
 
 // expectErased takes one event out of what a search of the archive must find.
 func (r *releaseCluster) expectErased(data string) {
-	lines := slices.Collect(strings.Lines(r.archive.found))
+	lines := slices.Collect(strings.Lines(r.archive.Found))
 	i := slices.IndexFunc(lines, func(line string) bool { return strings.Contains(line, data) })
 	if i < 0 {
 		r.t.Fatalf("the archive had no event with %s", data)
 	}
-	r.archive.found = strings.Join(slices.Delete(lines, i, i+1), "")
+	r.archive.Found = strings.Join(slices.Delete(lines, i, i+1), "")
 }
 
 func (r *releaseCluster) eventsTable(n *node) admin.Table {
@@ -141,9 +148,9 @@ func (r *releaseCluster) checkExtract(n *node) {
 		return
 	}
 	search := func(when, program string) {
-		out, err := exec.Command(program, r.archive.search...).Output()
-		if err != nil || string(out) != r.archive.found {
-			r.t.Errorf("%s, %s finds in the archive:\n%s%v\nwant:\n%s", when, program, out, err, r.archive.found)
+		out, err := exec.Command(program, r.archive.search()...).Output()
+		if err != nil || string(out) != r.archive.Found {
+			r.t.Errorf("%s, %s finds in the archive:\n%s%v\nwant:\n%s", when, program, out, err, r.archive.Found)
 		}
 	}
 	search("after the release's prune", binary)

@@ -13,12 +13,13 @@ import (
 )
 
 // TestRollbackToRelease puts a node of this tree beside nodes of a release, and takes it back to the release.
+// make compat gives it the previous release, and with RELEASE=X.Y an older one.
 func TestRollbackToRelease(t *testing.T) {
 	if *releaseDir == "" {
 		t.Skip("make compat runs it")
 	}
 	r := &releaseCluster{t: t, release: filepath.Join(*releaseDir, "bin", "dunlin")}
-	alone := newNodes(t, *releaseAddress, 1)[0]
+	alone := newCluster(t, 1)[0]
 	alone.program = r.release
 	alone.start()
 	await(t, upgradePatience, "the release's feature level", func() bool {
@@ -36,7 +37,7 @@ func TestRollbackToRelease(t *testing.T) {
 // waitBesideOlderRelease wants a node of this tree to serve nothing and change nothing, whether it is a
 // member or wants to join. At the end all nodes stop during a join, which this tree must finish.
 func (r *releaseCluster) waitBesideOlderRelease() {
-	r.nodes = newNodes(r.t, *releaseAddress, 4)
+	r.nodes = newCluster(r.t, 4)
 	t := r.t
 	members, joiner := r.nodes[:3], r.nodes[3]
 	old, n := members[0], members[2]
@@ -111,7 +112,7 @@ func (r *releaseCluster) waitBesideOlderRelease() {
 // This tree runs at its largest default budget, and the release at its own default.
 func (r *releaseCluster) alternate() {
 	t, release := r.t, r.release
-	nodes := newNodes(t, *releaseAddress, 2, "--antientropy-purge-lag", "10s")
+	nodes := newCluster(t, 2, "--antientropy-purge-lag", "10s")
 	nodes[0].program = release
 	startAll(nodes)
 	n, events := nodes[1], newJournal()

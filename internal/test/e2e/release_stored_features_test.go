@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -37,12 +38,12 @@ const sealedStreams, sealedEvents, sealedPerWindow = 3, 1500, 100
 
 // storedFeatures is what the release has stored with its features, and what became of that.
 type storedFeatures struct {
-	sealed  map[string]client.Event // by id
-	turns   int                     // how often takeTurn has run
-	offline []string                // the tables that are still dropped
+	Sealed  map[string]client.Event // by id
+	Turns   int                     // how often takeTurn has run
+	Offline []string                // the tables that are still dropped
 
 	backup   string              // the location
-	backedUp map[string][]string // the results of backupQueries at the time of the backup
+	BackedUp map[string][]string // the results of backupQueries at the time of the backup
 }
 
 func (r *releaseCluster) releaseHasFeatures() bool {
@@ -51,21 +52,21 @@ func (r *releaseCluster) releaseHasFeatures() bool {
 
 // storeFeatures must run before the writers start: a node seals a small run only while it is idle.
 func (r *releaseCluster) storeFeatures() {
-	r.features = &storedFeatures{sealed: map[string]client.Event{}, offline: []string{"fleet.early_wreck", "fleet.late_wreck"}}
+	r.features = &storedFeatures{Sealed: map[string]client.Event{}, Offline: []string{"fleet.early_wreck", "fleet.late_wreck"}}
 	r.execute(wire.Quorum, releaseFeatureTables)
 	r.execute(wire.All, releaseFeatureRows)
 	r.useFeatures(r.nodes[0])
 	r.awaitIndex(r.nodes[0], selectLastTurn)
 
 	// The second backup is an increment, and refers to packs of the first.
-	r.features.backup = r.t.TempDir()
+	r.features.backup = filepath.Join(r.root, backupDir)
 	r.runRelease("backup", "create", r.features.backup, "--data-dir", r.nodes[0].dir)
 	for _, n := range r.nodes {
 		r.takeTurn("the release runs", n)
 	}
 	r.storeSealedRuns()
 	r.runRelease("backup", "create", r.features.backup, "--data-dir", r.nodes[0].dir)
-	r.features.backedUp = r.readBackupQueries(r.nodes[0])
+	r.features.BackedUp = r.readBackupQueries(r.nodes[0])
 }
 
 func (r *releaseCluster) storeSealedRuns() {
@@ -77,7 +78,7 @@ func (r *releaseCluster) storeSealedRuns() {
 			ID:     c.NewID(time.Now().AddDate(0, 0, -i/sealedPerWindow)).String(),
 			Data:   json.RawMessage(fmt.Sprintf(`{"n":%d,"padding":"%01000d"}`, i, i)),
 		}
-		r.features.sealed[events[i].ID] = events[i]
+		r.features.Sealed[events[i].ID] = events[i]
 	}
 	_, err := c.AppendBatch(r.t.Context(), events, "all")
 	r.must(err)
@@ -88,7 +89,7 @@ func (r *releaseCluster) storeSealedRuns() {
 	}
 	// The tombstone is newer than the run, and must go on hiding the sealed row.
 	r.must(c.DeleteEvent(r.t.Context(), events[0].Stream, events[0].ID, "all"))
-	delete(r.features.sealed, events[0].ID)
+	delete(r.features.Sealed, events[0].ID)
 }
 
 // checkStoredFeatures reads and changes, through one node, what storeFeatures has stored.
@@ -100,7 +101,7 @@ func (r *releaseCluster) checkStoredFeatures(where string, n *node) {
 	r.checkRows(where, n, "SELECT JSON name FROM port.ships WHERE note = 'painted'", nil)
 	r.takeTurn(where, n)
 	offline := r.runRelease("table", "offline", "--data-dir", n.dir)
-	for _, table := range r.features.offline {
+	for _, table := range r.features.Offline {
 		_, err := r.query(n, n.login, wire.One, "SELECT k FROM "+table)
 		if err == nil || !strings.Contains(offline, table) {
 			r.t.Errorf("%s: %s should be offline; a read of it: %v; the offline tables:\n%s", where, table, err, offline)
@@ -119,14 +120,14 @@ func (r *releaseCluster) checkSealed(where string, n *node) {
 		for i := range sealedStreams {
 			for got, err := range c.Events(r.t.Context(), fmt.Sprint("sealed/", i), client.ReadOptions{Level: level}) {
 				r.must(err)
-				if want := r.features.sealed[got.ID]; string(got.Data) != string(want.Data) {
+				if want := r.features.Sealed[got.ID]; string(got.Data) != string(want.Data) {
 					r.t.Fatalf("%s, at %s: the sealed event %s is %.40s, want %.40s", where, level, got.ID, got.Data, want.Data)
 				}
 				found++
 			}
 		}
-		if found != len(r.features.sealed) {
-			r.t.Errorf("%s, at %s: %d sealed events, want %d", where, level, found, len(r.features.sealed))
+		if found != len(r.features.Sealed) {
+			r.t.Errorf("%s, at %s: %d sealed events, want %d", where, level, found, len(r.features.Sealed))
 		}
 	}
 }
@@ -144,8 +145,8 @@ func (r *releaseCluster) takeTurn(where string, n *node) {
 		}
 		return values
 	}
-	last := r.features.turns
-	r.features.turns++
+	last := r.features.Turns
+	r.features.Turns++
 	want := []string{fmt.Sprintf(`{"n": %d}`, last+1)}
 	for _, applied := range []string{"\x01", "\x00"} { // the condition holds only once
 		if got := run(wire.Quorum, "UPDATE fleet.turn SET n = %d WHERE k = 1 IF n = %d", last+1, last); len(got) == 0 || got[0] != applied {
@@ -167,8 +168,8 @@ func (r *releaseCluster) undropNext(while string, through *node) {
 	if r.features == nil {
 		return
 	}
-	table := r.features.offline[0]
-	r.features.offline = r.features.offline[1:]
+	table := r.features.Offline[0]
+	r.features.Offline = r.features.Offline[1:]
 	succeed(r.t, "table", "undrop", table, "--data-dir", through.dir)
 	r.checkRows(while, through, "SELECT JSON k FROM "+table, []string{`{"k": 7}`})
 }
@@ -202,12 +203,14 @@ func (r *releaseCluster) checkReleaseBackup() {
 		return
 	}
 	succeed(r.t, "backup", "verify", "--read", r.features.backup)
-	n := startNodes(r.t, *releaseAddress+len(r.nodes), 1)[0]
+	n := newCluster(r.t, 1)[0]
+	n.program, n.env = r.nodes[0].program, r.clockEnv
+	startAll([]*node{n})
 	n.restore(r.features.backup, "--users", "--replication", "1")
 	r.awaitIndex(n, selectIndexed)
 	r.awaitIndex(n, selectLastTurn)
 	for statement, got := range r.readBackupQueries(n) {
-		requireSameLines(r.t, "restored from the release's backup: "+statement, got, r.features.backedUp[statement])
+		requireSameLines(r.t, "restored from the release's backup: "+statement, got, r.features.BackedUp[statement])
 	}
 	r.checkTTL("restored from the release's backup", n)
 	r.checkReleaseArchive(n)

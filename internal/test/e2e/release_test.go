@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -27,7 +28,10 @@ const upgradePatience = 3 * time.Minute
 
 var releaseDir = flag.String("release", "", "the source tree of a release, with its binary in bin/dunlin, for TestUpgradeFromRelease")
 
-var releaseAddress = flag.Int("release-address", 211, "the first of six addresses in 127.0.77.0/24 that TestUpgradeFromRelease uses")
+// A frozen cluster keeps its addresses, so each release has its own in this subnet.
+const releaseSubnet = 230
+
+var releaseAddress = flag.Int("release-address", 1, "the first of the addresses in releaseSubnet at which a release founds its cluster")
 
 // The feature levels of the releases.
 const (
@@ -43,9 +47,15 @@ const (
 // It has five nodes and five replicas, so that a quorum is left while one node is away and another restarts.
 type releaseCluster struct {
 	t       *testing.T
-	release string // its binary
+	release string // its binary; once it is thawed, this version's
 	nodes   []*node
+	address int     // of the first node, in releaseSubnet
 	format  float64 // of the release's catalog
+	root    string  // has the release's backup and archive
+
+	// The clocks of a thawed cluster go on from the time at which it was frozen.
+	clockOffset time.Duration
+	clockEnv    []string // gives a node that clock
 
 	events   *journal
 	secrets  map[string]string // by user
@@ -64,8 +74,8 @@ type releaseCluster struct {
 	rows   []string          // of fleet.log, as JSON
 }
 
-// TestUpgradeFromRelease upgrades a cluster of the previous release node by node, and that of an older
-// release after a full stop. The cluster holds events, values, tables, users, tombstones and pending hints.
+// TestUpgradeFromRelease upgrades a cluster of the previous release node by node. TestUpgradeFromFrozenReleases
+// has the older ones. The cluster holds events, values, tables, users, tombstones and pending hints.
 // From 0.3 on it also holds sealed runs, counters, indexes, Paxos state and offline tables, and
 // the release's backup of it must restore. From 0.4 on it also holds a consumer group, retention
 // rules, a user's limit and the sums of runs. From 0.5 on it also holds synopses, pushed lines and
@@ -78,13 +88,17 @@ func TestUpgradeFromRelease(t *testing.T) {
 		t.Skip("make compat runs it")
 	}
 	r := foundRelease(t)
-	first, last := r.nodes[0], r.nodes[4]
-	r.storeAll()
 	if r.level() < schema.OldestFeatureLevel {
-		r.upgradeAfterFullStop()
-	} else {
-		r.upgradeNodeByNode()
+		t.Skip("the release upgrades only after a full stop")
 	}
+	r.storeAll()
+	r.upgradeNodeByNode()
+	r.checkUpgraded()
+}
+
+// checkUpgraded uses each feature that the release has stored something with. All nodes run this version.
+func (r *releaseCluster) checkUpgraded() {
+	first, last := r.nodes[0], r.nodes[4]
 	r.checkPolicies("after the upgrade", last)
 	r.checkLines("after the upgrade", r.nodes...)
 	r.checkDeadLetters("after the upgrade", last)
@@ -103,6 +117,9 @@ func TestUpgradeFromRelease(t *testing.T) {
 
 func (r *releaseCluster) level() schema.FeatureLevel { return document.LevelOf(int(r.format)) }
 
+// now is the time of the nodes' clocks.
+func (r *releaseCluster) now() time.Time { return time.Now().Add(r.clockOffset) }
+
 // leaveBehind stops a node, which then misses deletions and writes. It returns the number of counted hints.
 func (r *releaseCluster) leaveBehind(n *node) int64 {
 	r.stop(n)
@@ -110,35 +127,6 @@ func (r *releaseCluster) leaveBehind(n *node) int64 {
 	r.deleteData()
 	r.storeOnlyAsHints()
 	return r.awaitCountedHints()
-}
-
-// upgradeAfterFullStop stops all nodes while hints are pending. The new release waits for the node that was down.
-func (r *releaseCluster) upgradeAfterFullStop() {
-	others, last := r.nodes[:4], r.nodes[4]
-	r.leaveBehind(last)
-	if r.releaseLogsRows() {
-		r.appendLogged(others[1])
-	}
-	others[1].kill()
-	for _, n := range r.running() {
-		r.stop(n)
-	}
-	for _, n := range others {
-		n.program = binary
-		n.start()
-	}
-	for _, n := range others {
-		n.awaitUnready(last.host + ":7481 does not respond")
-	}
-	last.program = binary
-	last.start()
-	r.awaitAlive()
-	await(r.t, upgradePatience, "the hints to be replayed", func() bool { return r.countedHints() == 0 })
-	if !r.releaseHasFeatures() {
-		r.useFeatures(others[2])
-	}
-	r.checkDenseAsBlocks("all nodes are upgraded", last)
-	r.checkStored("all nodes are upgraded", r.nodes...)
 }
 
 // upgradeNodeByNode runs while clients write over HTTP and CQL, and programs in Python, Node and Go use
@@ -239,21 +227,30 @@ func (r *releaseCluster) rollBackAfterUpgrade(n *node) {
 	n.program = binary
 }
 
-// foundRelease starts the cluster. All its nodes, upgraded ones too, read the release's example of a configuration.
-func foundRelease(t *testing.T) *releaseCluster {
+// newReleaseCluster lays the nodes out. All of them, upgraded ones too, read the release's example of a configuration.
+func newReleaseCluster(t *testing.T, address int, release, root string) *releaseCluster {
 	r := &releaseCluster{
 		t:       t,
-		release: filepath.Join(*releaseDir, "bin", "dunlin"),
-		nodes:   newNodes(t, *releaseAddress, 5, "--config", filepath.Join(*releaseDir, "dunlin.example.yaml")),
+		release: release,
+		root:    root,
+		address: address,
+		nodes:   newClusterAt(t, reserveHosts(t, releaseSubnet, address, 5), "--config", filepath.Join(root, exampleConfig)),
 		events:  newJournal(),
 		secrets: map[string]string{},
 		values:  map[string]string{},
 	}
 	r.nodes[0].args = append(r.nodes[0].args, "--replication-factor", "5")
+	return r
+}
+
+// foundRelease starts a cluster of the release.
+func foundRelease(t *testing.T) *releaseCluster {
+	r := newReleaseCluster(t, *releaseAddress, filepath.Join(*releaseDir, "bin", "dunlin"), t.TempDir())
+	r.must(os.WriteFile(filepath.Join(r.root, exampleConfig), []byte(contents(filepath.Join(*releaseDir, exampleConfig))), 0o600))
 	r.nodes[0].args = append(r.nodes[0].args, r.narrowWindows()...)
 	for _, n := range r.nodes {
 		n.program = r.release
-		n.env = []string{"TRUST_CLOCK=1"} // see scripts/compat/check.sh
+		n.env = []string{"TRUST_CLOCK=1"} // see scripts/compat/common.sh
 		n.start()
 	}
 	r.awaitAlive()
@@ -278,6 +275,9 @@ func (r *releaseCluster) showLogsOnFailure() {
 		return
 	}
 	for _, n := range r.nodes {
+		if n.log == nil { // it has not started
+			continue
+		}
 		log := n.log.String()
 		r.t.Logf("the end of the log of %s:\n%s", n.host, log[max(0, len(log)-2000):])
 	}
