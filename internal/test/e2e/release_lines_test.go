@@ -58,7 +58,12 @@ func (r *releaseCluster) storeLines() {
 	r.lines.IDs, _ = r.findLines(r.nodes[0], `{app="tug"}`, pushedTenant)
 }
 
+// pushLines repeats the push after status 503, as shippers do. On a busy machine, so large a write can come too late.
 func (r *releaseCluster) pushLines(n *node) {
+	await(r.t, readyDeadline, n.host+" to take the push", func() bool { return r.tryPush(n) })
+}
+
+func (r *releaseCluster) tryPush(n *node) (taken bool) {
 	request, err := http.NewRequestWithContext(r.t.Context(), http.MethodPost, n.url()+"/loki/api/v1/push", bytes.NewReader(r.lines.Body))
 	r.must(err)
 	request.SetBasicAuth(n.login.User, n.login.Password)
@@ -68,10 +73,15 @@ func (r *releaseCluster) pushLines(n *node) {
 	response, err := http.DefaultClient.Do(request)
 	r.must(err)
 	defer response.Body.Close()
-	if response.StatusCode != http.StatusNoContent {
-		text, _ := io.ReadAll(response.Body) // the status alone fails the test
-		r.t.Fatalf("a push to %s: %s: %s", n.host, response.Status, text)
+	if response.StatusCode == http.StatusNoContent {
+		return true
 	}
+	text, _ := io.ReadAll(response.Body) // the status alone decides
+	r.t.Logf("a push to %s: %s: %s", n.host, response.Status, text)
+	if response.StatusCode != http.StatusServiceUnavailable {
+		r.t.FailNow()
+	}
+	return false
 }
 
 func (r *releaseCluster) findLines(n *node, query, tenant string) (ids, lines []string) {
