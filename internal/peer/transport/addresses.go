@@ -91,7 +91,11 @@ func (t *Transport) heard(id ring.NodeID, address string, boot uint64) {
 	}
 	t.told[id] = address
 	h := p.hello.Load()
-	if p.address() != address && (!p.requests.connected.Load() || h == nil || boot > h.Boot) {
+	connected := p.requests.connected.Load() && h != nil
+	// A machine that loses power closes no connection, so the next request would be the one to find it dead.
+	connectedToEarlierStart := connected && boot > h.Boot
+	moved := p.address() != address
+	if connectedToEarlierStart || (moved && !connected) {
 		set := maps.Clone(byID)
 		set[id] = t.newPeer(Peer{ID: id, Address: p.recorded})
 		t.replace(set)

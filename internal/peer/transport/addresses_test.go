@@ -143,3 +143,25 @@ func TestPretender(t *testing.T) {
 		}
 	})
 }
+
+// A machine that has lost power closes nothing. Only its hello shows that the old connection is dead.
+func TestAPeersNewStartEndsTheOldConnection(t *testing.T) {
+	cluster(t, func(x *fixture) {
+		a, b := x.moved(1), x.moved(2)
+		b.handler.apply = new(holder).apply
+		a.SetPeers([]Peer{{id(2), address(2)}})
+		synctest.Wait()
+		sink := newOutcomes(x.T)
+		a.Apply(id(2), group("row"), in(time.Hour), sink, 1)
+		b.SetPeers([]Peer{{id(1), address(1)}})
+		sink.expect(0, wire.OK, 0)
+
+		restarted := b.hello
+		restarted.Boot++
+		b.says.Store(&restarted)
+		b.SetPeers(nil)
+		b.SetPeers([]Peer{{id(1), address(1)}})
+		sink.expect(1, wire.Unreachable, 0)
+		x.expectConnected(a, 2, true)
+	})
+}
