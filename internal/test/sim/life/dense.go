@@ -72,7 +72,9 @@ func (w *world) appendDense() {
 	case 2:
 		expires := w.now().Add(oneOf(w.draw, 30*time.Second, 3*time.Minute))
 		for _, d := range drafts[w.draw.IntN(2):] {
-			d.expires = expires
+			if !w.tables[eventsTable].keeps(stream) { // such a rule refuses a TTL
+				d.expires = expires
+			}
 		}
 	case 3: // the second batch lies among the events of the first
 		w.sendDense(drafts)

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
@@ -45,6 +46,16 @@ func (w *world) keep(prefix string, days int) {
 	expiring := w.streamRequest(http.MethodPost, prefix+"x", "/events")
 	expiring.setBody("application/json", mustJSON(map[string]any{"data": 1, "expires": w.now().Add(time.Hour)}))
 	w.expect(w.send(expiring), http.StatusBadRequest)
+}
+
+// keeps reports whether a rule keeps the events of a stream.
+func (t *table) keeps(stream string) bool {
+	for prefix, keeps := range t.keepers {
+		if keeps && strings.HasPrefix(stream, prefix) {
+			return true
+		}
+	}
+	return false
 }
 
 // requireRefusal sends a change that conflicts with a rule.
