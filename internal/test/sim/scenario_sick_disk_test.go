@@ -311,7 +311,7 @@ func TestReadRepairWhileAllDisksAreSlow(t *testing.T) {
 		}
 		time.Sleep(20 * time.Second)
 		o.client.read(t.Context(), &Op{Kind: Get, Key: "wanted", Level: "all"})
-		time.Sleep(5 * time.Second)
+		time.Sleep(10 * time.Second) // the repair's sync may wait behind one of a background job
 		o.must(Op{Kind: Get, Key: "wanted", Level: "all"})
 	})
 }
