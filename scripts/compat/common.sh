@@ -59,7 +59,7 @@ list_surface() (
       break
     done
   done
-  if ! listed=$(go test -tags surface -vet=off -ldflags -w -count=1 -v -run '^TestListSurface$' "${present[@]}" 2>&1); then
+  if ! listed=$(go test -tags surface,pebblegozstd -vet=off -ldflags -w -count=1 -v -run '^TestListSurface$' "${present[@]}" 2>&1); then
     echo "$listed" | grep -v '^surface: ' >&2
     exit 1
   fi

@@ -2,8 +2,8 @@
 # binary.sh OS/ARCH VERSION DIR: builds the release binary into DIR, with the licenses of its parts.
 #
 # On Linux it is static and uses cgo, which keeps Pebble's caches off the Go heap. The tags leave
-# out glibc's name lookups, which would load shared libraries. macOS has no static binaries, and cgo
-# would need Apple's SDK.
+# out glibc's name lookups, which would load shared libraries, and a C zstd that Dunlin never uses.
+# macOS has no static binaries, and cgo would need Apple's SDK.
 set -euo pipefail
 export GOOS=${1%/*} GOARCH=${1#*/} CGO_ENABLED=0
 version=$2
@@ -11,7 +11,7 @@ mkdir -p "$3"
 out=$(realpath "$3")
 cd "$(dirname "$0")/../.."
 
-tags=netgo,osusergo
+tags=netgo,osusergo,pebblegozstd
 ldflags="-s -w -X main.version=$version"
 if [[ $GOOS == linux ]]; then
   CGO_ENABLED=1
