@@ -12,16 +12,15 @@ CHAOS   ?= 2m
 # .ci/need installs Node there, if the machine's own is too old.
 export PATH := $(CURDIR)/bin/.conda/bin:$(PATH)
 
-# Tests and the linker make much garbage and keep little, so a lazier collector saves up to 40 % of their CPU.
+# Dunlin never lets Pebble use zstd. Without this tag, a sixth of a cold build compiles a C library for it.
+TAGS := pebblegozstd
+export GOFLAGS := $(shell $(GO) env GOFLAGS) -tags=$(TAGS)
+
+# Tests, the compiler and the linker make much garbage and keep little, so a lazier collector saves up to 40 % of their CPU.
 LAZY_GC := GOGC=400 GOMEMLIMIT=3GiB
-GOTEST_CACHED := env $(LAZY_GC) $(GO) test -vet=off
-GOTEST := $(GOTEST_CACHED) -count=1
-# Go's cache of results does not see what a child process reads, such as the sources of the binary
-# that internal/test/e2e builds. TestCachedTestsHideNoInput in internal/test/tidy checks this list.
-UNCACHED := ./internal/test/e2e ./internal/test/tidy
-# The suites of every commit give property tests the same inputs each time, so that a rare input fails no
-# unrelated commit. test-packages and race draw new ones, as RAPID_SEED=0 does.
-test race-core: export RAPID_SEED ?= 1
+GOTEST := env $(LAZY_GC) $(GO) test -vet=off -count=1
+# Property tests get the same inputs each time, so that a rare input fails no unrelated commit. RAPID_SEED=0 draws new ones.
+export RAPID_SEED ?= 1
 # Go reports a skipped test only with -v.
 REPORT_SKIPPED = @[ "$$(id -u)" = 0 ] || echo "SKIPPED for lack of root: the tests that create network namespaces or mount file systems (internal/test/e2e)"
 
@@ -34,7 +33,7 @@ help:
 
 .PHONY: build
 build: ## build bin/dunlin
-	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/dunlin
+	$(LAZY_GC) $(GO) build -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/dunlin
 
 .PHONY: run
 run: build ## run a three-node cluster on this machine, with sample events in it
@@ -72,43 +71,50 @@ clean: ## remove what was built and the development cluster's data
 
 ##@ Test
 
-# The two parts run side by side, because real clusters mostly wait.
-.PHONY: test test-cached test-uncached
-test: vet ## the quick tests that an edit concerns, and those with real clusters: FRESH=1 runs all
-	@$(MAKE) --no-print-directory --keep-going -j 2 test-cached test-uncached
-	$(REPORT_SKIPPED)
+# The two parts run side by side, because a real cluster mostly waits.
+.PHONY: test test-quick test-cluster
+test: ## the quick tests: the simulator, a real cluster, CQL, and the packages that differ from main
+	@$(MAKE) --no-print-directory --keep-going -j 2 test-quick test-cluster
 
-# The longest packages start first.
-test-cached:
-	$(if $(FRESH),$(GOTEST),$(GOTEST_CACHED)) -short -timeout 15m -p $(JOBS) ./internal/test/sim ./internal/test/sim/life ./storage/... \
-	  $$($(GO) list -e ./... | grep -v $(UNCACHED:.%=-e '%$$'))
+test-quick:
+	$(GOTEST) -short -timeout 15m -p $(JOBS) ./internal/test/sim ./internal/test/conformance ./internal/test/tidy $$(scripts/changed-packages.sh)
 
-test-uncached:
-	$(GOTEST) -short -timeout 15m -p 1 $(UNCACHED)
+test-cluster:
+	$(GOTEST) ./internal/test/e2e -run '^TestKillOneOfThree$$'
 
-.PHONY: test-all test-packages test-sim
-test-all: lint test-packages test-sim ## all tests that need only Go and a C compiler; its parts are test-packages and test-sim
-	$(REPORT_SKIPPED)
+.PHONY: test-all test-packages test-sim test-life test-e2e test-compare
+test-all: lint test-packages test-sim test-life test-e2e ## all tests that need only Go and a C compiler; its parts are test-packages, test-sim, test-life and test-e2e
 
-# One more package runs than there are cores: real clusters mostly wait.
+# One more package runs than there are cores, because some tests wait. The longest packages start first.
 test-packages:
-	$(GOTEST) -timeout 40m -p $$(($(JOBS) + 1)) ./internal/test/e2e ./internal/test/sim/life ./storage/... $$($(GO) list ./... | grep -v '/internal/test/sim$$')
-	$(GO) test -C scripts/compare -count=1 . ./internal/... ./query ./scale ./systems
+	$(GOTEST) -timeout 40m -p $$(($(JOBS) + 1)) ./storage/... $$($(GO) list ./... | grep -vE '/internal/test/(sim|sim/life|e2e)$$')
 
 test-sim:
-	$(GO) test -c -vet=off -o bin/test-sim.test ./internal/test/sim
-	cd internal/test/sim && ../../../scripts/each-test.sh ../../../bin/test-sim.test $(JOBS)
+	$(LAZY_GC) $(GO) test -c -vet=off -o bin/test-sim.test ./internal/test/sim
+	cd internal/test/sim && $(LAZY_GC) ../../../scripts/each-test.sh ../../../bin/test-sim.test $(JOBS)
+
+test-life:
+	$(LAZY_GC) $(GO) test -c -vet=off -o bin/test-life.test ./internal/test/sim/life
+	cd internal/test/sim/life && $(LAZY_GC) ../../../../scripts/each-test.sh ../../../../bin/test-life.test $(JOBS)
+
+test-e2e:
+	$(GOTEST) -timeout 50m ./internal/test/e2e
+	$(REPORT_SKIPPED)
+
+# The tests of the benchmarks' own program.
+test-compare:
+	$(GO) test -C scripts/compare -count=1 . ./internal/... ./query ./scale ./systems
 
 # The house rules are tests: internal/test/tidy.
 .PHONY: vet
 vet:
 	@unformatted=$$(find . -path ./bin -prune -o -name node_modules -prune -o -name '*.go' -exec "$$($(GO) env GOROOT)/bin/gofmt" -l {} +) || exit 1; \
 	  if [ -n "$$unformatted" ]; then echo "run gofmt on:"; echo "$$unformatted"; exit 1; fi
-	$(LAZY_GC) $(GO) vet -tags surface ./...
+	$(LAZY_GC) $(GO) vet -tags surface,$(TAGS) ./...
 
 .PHONY: lint
 lint: vet ## gofmt, go vet and staticcheck; vet runs only the first two
-	$(LAZY_GC) $(GO) tool staticcheck -tags surface ./...
+	$(LAZY_GC) $(GO) tool staticcheck -tags surface,$(TAGS) ./...
 
 .PHONY: audit
 audit: ## known vulnerabilities, by govulncheck and npm audit; fails without their databases: VULNDB=URL

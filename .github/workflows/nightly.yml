@@ -1,4 +1,4 @@
-# Runs every suite, also those that a pull request leaves out.
+# Runs the suites that the gate leaves out.
 name: nightly
 
 on:
@@ -12,3 +12,5 @@ permissions:
 jobs:
   suites:
     uses: ./.github/workflows/suites.yml
+    with:
+      kinds: change search

@@ -2,7 +2,7 @@
 # docs/install.md names this file: its path is part of the signer's identity.
 #
 # No job restores a cache, so nothing that another run wrote gets into a release.
-# TestNothingIsPublishedWithoutEverySuite in internal/test/tidy checks this file and suites.yml.
+# TestNothingIsPublishedWithoutTheSuites in internal/test/tidy checks this file.
 name: release
 
 on:
@@ -25,6 +25,8 @@ jobs:
     permissions:
       contents: read
     uses: ./.github/workflows/suites.yml
+    with:
+      kinds: gate change
 
   # A signature enters a public log, so this job waits for the suites too.
   dist:

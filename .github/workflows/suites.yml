@@ -1,4 +1,4 @@
-# Runs each suite of .ci/suites as a job of its own. nightly.yml and release.yml call this workflow.
+# Runs some kinds of the suites of .ci/suites, each suite as a job of its own. The other workflows call this one.
 #
 # GitHub counts a called workflow as passed even if it has skipped a job, so no job here may have a
 # condition. An empty matrix is an error. No job restores a cache, because a release rests on them.
@@ -6,6 +6,11 @@ name: suites
 
 on:
   workflow_call:
+    inputs:
+      kinds:
+        description: some of gate, change and search, with spaces between them
+        type: string
+        required: true
 
 permissions:
   contents: read
@@ -22,8 +27,11 @@ jobs:
           persist-credentials: false
       - id: list
         run: |
-          suites=$(.ci/run --matrix)
-          echo "suites=$suites" >>"$GITHUB_OUTPUT"
+          read -r -a kinds <<<"$KINDS"
+          names=$(.ci/run --list "${kinds[@]}")
+          echo "suites=$(jq -Rnc '[inputs]' <<<"$names")" >>"$GITHUB_OUTPUT"
+        env:
+          KINDS: ${{ inputs.kinds }}
 
   suite:
     needs: list
@@ -33,18 +41,20 @@ jobs:
         suite: ${{ fromJSON(needs.list.outputs.suites) }}
     runs-on: ubuntu-24.04
     timeout-minutes: 300 # GitHub allows 360
-    # The same container as in ci.yml, which gives the reasons.
+    # .ci/run installs Debian's packages as root. Its tests create network namespaces, mount file
+    # systems and boot systemd, which takes --privileged. --init reaps the orphans of killed nodes.
     container:
       image: buildpack-deps:bookworm
       options: --privileged --init
     env:
+      # The runner's account owns the checkout, so git would refuse to read it as root.
       GIT_CONFIG_COUNT: 1
       GIT_CONFIG_KEY_0: safe.directory
       GIT_CONFIG_VALUE_0: "*"
     steps:
       - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # the tests build earlier releases
+          fetch-depth: 0 # the tests build the previous release
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
@@ -53,9 +63,9 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - run: .ci/run
+      - run: .ci/run "$SUITE"
         env:
-          TURN: ${{ matrix.suite }}
+          SUITE: ${{ matrix.suite }}
       - if: failure()
         uses: actions/upload-artifact@v7
         with:
