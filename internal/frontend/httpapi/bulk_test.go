@@ -447,7 +447,8 @@ func (g *generator) Read(p []byte) (int, error) {
 
 // TestBulkMemoryIsConstant sends 200,000 lines, 70 MB, over a connection.
 func TestBulkMemoryIsConstant(t *testing.T) {
-	var peak, base uint64
+	// The node goes on allocating while the heap is measured, which adds up to 15 MiB to single samples.
+	var medians []uint64
 	heap := func() uint64 {
 		var m runtime.MemStats
 		runtime.GC()
@@ -462,10 +463,10 @@ func TestBulkMemoryIsConstant(t *testing.T) {
 	}
 	f.serve(l)
 	f.client = f.newClient(&http.Transport{})
-	for _, lines := range []int{200_000, 400_000} { // the first is long enough to have all grown batches on their way too
+	for _, lines := range []int{200_000, 600_000} { // the first is long enough to have all grown batches on their way too
 		g := &generator{n: lines, line: []byte(`{"data":"` + strings.Repeat("x", 340) + `"}` + "\n"), every: lines / 20}
-		g.watch = func() { peak = max(peak, heap()) }
-		peak = 0
+		var samples []uint64
+		g.watch = func() { samples = append(samples, heap()) }
 		req, err := http.NewRequest("POST", "http://"+l.Addr().String()+"/v1/streams/s/events", g)
 		if err != nil {
 			t.Fatal(err)
@@ -480,14 +481,13 @@ func TestBulkMemoryIsConstant(t *testing.T) {
 			t.Fatalf("%+v %v", v, err)
 		}
 		resp.Body.Close()
-		if base == 0 {
-			base = peak
-		}
+		slices.Sort(samples)
+		medians = append(medians, samples[len(samples)/2])
 	}
-	if peak > base+8<<20 {
-		t.Errorf("the heap grew from %d KiB (200,000 lines) to %d KiB (400,000 lines)", base>>10, peak>>10)
+	if medians[1] > medians[0]+8<<20 {
+		t.Errorf("the heap grew from %d KiB (200,000 lines) to %d KiB (600,000 lines)", medians[0]>>10, medians[1]>>10)
 	}
-	t.Logf("peak heap: 200,000 lines %d KiB, 400,000 lines %d KiB", base>>10, peak>>10)
+	t.Logf("heap: 200,000 lines %d KiB, 600,000 lines %d KiB", medians[0]>>10, medians[1]>>10)
 }
 
 func TestBulkOverHTTP2(t *testing.T) {
