@@ -86,8 +86,8 @@ func (u blockUser) run(input string, piped bool, args ...string) {
 	}
 }
 
+// The test is serial, because a node cuts a batch whose sender pauses for a few milliseconds.
 func TestRealSendersGetBlocks(t *testing.T) {
-	parallel(t)
 	const streams, lines, events = 10, 300, 3000
 	n := startCluster(t, 1)[0]
 	u := blockUser{locationUser{t: t, node: n}, connect(t, 1, n)}

@@ -228,7 +228,7 @@ func TestRestoreOfADamagedBackupChangesNothing(t *testing.T) {
 
 func TestRestoreOfTheLargestRows(t *testing.T) {
 	skipRestoreIfShort(t)
-	parallelFirst(t)
+	// The test is serial, because statements on such rows time out on a busy machine.
 	source := newCluster(t, 1)[0]
 	source.env = []string{"DUNLIN_LIMITS_CQL_ROW_BYTES=32MiB", "DUNLIN_LIMITS_VALUE_BYTES=8MiB"}
 	source.start()
