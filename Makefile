@@ -95,7 +95,7 @@ test-sim:
 
 test-life:
 	$(LAZY_GC) $(GO) test -c -vet=off -o bin/test-life.test ./internal/test/sim/life
-	cd internal/test/sim/life && $(LAZY_GC) ../../../../scripts/each-test.sh ../../../../bin/test-life.test $(JOBS)
+	cd internal/test/sim/life && $(LAZY_GC) ../../../../scripts/each-test.sh ../../../../bin/test-life.test $(JOBS) $(if $(SHORT),-test.short)
 
 test-e2e:
 	$(GOTEST) -timeout 50m ./internal/test/e2e
