@@ -75,7 +75,14 @@ func (d *Disk) mount() (err error) {
 // Unmount ends the file system. No process may still use it.
 func (d *Disk) Unmount() error {
 	d.SetFault(nil)
-	if err := d.server.Unmount(); err != nil {
+	// The kernel releases the files of a dead process in the background, and the mount is busy until then.
+	// One call waits a third of a second for that, which is too little on a busy machine.
+	const attempts = 30
+	err := d.server.Unmount()
+	for attempt := 1; err != nil && attempt < attempts; attempt++ {
+		err = d.server.Unmount()
+	}
+	if err != nil {
 		_ = syscall.Unmount(d.dir, syscall.MNT_DETACH) // so that no dead mount outlives the test
 		return fmt.Errorf("sickfs: unmount %s: %w", d.dir, err)
 	}
