@@ -2,7 +2,7 @@
 GO      ?= go
 BIN     := bin/dunlin
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
-LDFLAGS := -X main.version=$(VERSION)
+LDFLAGS := -w -X main.version=$(VERSION)
 SEEDS   ?= 20
 JOBS    ?= $(shell nproc 2>/dev/null || echo 2)
 CHAOS   ?= 2m
@@ -14,7 +14,8 @@ export PATH := $(CURDIR)/bin/.conda/bin:$(PATH)
 
 # Dunlin never lets Pebble use zstd. Without this tag, a sixth of a cold build compiles a C library for it.
 TAGS := pebblegozstd
-export GOFLAGS := $(shell $(GO) env GOFLAGS) -tags=$(TAGS)
+# Only a debugger reads DWARF: stack traces and profiles do not. "go build ./cmd/dunlin" makes a binary that has it.
+export GOFLAGS := $(shell $(GO) env GOFLAGS) -tags=$(TAGS) -gcflags=all=-dwarf=false
 
 # Tests, the compiler and the linker make much garbage and keep little, so a lazier collector saves up to 40 % of their CPU.
 LAZY_GC := GOGC=400 GOMEMLIMIT=3GiB
