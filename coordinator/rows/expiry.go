@@ -55,6 +55,22 @@ func (m *Maker) AppendUntil(w *coordinator.Write, expires time.Time, stream []by
 	return m.Append(w, max(keep, time.Second), stream, id, typ, data)
 }
 
+// ExpiryAt is Expiry for a row that expires at a time, which is rounded up to a second. An expiry
+// that was read from a row is therefore stored unchanged.
+func ExpiryAt(w *coordinator.Write, t *schema.TableView, expires time.Time) (ttl uint32, at int64, err error) {
+	start := w.TTLStart(t)
+	keep := expires.Sub(time.Unix(start.Seconds(), 0))
+	switch {
+	case !expires.After(start.Time()):
+		now := start.Time().UTC().Format(time.RFC3339)
+		return 0, 0, &event.FieldError{Field: "expires", Reason: "is in the past: it is now " + now + ". Give a later time, or a length of time in ttl"}
+	case keep > TTLMax:
+		return 0, 0, &event.FieldError{Field: "expires", Reason: "is more than 20 years ahead, the longest TTL: omit it to keep the value"}
+	}
+	ttl, at = Expiry(w, t, keep)
+	return ttl, at, nil
+}
+
 // Expires returns when the TTL of an event ends, or the zero time.
 func Expires(row *record.Row) time.Time {
 	data := row.Cell(schema.EventsData)

@@ -7,6 +7,7 @@ import (
 	"mime"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
@@ -46,14 +47,14 @@ type valueHandler struct {
 }
 
 // valueRow makes the row that a write stores.
-type valueRow func(*coordinator.Write) record.Row
+type valueRow func(*coordinator.Write) (record.Row, error)
 
 // put stores a value with its Content-Type.
 func (h *valueHandler) put(w *answer, r *http.Request) error {
 	if isConditional(r) {
 		return h.putIf(w, r)
 	}
-	q, err := h.input.request(r, "w", "sloppy", "ttl", "receipt")
+	q, err := h.input.request(r, "w", "sloppy", "ttl", "expires", "receipt")
 	if err != nil {
 		return err
 	}
@@ -70,16 +71,13 @@ func (h *valueHandler) put(w *answer, r *http.Request) error {
 
 // readValue reads the key and the body of a PUT.
 func (h *valueHandler) readValue(w *answer, r *http.Request, q *request) (partition []byte, _ valueRow, _ error) {
-	ttl, err := q.duration("ttl", rows.TTLMax)
+	life, err := q.lifetime()
 	if err != nil {
 		return nil, nil, err
 	}
 	media := r.Header.Get("Content-Type")
-	if len(media) > contentTypeMax {
-		return nil, nil, &rows.TooLargeError{Field: "Content-Type", Limit: contentTypeMax}
-	}
-	if _, _, err := mime.ParseMediaType(media); media != "" && err != nil {
-		return nil, nil, problem.BadInput("Content-Type", "is "+problem.Quoted(media)+": "+err.Error())
+	if err := checkContentType("Content-Type", media); err != nil {
+		return nil, nil, err
 	}
 	if partition, err = h.input.valueKey(q, r); err != nil {
 		return nil, nil, err
@@ -88,14 +86,35 @@ func (h *valueHandler) readValue(w *answer, r *http.Request, q *request) (partit
 	if err != nil {
 		return nil, nil, err
 	}
-	value := rows.EncodeValue(media, body)
-	return partition, func(wr *coordinator.Write) record.Row {
-		ttl, at := rows.Expiry(wr, wr.View().Builtin(schema.KVTable), ttl)
+	return partition, storedValue(media, body, life), nil
+}
+
+// checkContentType refuses a type that cannot be the header of a response.
+func checkContentType(field, media string) error {
+	isControl := func(r rune) bool { return (r < ' ' && r != '\t') || r == 0x7f }
+	switch {
+	case media == "":
+		return nil
+	case len(media) > contentTypeMax:
+		return &rows.TooLargeError{Field: field, Limit: contentTypeMax}
+	case strings.ContainsFunc(media, isControl):
+		return problem.BadInput(field, "has a control character")
+	}
+	if _, _, err := mime.ParseMediaType(media); err != nil {
+		return problem.BadInput(field, "is "+problem.Quoted(media)+": "+err.Error())
+	}
+	return nil
+}
+
+func storedValue(media string, data []byte, life lifetime) valueRow {
+	value := rows.EncodeValue(media, data)
+	return func(wr *coordinator.Write) (record.Row, error) {
+		ttl, at, err := life.expiry(wr)
 		ts := int64(wr.Timestamp())
 		return record.Row{Liveness: record.Liveness{Timestamp: ts, TTL: ttl, Expiry: at}, Cells: []record.Cell{
 			{Column: schema.KVValue, Timestamp: ts, TTL: ttl, Expiry: at, Value: value},
-		}}
-	}, nil
+		}}, err
+	}
 }
 
 // delete deletes a key.
@@ -118,13 +137,15 @@ func (h *valueHandler) delete(w *answer, r *http.Request) error {
 	return h.write(w, r, opts, partition, deletedValue)
 }
 
-func deletedValue(wr *coordinator.Write) record.Row { return record.Row{Deletion: rows.Deletion(wr)} }
+func deletedValue(wr *coordinator.Write) (record.Row, error) {
+	return record.Row{Deletion: rows.Deletion(wr)}, nil
+}
 
 // write writes one row of dunlin.kv and answers.
 func (h *valueHandler) write(w *answer, r *http.Request, opts coordinator.WriteOptions, partition []byte, row valueRow) error {
 	out, err := h.store.write(r.Context(), w, opts, func(wr *coordinator.Write, _ *rows.Maker) error {
-		fragment := row(wr)
-		return addValue(wr, partition, &fragment)
+		_, err := addValue(wr, partition, row)
+		return err
 	})
 	if err != nil {
 		return err
@@ -132,18 +153,23 @@ func (h *valueHandler) write(w *answer, r *http.Request, opts coordinator.WriteO
 	return w.written(http.StatusOK, out)
 }
 
-func addValue(wr *coordinator.Write, partition []byte, fragment *record.Row) error {
+// addValue adds a row of dunlin.kv to a write, and returns it.
+func addValue(wr *coordinator.Write, partition []byte, row valueRow) (record.Row, error) {
 	t, err := rows.Table(wr.View(), schema.KVTable)
 	if err != nil {
-		return err
+		return record.Row{}, err
+	}
+	fragment, err := row(wr)
+	if err != nil {
+		return record.Row{}, err
 	}
 	tok := token.Of(partition)
 	key, err := t.Shape.AppendRowKey(nil, tok, partition, nil)
 	if err != nil {
-		return fmt.Errorf("httpapi: key of a value: %w", err)
+		return record.Row{}, fmt.Errorf("httpapi: key of a value: %w", err)
 	}
 	_, err = wr.Add(t, tok, key, fragment.Append(nil))
-	return err
+	return fragment, err
 }
 
 // get reads a value.
@@ -206,6 +232,7 @@ func (w *answer) value(r *http.Request, row *record.Row) error {
 	h := w.Header()
 	h.Set("ETag", entityTag(version))
 	h.Set(headerTimestamp, strconv.FormatInt(timestamp, 10))
+	setExpires(h, valueExpires(row))
 	h.Set("Cache-Control", "no-cache")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Content-Security-Policy", "sandbox; default-src 'none'")

@@ -11,7 +11,7 @@ import (
 
 // putIf is put with a precondition.
 func (h *valueHandler) putIf(w *answer, r *http.Request) error {
-	q, err := h.input.conditionalRequest(w, r, "ttl")
+	q, err := h.input.conditionalRequest(w, r, "ttl", "expires")
 	if err != nil {
 		return err
 	}
@@ -53,12 +53,12 @@ func (h *valueHandler) writeIf(w *answer, r *http.Request, q *conditionalRequest
 		if err != nil || !q.precondition.holds(version) {
 			return decision{version: version}, err
 		}
-		fragment := row(wr)
-		if err := addValue(wr, partition, &fragment); err != nil {
+		fragment, err := addValue(wr, partition, row)
+		if err != nil {
 			return nil, err
 		}
 		version, err = valueVersion(&fragment)
-		return decision{applied: true, version: version}, err
+		return decision{applied: true, version: version, expires: valueExpires(&fragment)}, err
 	}
 	o, out, err := h.store.update(w, r, &q.update)
 	switch {
@@ -66,6 +66,8 @@ func (h *valueHandler) writeIf(w *answer, r *http.Request, q *conditionalRequest
 		return err
 	case !o.applied:
 		return w.failed(q.precondition, o.version, "the key does not exist")
+	case r.Method == http.MethodPut:
+		setExpires(w.Header(), o.expires)
 	}
 	return w.written(http.StatusOK, out)
 }

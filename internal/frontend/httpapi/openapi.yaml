@@ -147,6 +147,7 @@ paths:
           description: The event is stored, or all events of a conditional append are.
           headers: &writeHeaders
             ETag: {description: "after a conditional write: the new version", schema: {type: string}}
+            Dunlin-Expires: {description: "after a conditional put of a value: when it expires, or `never`", schema: {type: string}}
             Dunlin-Timestamp: {$ref: "#/components/headers/timestamp"}
             Dunlin-Behind: {$ref: "#/components/headers/behind"}
             Dunlin-Superseded: {$ref: "#/components/headers/superseded"}
@@ -1156,12 +1157,16 @@ paths:
       operationId: putValue
       tags: [values]
       summary: Store a value with its Content-Type.
-      description: Without a condition, the last write wins. With one, the response has the new `ETag`.
+      description: Without a condition, the last write wins. With one, the response has the new `ETag` and `Dunlin-Expires`. A value without `ttl` or `expires` is permanent, even if the one that it replaces was not.
       parameters: &putValue
         - {$ref: "#/components/parameters/ifMatch"}
         - {$ref: "#/components/parameters/ifNoneMatch"}
         - {$ref: "#/components/parameters/conditional"}
         - {name: ttl, in: query, description: "time to live, rounded up to seconds, such as 90s or 24h", schema: {type: string}}
+        - name: expires
+          in: query
+          description: "in place of `ttl`: the time at which the value expires, rounded up to a second, or `never`. A past time is refused. Pass a read's `Dunlin-Expires` to keep an expiry"
+          schema: {type: string}
         - {$ref: "#/components/parameters/w"}
         - {$ref: "#/components/parameters/sloppy"}
         - {$ref: "#/components/parameters/timeout"}
@@ -1193,6 +1198,7 @@ paths:
           description: The value, as it was stored.
           headers: &valueHeaders
             ETag: {description: changes with the value, schema: {type: string}}
+            Dunlin-Expires: {description: "when the value expires, in RFC 3339, or `never`. A node of release 0.8 omits it for all values", schema: {type: string}}
             Dunlin-Receipt: {$ref: "#/components/headers/receipt"}
             Dunlin-Timestamp: {description: "when it was written, in microseconds since 1970", schema: {type: integer}}
           content: *anyBytes
@@ -1674,6 +1680,46 @@ paths:
                   results: {type: array, items: {$ref: "#/components/schemas/ReadResult"}}
             application/x-ndjson:
               schema: {$ref: "#/components/schemas/ReadResult"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/write:
+    post:
+      operationId: writeMany
+      tags: [values]
+      summary: Put and delete many values.
+      description: |
+        Each item is written as by a `PUT` or `DELETE` of its own, with the same rights, and has its own status. The items are not atomic,
+        and take no conditions. The status is 200 even if all items have failed. A request that names a key twice is refused whole.
+      parameters:
+        - {$ref: "#/components/parameters/w"}
+        - {$ref: "#/components/parameters/sloppy"}
+        - {$ref: "#/components/parameters/timeout"}
+        - {$ref: "#/components/parameters/receipt"}
+        - {$ref: "#/components/parameters/clock"}
+        - {$ref: "#/components/parameters/timestamp"}
+      requestBody:
+        required: true
+        description: At most 2 MiB.
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [writes]
+              properties:
+                writes: {type: array, maxItems: 256, items: {$ref: "#/components/schemas/WriteItem"}}
+      responses:
+        "200":
+          description: A result for each item, in the order of the request.
+          headers:
+            Dunlin-Timestamp: {$ref: "#/components/headers/timestamp"}
+            Dunlin-Behind: {$ref: "#/components/headers/behind"}
+            Dunlin-Superseded: {description: the greatest `superseded` of the results, schema: {type: integer}}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [results]
+                properties:
+                  results: {type: array, items: {$ref: "#/components/schemas/WriteResult"}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/keys:
     get:
@@ -2176,9 +2222,33 @@ components:
             data: {type: string, description: the bytes in base64}
             content_type: {type: string}
             timestamp: {type: integer, description: "of the write, in microseconds"}
+            expires: {type: [string, "null"], format: date-time, description: "when the value expires; null: never. A node of release 0.8 omits it for all values"}
             version: {type: string, description: the ETag without its quotes}
         error: {$ref: "#/components/schemas/Problem"}
         warning: {type: string, description: present if a missing event lies before a cutoff of retention}
+    WriteItem:
+      type: object
+      description: A put has `data`. A delete has `delete`, and no other field but the names.
+      required: [bucket, key]
+      properties:
+        bucket: {type: string}
+        key: {type: string}
+        data: {type: string, description: "the bytes in base64, with padding"}
+        content_type: {type: string}
+        ttl: {type: string, description: "time to live, such as 90s or 24h"}
+        expires: {type: [string, "null"], description: "in place of `ttl`: the time at which the value expires. A past time is refused"}
+        delete: {type: boolean}
+    WriteResult:
+      type: object
+      required: [status]
+      properties:
+        status: {type: integer, description: "that of a `PUT` or `DELETE` of the item; with any but 200 there is only `error`"}
+        timestamp: {type: integer, description: "the write timestamp, in microseconds since 1970"}
+        acks: {type: integer}
+        replicas: {type: integer}
+        superseded: {type: integer, description: "what the header `Dunlin-Superseded` of a `PUT` or `DELETE` would say"}
+        receipt: {$ref: "#/components/schemas/Receipt"}
+        error: {$ref: "#/components/schemas/Problem"}
     EventPage:
       type: object
       required: [events, next]

@@ -26,6 +26,7 @@ func TestEveryDocumentedSuccessIsSeen(t *testing.T) {
 	f.tourValues("/v1/kv?bucket=b&key=k&")
 	f.want(f.do("POST /v1/read", readsOf(valueItem("k")), jsonType), 200)
 	f.want(f.do("POST /v1/read", readsOf(valueItem("k")), jsonType, acceptLines), 200)
+	f.want(f.do("POST /v1/write", writesOf(putItem("k", "v")), jsonType), 200)
 	for _, form := range f.checker.Unseen() {
 		t.Errorf("no response has shown %s: add a request to this test", form)
 	}

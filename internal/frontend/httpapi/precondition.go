@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/coordinator"
@@ -105,6 +106,8 @@ func (w *answer) allowedToCompare() error {
 type decision struct {
 	applied bool
 	version string // the new one if applied, and else the current one
+
+	expires time.Time // of the value that was put; zero: never
 
 	mayUndoDelete bool // that is why the retry of an append was not applied
 }

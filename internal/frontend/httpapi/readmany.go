@@ -99,17 +99,26 @@ func (a *API) readsAtOnce(reads []pointRead) (count, each int) {
 	return max(min(len(reads), memory/each), 1), each
 }
 
-func (a *API) readWanted(w *answer, r *http.Request) ([]wantedRow, error) {
-	const example = `send {"reads":[{"stream":"…","id":"…"},{"bucket":"…","key":"…"}]}`
+// readItems reads the body of a request of many items, which a field lists.
+func (rr *requestReader) readItems(w *answer, r *http.Request, field string, maxItems, maxBytes int) ([]byte, error) {
 	if media, _ := mediaType(r.Header); media != typeJSON {
 		return nil, &problem.MediaTypeError{Header: "Content-Type", Value: r.Header.Get("Content-Type"), Want: typeJSON}
 	}
-	text, err := a.input.readText(w, r, "body", readsBodyBytes)
+	text, err := rr.readText(w, r, "body", maxBytes)
 	if err != nil {
 		return nil, err
 	}
-	if loosejson.CheckCounts(text, readsMax) != nil {
-		return nil, problem.BadInput("reads", fmt.Sprintf("has more than %d items: send several requests", readsMax))
+	if loosejson.CheckCounts(text, maxItems) != nil {
+		return nil, problem.BadInput(field, fmt.Sprintf("has more than %d items: send several requests", maxItems))
+	}
+	return text, nil
+}
+
+func (a *API) readWanted(w *answer, r *http.Request) ([]wantedRow, error) {
+	const example = `send {"reads":[{"stream":"…","id":"…"},{"bucket":"…","key":"…"}]}`
+	text, err := a.input.readItems(w, r, "reads", readsMax, readsBodyBytes)
+	if err != nil {
+		return nil, err
 	}
 	var body struct {
 		Reads []wantedRow `json:"reads"`
@@ -240,11 +249,12 @@ func valueResult(row *record.Row) ([]byte, error) {
 	}
 	media = cmp.Or(media, typeBytes)
 	timestamp := row.Cell(schema.KVValue).Timestamp
-	const around = 192 // about the bytes of a result without its data
+	const around = 224 // about the bytes of a result without its data
 	result := make([]byte, 0, around+base64.StdEncoding.EncodedLen(len(value)))
 	result = append(result, `{"status":200,"value":{"content_type":`...)
 	result = event.AppendString(result, []byte(media))
 	result = strconv.AppendInt(append(result, `,"timestamp":`...), timestamp, 10)
+	result = appendExpires(append(result, `,"expires":`...), valueExpires(row))
 	result = append(append(result, `,"version":"`...), versionOf(timestamp, value, media)...)
 	result = base64.StdEncoding.AppendEncode(append(result, `","data":"`...), value)
 	return append(result, `"}}`...), nil

@@ -88,6 +88,9 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 		if rt.pattern == readManyRoute {
 			continue // see TestEachReadHasItsOwnRightsAndStatus
 		}
+		if rt.pattern == writeManyRoute {
+			continue // see TestEachWriteHasItsOwnRights
+		}
 		want, ok := listed[rt.pattern]
 		if !ok {
 			t.Fatalf("which right does %s need?", rt.pattern)

@@ -25,6 +25,7 @@ var bodyRoutes = []string{
 	"POST /v1/erasure/finish",
 	"POST /v1/erasure/check",
 	readManyRoute,
+	writeManyRoute,
 	"PUT /v1/kv/{bucket}/{key}",
 	"PUT /v1/kv",
 	"PUT /v1/groups/{group}",

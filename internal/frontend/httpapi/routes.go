@@ -47,6 +47,7 @@ func (a *API) routes() []route {
 		{"GET /v1/erasures", need{access.Write, selected}, a.erasures.list},
 		{"POST /v1/erasure/check", need{access.Read, selected}, a.erasures.checkQuery},
 		{readManyRoute, need{access.Read, eachItem}, a.readMany},
+		{writeManyRoute, need{access.Write, eachItem}, a.values.writeMany},
 		{"GET /v1/keys", need{access.Read, values}, a.values.listKeys},
 		{"GET /v1/openapi.yaml", anybody, getOpenAPI},
 	}

@@ -118,6 +118,10 @@ var deleters = []deleter{
 	{name: "DELETE /v1/kv", prepare: fillValue, meant: "DELETE $HTTP/v1/kv?bucket=b&key=k"},
 	{name: "PUT /v1/kv/{bucket}/{key}", prepare: fillValue, meant: "PUT $HTTP/v1/kv/b/k piece"},
 	{name: "PUT /v1/kv", prepare: fillValue, meant: "PUT $HTTP/v1/kv?bucket=b&key=k piece"},
+	{name: "POST /v1/write", prepare: fillValue, meant: `POST $HTTP/v1/write {"writes":[{"bucket":"b","key":"k","delete":true}]}`, mistakes: map[string]string{
+		`POST $HTTP/v1/write {"writes":[{"bucket":"b","key":"k","delete":true,"if_match":"1"}]}`:                     "unknown field",
+		`POST $HTTP/v1/write {"writes":[{"bucket":"b","key":"k","delete":true},{"bucket":"b","key":"k","data":""}]}`: "twice",
+	}},
 
 	{name: "group drop", prepare: fillGroup, meant: "dunlin group drop g"},
 	{name: "DELETE /v1/groups/{group}", prepare: fillGroup, meant: "DELETE $HTTP/v1/groups/g"},
