@@ -341,10 +341,10 @@ func TestLayoutStatus(t *testing.T) {
 		{"status", progress, `cluster flock (c1), catalog version 9
 this node: 0f125b0b, version v1, boot 1, up 0s, 0 B on disk, about 0 rows
 topology change: ` + line + waits + `
-MEMBER    HTTP           ZONE  STATE   ALIVE            SINCE  RANGES OWNED  REPLICAS HELD  
-0f125b0b  10.0.0.1:7480  z1    normal  yes (this node)  -      341           1024           
-0f12ffff  10.0.0.2:7480  z1    normal  yes              -      341           1024           
-461eee54  10.0.0.3:7480  z1    normal  NO               -      341           1024           no connection
+MEMBER    ADVERTISED     HTTP           ZONE  STATE   ALIVE            SINCE  RANGES OWNED  REPLICAS HELD  
+0f125b0b  10.0.0.1:7481  10.0.0.1:7480  z1    normal  yes (this node)  -      341           1024           
+0f12ffff  10.0.0.2:7481  10.0.0.2:7480  z1    normal  yes              -      341           1024           
+461eee54  10.0.0.3:7481  10.0.0.3:7480  z1    normal  NO               -      341           1024           no connection
 
 NODE      VERSION  UP  READY  DATA  DISK FREE  HINTS PENDING  HINTS HELD
 0f125b0b  ?        ?   ?      ?     ?          ?              ?

@@ -19,13 +19,16 @@ import (
 )
 
 func newStatusCommand() *cobra.Command {
-	return cli.ShowAnswer(&cobra.Command{
+	var flags cli.AdminCommand
+	var ready bool
+	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the members with their liveness, version, disk and hints",
 		Long: `Show the cluster as one node sees it: the members, whether they are alive, and how
 many ranges and replicas each has. That node asks the others for their version, disk
 and hints. HINTS PENDING wait on other nodes for this member; HINTS HELD wait on this
-member for others. A member that is down shows "?".
+member for others. A member that is down shows "?". ADVERTISED is the name or address at
+which other nodes reach a member, and HTTP the one for clients.
 
 REPLICAS HELD counts the ranges that a member holds in any keyspace. The table of
 keyspaces has the replicas of a range in each datacenter, without those that are still
@@ -35,9 +38,35 @@ The sizes of tables are estimates for the asked node only. Recent writes count
 uncompressed, so a table's size can drop at their flush or seal. ROWS WRITTEN
 and ROWS READ count what that node has coordinated since it started.
 
-The exit code is 0 whatever the cluster's state. To check it, use "dunlin doctor".`,
-		Example: "  dunlin status\n  dunlin status --node 127.0.0.2 -o json",
-	}, (*client.Admin).ClusterStatus, printStatus)
+The exit code is 0 whatever the cluster's state. To check it, use "dunlin doctor".
+
+--ready checks only the asked node, and needs no login, so it can be a container's health
+check. The exit code is 0 if the node has its data and has reached a quorum since its
+start, even if it has none now. It is 1 if the node is not ready, or does not respond
+within 5 seconds.`,
+		Example: "  dunlin status\n  dunlin status --node 127.0.0.2 -o json\n  dunlin status --ready",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if ready {
+				return cli.Wrap("status", checkReady(cmd, &flags))
+			}
+			return showStatus(cmd, &flags)
+		},
+	}
+	flags.Port.Add(cmd)
+	flags.Output.Add(cmd, "table", "json")
+	cmd.Flags().BoolVar(&ready, "ready", false, "only check that the node is ready: exit with 0 if it is, and else with 1")
+	return cmd
+}
+
+func showStatus(cmd *cobra.Command, flags *cli.AdminCommand) error {
+	return flags.Port.With(cmd, func(c *client.Admin) error {
+		raw, err := c.ClusterStatus(cmd.Context())
+		if err != nil {
+			return err
+		}
+		return cli.Show(cmd.OutOrStdout(), flags.Output, raw, printStatus)
+	})
 }
 
 func printStatus(out io.Writer, s admin.Status) error {
@@ -90,10 +119,10 @@ func printStatus(out io.Writer, s admin.Status) error {
 	for _, m := range s.Members {
 		datacenters = append(datacenters, m.Datacenter)
 		rows = append(rows, []string{
-			text.Short(m.ID), m.HTTP, m.Zone, m.State, aliveText(m), text.Time(m.Since), strconv.Itoa(m.RangesOwned), strconv.Itoa(m.ReplicasHeld), m.Detail,
+			text.Short(m.ID), m.Internode, m.HTTP, m.Zone, m.State, aliveText(m), text.Time(m.Since), strconv.Itoa(m.RangesOwned), strconv.Itoa(m.ReplicasHeld), m.Detail,
 		})
 	}
-	header := []string{"MEMBER", "HTTP", "ZONE", "STATE", "ALIVE", "SINCE", "RANGES OWNED", "REPLICAS HELD", ""}
+	header := []string{"MEMBER", "ADVERTISED", "HTTP", "ZONE", "STATE", "ALIVE", "SINCE", "RANGES OWNED", "REPLICAS HELD", ""}
 	if err := moves.PrintMembers(out, header, rows, datacenters); err != nil {
 		return err
 	}
