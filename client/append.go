@@ -91,7 +91,7 @@ func (c *Client) newMember(ctx context.Context, stream string, ev Event) *member
 	if !utf8.Valid(line) {
 		return nil
 	}
-	return &member{ctx: ctx, name: eventName{stream: stream, id: id}, line: append(line, '\n')}
+	return &member{ctx: ctx, name: rowName{partition: stream, id: id}, line: append(line, '\n')}
 }
 
 // idOf returns the id that a node gives an event which has an id or a key.

@@ -32,7 +32,7 @@ const (
 	superseded
 )
 
-var errNoResponse = errors.New("client: the response ended before it reported on the event")
+var errNoResponse = errors.New("client: the response ended before it reported on the write")
 
 // sendBatch writes the events of a batch in one request, and completes the batch.
 func (c *Client) sendBatch(b *batch) {

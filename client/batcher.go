@@ -11,6 +11,7 @@ import (
 const (
 	// appendPermits is how many append requests of one level are in flight before further appends
 	// wait, and share the next one. A caller waits for about 1/appendPermits of a round trip.
+	// Puts and deletes of values have as many again.
 	appendPermits = 4
 	// readPermits is the same for point reads. They wait for no sync, so their round trips are short.
 	readPermits = 2
@@ -29,8 +30,8 @@ const (
 	mergedReadsBytes = 64 << 10
 )
 
-// batcher decides which appends, or which reads, share a request. It never waits for a batch to fill: calls wait
-// only while all permits are taken.
+// batcher decides which appends, reads, or writes of values share a request. It never waits for a batch to fill:
+// calls wait only while all permits are taken.
 type batcher struct {
 	// send writes a batch and completes it. It is called on a goroutine of its own, which ends
 	// with the request, or when the last caller has left.
@@ -43,18 +44,18 @@ type batcher struct {
 	lanes map[string]*lane // by consistency level; only those with a permit in use
 }
 
-// lane is the appends of one consistency level.
+// lane is the calls of one consistency level.
 type lane struct {
 	level   string
 	permits int    // in use
 	open    *batch // waits for a permit; nil unless all are in use
 }
 
-// batch is appends that share a request. Its members do not change once it is no longer open.
+// batch is calls that share a request. Its members do not change once it is no longer open.
 type batch struct {
 	lane    *lane
 	members []*member
-	events  map[eventName]struct{}
+	rows    map[rowName]struct{}
 	bytes   int
 
 	// ctx has no caller's values or deadline, since they are not the others'.
@@ -66,18 +67,19 @@ type batch struct {
 	timestamp string        // of the request; empty if the node chose it
 }
 
-// eventName is what identifies an event.
-type eventName struct {
-	stream string
-	id     event.ID
+// rowName identifies an event by its stream and id, or a value by its bucket and key.
+type rowName struct {
+	partition string
+	id        event.ID
+	key       string
 }
 
 // member is one call that may join a batch.
 type member struct {
 	ctx    context.Context
-	name   eventName
-	line   []byte     // of NDJSON, or the item of a read
-	read   *pointRead // nil in an append
+	name   rowName
+	line   []byte     // of NDJSON, or the item of a read or a write
+	read   *pointRead // nil in a write
 	result result
 }
 
@@ -151,22 +153,22 @@ func (q *batcher) leave(b *batch, reason error) {
 }
 
 func newBatch(l *lane) *batch {
-	b := &batch{lane: l, events: map[eventName]struct{}{}, done: make(chan struct{})}
+	b := &batch{lane: l, rows: map[rowName]struct{}{}, done: make(chan struct{})}
 	b.ctx, b.cancel = context.WithCancelCause(context.Background())
 	return b
 }
 
-// fits reports whether m may join. Two versions of one event may not share a request: they would
-// have one timestamp, and the stored event could get the type of one and the data of the other.
+// fits reports whether m may join. Two writes of one row may not share a request: they would have
+// one timestamp, and a stored event could get the type of one and the data of the other.
 func (b *batch) fits(m *member, members, bytes int) bool {
-	_, repeated := b.events[m.name]
+	_, repeated := b.rows[m.name]
 	return !repeated && len(b.members) < members && b.bytes+len(m.line) <= bytes
 }
 
 func (b *batch) add(m *member) {
 	b.members = append(b.members, m)
 	if m.read == nil {
-		b.events[m.name] = struct{}{}
+		b.rows[m.name] = struct{}{}
 	}
 	b.bytes += len(m.line)
 	b.callers++

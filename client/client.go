@@ -44,17 +44,17 @@ type Config struct {
 	Rand *rand.Rand
 	// Now is the clock for events that name no time; nil is time.Now.
 	Now func() time.Time
-	// Batching says whether concurrent calls of Append, Event and Get share requests. By default
-	// they do, unless HTTP is set.
+	// Batching says whether concurrent calls of Append, Put, Delete, Event and Get share requests. By
+	// default they do, unless HTTP is set.
 	Batching Batching
 	// OnRateLimit, if set, is called whenever a call waits for the user's write rate limit, or a
 	// node slows a Load down for it. Calls may be concurrent, and must not block.
 	OnRateLimit func()
 }
 
-// Batching says whether appends that find four requests of their level in flight share the next one, and
-// point reads that find two. That costs the nodes far less. A shared request has none of the values of its callers'
-// contexts.
+// Batching says whether appends, or writes of values, that find four requests of their kind and level in flight
+// share the next one, and point reads that find two. That costs the nodes far less. A shared request has none of
+// the values of its callers' contexts.
 type Batching uint8
 
 const (
@@ -137,6 +137,9 @@ type Client struct {
 	readBatcher   batcher
 	unmergedUntil atomic.Int64 // Unix nanoseconds until which reads are sent alone
 
+	writeBatcher    batcher
+	loneWritesUntil atomic.Int64 // the same for puts and deletes
+
 	mu     sync.Mutex // guards spread
 	spread *rand.Rand
 }
@@ -177,6 +180,7 @@ func New(cfg Config) (*Client, error) {
 	}
 	c.batcher = batcher{send: c.sendBatch, permits: appendPermits, members: batchEvents, bytes: batchBytes, lanes: map[string]*lane{}}
 	c.readBatcher = batcher{send: c.sendReads, permits: readPermits, members: mergedReadsMax, bytes: mergedReadsBytes, lanes: map[string]*lane{}}
+	c.writeBatcher = batcher{send: c.sendWrites, permits: appendPermits, members: writesPerRequest, bytes: writesBytes, lanes: map[string]*lane{}}
 	c.next.Store(cfg.Rand.Uint32())
 	return c, nil
 }

@@ -40,12 +40,17 @@ func (cond Condition) version() (string, error) {
 	return version, nil
 }
 
-// PutIf is Put with a condition. It returns v with its new Version and Timestamp.
+// PutIf is Put with a condition. It returns v with its new Version, Timestamp and Expires.
 //
 // It is sent again only while it surely was not applied: a second attempt could not tell the
 // first one's value from another writer's.
 func (c *Client) PutIf(ctx context.Context, bucket, key string, v Value, ttl time.Duration, cond Condition) (Value, error) {
-	a, err := c.doIf(ctx, putRequest(bucket, key, v, ttl), cond, false)
+	w := Write{Bucket: bucket, Key: key, Value: v, TTL: ttl}
+	r, err := w.request()
+	if err != nil {
+		return Value{}, err
+	}
+	a, err := c.doIf(ctx, r, cond, false)
 	if err != nil {
 		return Value{}, err
 	}

@@ -15,8 +15,8 @@
 //
 // The files api_*.go have the JSON types and the constants that nodes use too.
 //
-// A Client is safe for concurrent use, and concurrent calls of Append may share requests (see
-// Batching). Each shared request has a goroutine, which ends with the response, or when the last
+// A Client is safe for concurrent use, and concurrent calls, such as of Append or Put, may share requests
+// (see Batching). Each shared request has a goroutine, which ends with the response, or when the last
 // of its callers has given up. Load waits for its goroutines; the one that calls its source ends
 // as soon as the source returns.
 package client

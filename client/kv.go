@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"iter"
 	"net/http"
@@ -17,11 +16,17 @@ type Value struct {
 	ContentType string
 	Timestamp   int64  // of the write, microseconds
 	Version     string // its ETag without the quotes, for Condition.Match
+
+	// Expires is when the value expires; zero: never. A put uses it only with KeepExpiry.
+	Expires time.Time
+	// ExpiryUnknown says that the node has not told Expires, because it runs release 0.8.
+	ExpiryUnknown bool
 }
 
 func (v *Value) readHeader(h http.Header) {
 	v.Timestamp, _ = strconv.ParseInt(h.Get("Dunlin-Timestamp"), 10, 64)   // 0: the node told none
 	v.Version = strings.Trim(strings.TrimPrefix(h.Get("ETag"), "W/"), `"`) // a proxy that compresses adds W/
+	v.readExpires(h.Get("Dunlin-Expires"))
 }
 
 // valuePath makes the path of a value; the names go into the query, where no proxy
@@ -30,23 +35,11 @@ func valuePath(bucket, key string) (path string, query url.Values) {
 	return "/v1/kv", url.Values{"bucket": {bucket}, "key": {key}}
 }
 
-// Put stores a value; ttl 0 keeps it for ever. One below 0 is refused: what is over
-// already must not stay for ever.
+// Put stores a value. The ttl 0 keeps it for ever, and KeepExpiry until v.Expires. Any other below 0
+// is refused: what is over already must not stay for ever. Concurrent puts and deletes may share
+// requests: see Config.Batching.
 func (c *Client) Put(ctx context.Context, bucket, key string, v Value, ttl time.Duration, level string) error {
-	r := putRequest(bucket, key, v, ttl)
-	r.stamped = true
-	setLevel(r.query, "w", level)
-	_, err := c.do(ctx, r)
-	return err
-}
-
-func putRequest(bucket, key string, v Value, ttl time.Duration) *request {
-	path, query := valuePath(bucket, key)
-	if ttl != 0 {
-		query.Set("ttl", ttl.String())
-	}
-	header := contentType(cmp.Or(v.ContentType, "application/octet-stream"))
-	return &request{method: http.MethodPut, path: path, query: query, header: header, body: v.Data}
+	return c.write(ctx, &Write{Bucket: bucket, Key: key, Value: v, TTL: ttl}, level)
 }
 
 // Get reads a value; a missing one is a *Problem with status 404. Level may also be serial or
@@ -62,8 +55,7 @@ func (c *Client) Get(ctx context.Context, bucket, key, level string) (Value, err
 
 // Delete deletes a key.
 func (c *Client) Delete(ctx context.Context, bucket, key, level string) error {
-	path, query := valuePath(bucket, key)
-	return c.delete(ctx, path, query, level)
+	return c.write(ctx, &Write{Bucket: bucket, Key: key, Delete: true}, level)
 }
 
 // KeyOptions say which keys to list, and from how many replicas.

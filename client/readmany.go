@@ -3,11 +3,13 @@ package client
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"net/url"
 	"path"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 	"unicode/utf8"
@@ -22,7 +24,7 @@ const (
 	// readsPerRequest and readsBytes are within the limits of POST /v1/read.
 	readsPerRequest = 256
 	readsBytes      = 512 << 10
-	// leftoversAtOnce is how many requests of one call fetch the items that a shared request has left open.
+	// leftoversAtOnce is how many requests of one call see to the items that a shared request has left open.
 	leftoversAtOnce = 8
 )
 
@@ -186,7 +188,7 @@ func (c *Client) mayShare(ctx context.Context, r *pointRead) bool {
 	return r.item != nil && !wantsHeaders && time.Now().UnixNano() >= c.unmergedUntil.Load()
 }
 
-// unmergedFor is how long reads are sent alone after a proxy has refused a shared request.
+// unmergedFor is how long reads, or writes of values, are sent alone after their shared route was refused.
 const unmergedFor = time.Minute
 
 // noteRefusedReads reports whether a shared request has failed in a way that single ones may not:
@@ -221,6 +223,8 @@ type readResult struct {
 		ContentType string `json:"content_type"`
 		Timestamp   int64  `json:"timestamp"`
 		Version     string `json:"version"`
+		// Expires is a time or null. A node of release 0.8 leaves it out.
+		Expires json.RawMessage `json:"expires"`
 	} `json:"value"`
 	Error *Problem `json:"error"`
 }
@@ -240,7 +244,11 @@ func takeResults(response *answer, reads []*pointRead) {
 		case result.Event != nil && r.id != "" && result.Event.ID == r.id:
 			r.event = result.Event
 		case result.Value != nil && r.id == "":
-			r.value = new(Value(*result.Value))
+			v := result.Value
+			r.value = &Value{Data: v.Data, ContentType: v.ContentType, Timestamp: v.Timestamp, Version: v.Version}
+			if string(v.Expires) != "null" {
+				r.value.readExpires(strings.Trim(string(v.Expires), `"`))
+			}
 		}
 	}
 }

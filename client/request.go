@@ -48,6 +48,8 @@ type request struct {
 	failed error
 	// mayRetry, if set, hears of each failed attempt, and can forbid another.
 	mayRetry func(error) bool
+	// takeItems, if set, reads a response with a result for each item. Its error fails the attempt.
+	takeItems func(*answer) error
 	// limit, if set, replaces Config.Timeout: it makes the context of each attempt.
 	limit func(context.Context) (context.Context, context.CancelFunc)
 }
@@ -249,7 +251,11 @@ func (c *Client) attempt(ctx context.Context, r *request) (*answer, error) {
 		r.failed = nil
 		return nil, err
 	}
-	return c.once(ctx, r)
+	a, err := c.once(ctx, r)
+	if err == nil && r.takeItems != nil {
+		err = r.takeItems(a)
+	}
+	return a, err
 }
 
 // once sends a request to one node and reads its answer. Statuses from 300 on
