@@ -90,6 +90,7 @@ func (w *world) sideStep() {
 	w.aside(func() { w.stepAside(25, denseActions()) })
 	w.aside(func() { w.stepAside(50, []action{{"lose a response", 1, (*world).loseAnyResponse}}) })
 	w.aside(func() { w.stepAside(60, []action{{"delete between two pages", 1, (*world).deleteBetweenPages}}) })
+	w.aside(func() { w.stepAside(20, valueActions()) })
 }
 
 func (w *world) stepAside(odds int, actions []action) {

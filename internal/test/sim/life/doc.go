@@ -30,6 +30,8 @@
 //   - after a machine's pause (paused_machines.go), a write loses to an earlier one with which it shares
 //     an acknowledging replica, or a paused minority shortens a lease or a TTL (contests.go);
 //   - a client's retry undoes what another user has done since its first attempt (retries.go);
+//   - an item of a batch of values does not do what a request of its own must (writemany.go), or a read
+//     tells another expiry than the write has named (expiries.go);
 //   - an event has survived, at any level, and a tail (lasting_tail.go) or the group never gets it;
 //   - a tail repeats an event that was not written again (repeats.go), or exceeds its batch;
 //   - the group commits past an event that is neither handled nor a dead letter (groups.go), or two

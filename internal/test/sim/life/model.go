@@ -18,6 +18,8 @@ type version struct {
 	journal *journalFields // nil: the version is no event of a journal
 	expires time.Time      // zero: never
 	written time.Time
+	// exactExpiry says that the write has named expires, and not a TTL.
+	exactExpiry bool
 	// backdated is by how much its TTL may have begun before it was written, on a paused machine's clock.
 	backdated time.Duration
 	// rewritable is the latest time at which an event may get a second ingest time; zero: it has only one.

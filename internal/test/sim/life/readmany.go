@@ -2,6 +2,7 @@ package life
 
 import (
 	"bytes"
+	"cmp"
 	"net/http"
 
 	"github.com/dunlindb/dunlin/client"
@@ -12,7 +13,10 @@ import (
 type readResult struct {
 	Status int
 	Event  *client.Event
-	Value  *struct{ Data []byte }
+	Value  *struct {
+		Data    []byte
+		Expires string
+	}
 }
 
 // plannedRead is an item of that request.
@@ -94,6 +98,7 @@ func (w *world) planRead() plannedRead {
 		t, found := w.tables[valuesTable], map[string]string{}
 		if result.Value != nil {
 			found[key] = w.recognizeValue(t, bucket, key, string(result.Value.Data))
+			w.checkExpiry(bucket, key, found[key], cmp.Or(result.Value.Expires, neverExpires))
 		}
 		w.judge(t, bucket, found, onlyRow(key), by)
 	}

@@ -1,11 +1,13 @@
 package life
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"time"
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/test/sim"
@@ -27,6 +29,9 @@ func lostResponses() []lostResponse {
 		{valuesTable, (*retriedWrite).put, (*contest).put},
 		{valuesTable, (*retriedWrite).put, (*contest).deleteValue},
 		{valuesTable, (*retriedWrite).deleteValue, (*contest).put},
+		{valuesTable, (*retriedWrite).putInBatch, (*contest).put},
+		{valuesTable, (*retriedWrite).putInBatch, (*contest).deleteValue},
+		{valuesTable, (*retriedWrite).deleteInBatch, (*contest).put},
 		{eventsTable, (*retriedWrite).deleteStream, (*contest).append},
 		{eventsTable, (*retriedWrite).append, (*contest).append},
 		{eventsTable, (*retriedWrite).append, (*contest).erase},
@@ -46,6 +51,7 @@ type retriedWrite struct {
 	record  func(promise) // gives the write to the model
 	between func()
 	lost    bool
+	partly  bool // a batch has failed in part, and no response is lost
 }
 
 var errResponseLost = errors.New("the response is lost")
@@ -54,12 +60,17 @@ var errResponseLost = errors.New("the response is lost")
 func (r *retriedWrite) RoundTrip(request *http.Request) (*http.Response, error) {
 	w := r.w
 	got, err := w.http.Transport.RoundTrip(request)
-	if err != nil || r.lost || request.Method == http.MethodHead || got.StatusCode/100 != 2 {
+	if err != nil || r.lost || r.partly || request.Method == http.MethodHead || got.StatusCode/100 != 2 {
 		return got, err
 	}
-	_, err = io.Copy(io.Discard, got.Body)
+	body, err := io.ReadAll(got.Body)
 	if err := errors.Join(err, got.Body.Close()); err != nil {
 		return nil, err
+	}
+	if bytes.Contains(body, []byte(`"error":`)) { // of an item, so this is no acknowledgement of the whole
+		r.partly = true
+		got.Body = io.NopCloser(bytes.NewReader(body))
+		return got, nil
 	}
 	r.lost = true
 	w.note("  the response to a client's %s %s is lost", request.Method, request.URL)
@@ -114,6 +125,43 @@ func (r *retriedWrite) put() error {
 func (r *retriedWrite) deleteValue() error {
 	r.record = func(p promise) { r.w.tables[r.table].delete(r.partition, onlyRow(r.key), r.w.version("", p)) }
 	return r.client.Delete(r.ctx, r.partition, r.key, "quorum")
+}
+
+func (r *retriedWrite) putInBatch() error {
+	return r.writeMany(&plannedWrite{Bucket: r.partition, Key: r.key, marker: randomText(r.w.draw, markerLength)})
+}
+
+func (r *retriedWrite) deleteInBatch() error {
+	return r.writeMany(&plannedWrite{Bucket: r.partition, Key: r.key, Delete: true})
+}
+
+// writeMany adds a put of a key that nobody else changes. Its retry must succeed, and move no expiry.
+func (r *retriedWrite) writeMany(contested *plannedWrite) error {
+	w := r.w
+	other := &plannedWrite{Bucket: r.partition, Key: r.key + "-other", marker: randomText(w.draw, markerLength)}
+	if end := w.now().Add(time.Hour).Truncate(time.Second); w.isSurelyAhead(end) {
+		other.expires, other.exactExpiry = end, true
+	}
+	r.contests = append(r.contests, &contest{pause: r.pause, table: r.table, partition: other.Bucket, key: other.Key})
+	var writes []client.Write
+	for _, p := range []*plannedWrite{contested, other} {
+		p.Data = []byte(p.marker)
+		value := client.Value{Data: p.Data, Expires: p.expires}
+		writes = append(writes, client.Write{Bucket: p.Bucket, Key: p.Key, Value: value, TTL: client.KeepExpiry, Delete: p.Delete})
+	}
+	r.record = func(p promise) {
+		w.recordWrite(contested, p)
+		w.recordWrite(other, p)
+	}
+	err := r.client.WriteMany(r.ctx, writes, "quorum")
+	failed, ok := errors.AsType[*client.WriteError](err)
+	switch {
+	case ok && errors.Is(failed.Errs[1], client.ErrSuperseded):
+		w.violate(BrokenPromise, "a client says that %s is superseded, which nobody else has written", other.Key)
+	case ok && errors.Is(failed.Errs[0], client.ErrSuperseded) && failed.Errs[1] == nil:
+		w.happened("batch of which one value was superseded")
+	}
+	return err
 }
 
 func (r *retriedWrite) deleteStream() error {

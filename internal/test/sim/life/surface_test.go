@@ -207,6 +207,8 @@ func (w *world) tour(done func() bool) {
 			w.step(a)
 		}
 		w.aside(w.tendSynopses)
+		w.aside(w.writeMany)
+		w.aside(w.keepExpiry)
 		w.inspect()
 		w.manageAccess()
 		w.hurry()

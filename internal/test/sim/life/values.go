@@ -126,10 +126,16 @@ func (w *world) checkValue(r *request, bucket, key string, asked int) map[string
 	if !w.expect(got, http.StatusOK, http.StatusNotFound) {
 		return nil
 	}
+	return w.judgeValue(got, bucket, key, asked)
+}
+
+// judgeValue judges a response with the status 200 or 404.
+func (w *world) judgeValue(got *response, bucket, key string, asked int) map[string]string {
 	t := w.tables[valuesTable]
 	found := map[string]string{}
 	if got.status == http.StatusOK {
 		found[key] = w.recognizeValue(t, bucket, key, string(got.body))
+		w.checkExpiry(bucket, key, found[key], got.header.Get("Dunlin-Expires"))
 	}
 	w.judge(t, bucket, found, onlyRow(key), w.reader(asked, got.began))
 	return found
