@@ -52,7 +52,7 @@ type answer struct {
 }
 
 func (a *API) newAnswer(w http.ResponseWriter, r *http.Request) *answer {
-	out := &answer{ResponseWriter: w, api: a, rc: http.NewResponseController(w), unread: a.cfg.AnswerTimeout}
+	out := &answer{ResponseWriter: w, api: a, rc: http.NewResponseController(w), unread: answerTimeout}
 	out.holder = bounds.NewHolder(r, out.interrupt)
 	return out
 }
@@ -162,7 +162,7 @@ func (w *answer) seen(t hlc.Timestamp) { w.clock = max(w.clock, t) }
 
 func clockText(t hlc.Timestamp) string { return strconv.FormatInt(int64(t), 10) }
 
-// pieceBytes is what a client must read within Config.AnswerTimeout.
+// pieceBytes is what a client must read within answerTimeout.
 const pieceBytes = 64 << 10
 
 // Write writes a piece at a time, each of which has its own deadline. Writers
@@ -217,7 +217,7 @@ func (w *answer) hangUp(r *http.Request, lines bool) {
 	if clock := w.session(); clock > 0 {
 		trailer = headerClock + ": " + clockText(clock) + "\r\n"
 	}
-	conn.SetWriteDeadline(time.Now().Add(w.api.cfg.AnswerTimeout))
+	conn.SetWriteDeadline(time.Now().Add(answerTimeout))
 	_, _ = io.WriteString(conn, "0\r\n"+trailer+"\r\n") // the last chunk; a client that is gone hears nothing
 }
 

@@ -197,7 +197,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (a *API) dispatch(out *answer, r *http.Request) {
 	out.Header()["Cross-Origin-Resource-Policy"] = sameOrigin // a page of another site can not even embed an answer
 	if r.Body != nil && r.Body != http.NoBody {
-		out.rc.SetReadDeadline(time.Now().Add(a.cfg.BodyTimeout))
+		out.rc.SetReadDeadline(time.Now().Add(bodyTimeout))
 	}
 	path := r.URL.EscapedPath()
 	out.level = levelInPath(path)

@@ -8,6 +8,19 @@ import (
 	engine "github.com/dunlindb/dunlin/internal/query"
 )
 
+const (
+	// maxTimeout bounds the timeout that a request may ask for.
+	maxTimeout = 10 * time.Minute
+	// answerTimeout is how long a client may leave a piece of its answer unread. Bulk requests have their own.
+	answerTimeout = 10 * time.Second
+	// headerTimeout bounds the time to send a request's header.
+	headerTimeout = 10 * time.Second
+	// bodyTimeout bounds the time to send a body that is not bulk.
+	bodyTimeout = time.Minute
+	// idleTimeout bounds the pause between two requests.
+	idleTimeout = 2 * time.Minute
+)
+
 // Config holds the frontend's bounds.
 type Config struct {
 	// Version is the binary's, for GET /.
@@ -24,8 +37,7 @@ type Config struct {
 	// MaxFuture is how far ahead an event's own time may lie.
 	MaxFuture time.Duration
 	// WriteTimeout is the coordinator's: how long a batch of bulk lines may take.
-	// TimeoutMax bounds the timeout that a request may ask for.
-	WriteTimeout, TimeoutMax time.Duration
+	WriteTimeout time.Duration
 
 	Connections int // open at once
 	Requests    int // requests in flight, of which a whole bulk body is one
@@ -38,12 +50,6 @@ type Config struct {
 	// may ask for 8 MiB of memory.
 	ZstdBodies int
 
-	// AnswerTimeout is how long a client may leave a piece of its answer unread; for
-	// bulk, Bulk has its own.
-	AnswerTimeout time.Duration
-	// HeaderTimeout bounds the time to send a request's header, BodyTimeout that
-	// of a body that is not bulk, IdleTimeout the pause between two requests.
-	HeaderTimeout, BodyTimeout, IdleTimeout time.Duration
 	// StopTimeout bounds the wait for requests in flight when Run is stopped.
 	StopTimeout time.Duration
 }
@@ -51,23 +57,18 @@ type Config struct {
 // DefaultConfig returns bounds that fit a node with default memory.
 func DefaultConfig() Config {
 	return Config{
-		EventBytes:    1 << 20,
-		ValueBytes:    1 << 20,
-		KeyBytes:      1 << 10,
-		MaxSeries:     engine.DefaultMaxSeries,
-		MaxFuture:     time.Hour,
-		WriteTimeout:  5 * time.Second,
-		TimeoutMax:    10 * time.Minute,
-		Connections:   4096,
-		Requests:      4096,
-		MemoryBytes:   20 << 20,
-		Bulk:          ingest.DefaultConfig(),
-		Tail:          tail.DefaultConfig(),
-		ZstdBodies:    8,
-		AnswerTimeout: 10 * time.Second,
-		HeaderTimeout: 10 * time.Second,
-		BodyTimeout:   time.Minute,
-		IdleTimeout:   2 * time.Minute,
-		StopTimeout:   15 * time.Second,
+		EventBytes:   1 << 20,
+		ValueBytes:   1 << 20,
+		KeyBytes:     1 << 10,
+		MaxSeries:    engine.DefaultMaxSeries,
+		MaxFuture:    time.Hour,
+		WriteTimeout: 5 * time.Second,
+		Connections:  4096,
+		Requests:     4096,
+		MemoryBytes:  20 << 20,
+		Bulk:         ingest.DefaultConfig(),
+		Tail:         tail.DefaultConfig(),
+		ZstdBodies:   8,
+		StopTimeout:  15 * time.Second,
 	}
 }

@@ -45,7 +45,7 @@ func (a *API) follow(w *answer, r *http.Request, known ...string) error {
 	if q.timeout > 0 {
 		return problem.BadInput("timeout", "does not apply to tailing: use wait to limit how long a response takes")
 	}
-	if f.Wait, err = q.duration("wait", a.cfg.TimeoutMax); err != nil {
+	if f.Wait, err = q.duration("wait", maxTimeout); err != nil {
 		return err
 	}
 	if f.Batch, err = tailBatch(&q); err != nil {

@@ -90,7 +90,7 @@ func (rr *requestReader) request(r *http.Request, known ...string) (request, err
 	if q.query, err = parseQuery(r.URL.RawQuery, known...); err != nil {
 		return q, err
 	}
-	if q.timeout, err = q.duration("timeout", rr.cfg.TimeoutMax); err != nil {
+	if q.timeout, err = q.duration("timeout", maxTimeout); err != nil {
 		return q, err
 	}
 	if q.session, err = clockHeader(r.Header, headerClock); err != nil {

@@ -25,11 +25,11 @@ func (a *API) Server() *http.Server {
 			return login.ConnContext(bounds.ConnContext(ctx, c))
 		},
 		Protocols:         protocols,
-		ReadHeaderTimeout: a.cfg.HeaderTimeout,
+		ReadHeaderTimeout: headerTimeout,
 		// Each answer sets a nearer deadline when it begins (bulk: with every
 		// piece); this one makes net/http set the connection's anew for a request.
-		WriteTimeout:   a.cfg.TimeoutMax + a.cfg.BodyTimeout + a.cfg.AnswerTimeout,
-		IdleTimeout:    a.cfg.IdleTimeout,
+		WriteTimeout:   maxTimeout + bodyTimeout + answerTimeout,
+		IdleTimeout:    idleTimeout,
 		MaxHeaderBytes: 64<<10 + 8*a.cfg.KeyBytes, // names, escaped, and a cursor
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams:          256,
