@@ -12,13 +12,15 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/dunlindb/dunlin/internal/test/loopback"
 )
 
 // TestListSurface prints the metrics of a real node and their labels, for scripts/compat/check.sh.
 func TestListSurface(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.DataDir = t.TempDir()
-	cfg.Listen.Host = "127.0.79.1"
+	cfg.Listen.Host = loopback.Host(t)
 	cfg.Bootstrap = true
 	cfg.ReplicationFactor = 1
 	env, err := SystemEnv(slog.New(slog.DiscardHandler))

@@ -43,23 +43,13 @@ e2e() {
 }
 
 # The tests with the build tag "surface" list what their package offers. They have to be inside
-# it to see hidden flags and tables of routes, so a release that lacks them borrows this tree's.
+# it to see hidden flags and tables of routes. Releases have them since 0.8.
 surface_packages=(./cmd/dunlin ./config ./internal/node ./internal/frontend/httpapi ./internal/frontend/admin ./internal/frontend/console)
 
 # list_surface DIR prints one line for each thing that the tree in DIR offers.
 list_surface() (
   cd "$1" || exit
-  present=()
-  for package in "${surface_packages[@]}"; do
-    # Releases up to 0.7 have these packages at the root, and the console in internal/.
-    for place in "$package" "./${package##*/}" "./internal/${package##*/}"; do
-      [[ -d $place ]] || continue
-      present+=("$place")
-      [[ -e $place/surface_test.go ]] || cp "$root/$package/surface_test.go" "$place/"
-      break
-    done
-  done
-  if ! listed=$(go test -tags surface,pebblegozstd -vet=off -ldflags -w -count=1 -v -run '^TestListSurface$' "${present[@]}" 2>&1); then
+  if ! listed=$(go test -tags surface,pebblegozstd -vet=off -ldflags -w -count=1 -v -run '^TestListSurface$' "${surface_packages[@]}" 2>&1); then
     echo "$listed" | grep -v '^surface: ' >&2
     exit 1
   fi

@@ -3,7 +3,7 @@
 #
 #   freeze.sh X.Y [surface] [cluster] [directories]     all three by default; 0.1 has only directories
 #
-#   surface      its commands, flags, settings, metrics and routes, for check.sh
+#   surface      its commands, flags, settings, metrics and routes, for check.sh; a release before 0.8 cannot list them
 #   cluster      a stopped cluster that has used each feature, for TestUpgradeFromFrozenReleases
 #   directories  a crashed cluster with its responses, for TestStartFixtures, TestMigrateFixtures and TestValuesOfReleases
 set -euo pipefail
