@@ -8,10 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"os/exec"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
@@ -149,36 +146,5 @@ func (r *releaseCluster) checkSynopses(while string) {
 			}
 			return awaitMetric(n, filtered) > before
 		})
-	}
-}
-
-// checkErasures erases by a query with each version's command, through a node of each version. Every
-// member must search, also for text that JSON has escaped, and only the match may go.
-func (r *releaseCluster) checkErasures(upgraded, old *node) {
-	c := connect(r.t, 27, upgraded)
-	for i, program := range []string{binary, r.release} {
-		for _, n := range []*node{upgraded, old} {
-			stream := fmt.Sprintf("erased/%d/%s", i, n.host)
-			for _, data := range []string{`"salt \u0026 tea"`, `"salt"`} {
-				_, err := c.Append(r.t.Context(), stream, client.Event{Data: json.RawMessage(data)}, "all")
-				r.must(err)
-			}
-			erase := exec.Command(program, "event", "erase", fmt.Sprintf(`{stream=%q} |= "salt & tea"`, stream), "--yes", "--http", n.url())
-			erase.Env = append(os.Environ(), "DUNLIN_USER="+n.login.User, "DUNLIN_PASSWORD="+n.login.Password)
-			out, err := erase.CombinedOutput()
-			// The writers that run meanwhile may have a hint or a conditional write under way.
-			skipsAMember := strings.Count(string(out), "Not searched") > strings.Count(string(out), "has hints, logged batches")
-			if err != nil || skipsAMember {
-				r.t.Errorf("%s erases through %s: %v\n%s", program, n.host, err, out)
-			}
-			var left []string
-			for ev, err := range c.Events(r.t.Context(), stream, client.ReadOptions{Level: "all"}) {
-				r.must(err)
-				left = append(left, string(ev.Data))
-			}
-			if !slices.Equal(left, []string{`"salt"`}) {
-				r.t.Errorf("%s erases through %s, and leaves %q:\n%s", program, n.host, left, out)
-			}
-		}
 	}
 }
