@@ -18,6 +18,12 @@ func (a *AntiEntropy) VerifiedBy(v *schema.View, placement string, id token.Rang
 	return ok
 }
 
+// Unverified is TableStatus.OldestUnverified and TableStatus.Never for all tables of a view.
+func (a *AntiEntropy) Unverified(v *schema.View) (oldest time.Duration, never int) {
+	_, all := a.ledger.CountAll(v)
+	return all.Oldest, all.Never
+}
+
 // VerifiedByAll reports whether a range was verified with all its other replicas, in every
 // placement that has it on this node, by comparisons that began after a time. It waits for
 // members that are down, but not for those that are declared dead, nor for the one that takes

@@ -126,7 +126,7 @@ func (r *replay) send(ctx context.Context, view *schema.View) {
 	c.begin()
 	for i := range c.kept {
 		k := &c.kept[i]
-		if k.unreadable || k.where.Early || !r.sendOne(ctx, k) {
+		if k.unreadable || k.where.Early || !r.sendOne(ctx, view, k) {
 			r.leave(i)
 			break
 		}
@@ -183,7 +183,7 @@ func (r *replay) leave(i int) {
 const replayBurst = 50 * time.Millisecond
 
 // sendOne sends a hint's parcels; it reports false when sending on is of no use.
-func (r *replay) sendOne(ctx context.Context, k *kept) bool {
+func (r *replay) sendOne(ctx context.Context, view *schema.View, k *kept) bool {
 	h, c := r.h, r.chunk
 	for i := k.from; i < k.to; i++ {
 		p := &c.boxes[i]
@@ -195,6 +195,7 @@ func (r *replay) sendOne(ctx context.Context, k *kept) bool {
 			return false
 		}
 		r.group = wire.Group{Version: k.where.Version, Born: k.Born, Count: p.Rows, Entries: p.Entries}
+		r.group.Replayed = view.Features >= schema.FeatureRelease09
 		h.env.Apply(p.To, &r.group, time.Now().Add(h.cfg.ReplayTimeout), c, tag)
 	}
 	return true

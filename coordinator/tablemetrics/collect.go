@@ -15,6 +15,9 @@ var (
 		"Rows of the table returned by the reads that this node coordinated.", "keyspace", "table")
 	failuresDesc = describe("failed_requests_total",
 		"Coordinated requests to the table that failed, wholly or in part.", "keyspace", "table")
+	discardedDesc = describe("discarded_writes_total",
+		"Rows that reached this replica by a hint or a repair after a newer write had replaced them. It indicates updates that were lost in a partition, and is not a bound.",
+		"keyspace", "table")
 	latencyDesc = describe("request_duration_seconds",
 		"Latency of the requests to the table that this node coordinates, by operation. A write to several tables counts for each.",
 		"keyspace", "table", "op")
@@ -35,7 +38,7 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 // Describe implements prometheus.Collector.
 func (s *Set) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		rowsWrittenDesc, rowsReadDesc, failuresDesc, latencyDesc, diskBytesDesc, unlabeledDesc, offlineTablesDesc, offlineBytesDesc,
+		rowsWrittenDesc, rowsReadDesc, failuresDesc, discardedDesc, latencyDesc, diskBytesDesc, unlabeledDesc, offlineTablesDesc, offlineBytesDesc,
 	} {
 		to <- d
 	}
@@ -75,6 +78,9 @@ func (t *Table) collect(to chan<- prometheus.Metric, n name) {
 	}
 	if used {
 		to <- counter(failuresDesc, t.failures.Load(), n)
+	}
+	if discarded := t.discarded.Load(); used || discarded > 0 {
+		to <- counter(discardedDesc, discarded, n)
 	}
 }
 

@@ -191,3 +191,14 @@ func TestOfflineTablesAreSummedWithoutLabels(t *testing.T) {
 	f.expect("offline_tables", "2")
 	f.expect("offline_disk_bytes", "200")
 }
+
+func TestDiscardsAreNamedAlsoOverTheLimit(t *testing.T) {
+	f := newFixture(t, 3)
+	f.write("rows", 1)
+	f.set.Table(f.view.TableNamed("dunlin", "kv").ID).Discard(2)
+	f.set.Table(f.view.TableNamed("dunlin", "days").ID).Discard(3)
+	f.expect("discarded_writes_total", "(other)=3 kv=2 rows=0")
+	if all := f.set.Discards(); len(all) != 2 || all["dunlin.kv"].Rows != 2 || all["dunlin.days"].Rows != 3 {
+		t.Errorf("the discards are %v", all)
+	}
+}

@@ -26,6 +26,8 @@ type Table struct {
 	rowsWritten atomic.Uint64
 	rowsRead    atomic.Uint64
 	failures    atomic.Uint64
+	discarded   atomic.Uint64
+	lastDiscard atomic.Pointer[time.Time] // set before discarded rises
 	latency     [Ops]histogram
 	// sum is set for a table over the limit. It is exported in that table's place.
 	sum *Table

@@ -6,7 +6,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/coordinator/tablemetrics"
+	"github.com/dunlindb/dunlin/internal/consumers/groupstore"
 	"github.com/dunlindb/dunlin/internal/diagnose/traffic"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/machine"
 	"github.com/dunlindb/dunlin/internal/process/metric"
 	"github.com/dunlindb/dunlin/storage"
@@ -43,6 +45,16 @@ func (n *Node) watch() {
 	set.Gauge("clock_max_skew_seconds", "The setting clock.max_skew.").Set(n.cfg.Clock.MaxSkew.Seconds())
 	set.GaugeFunc("scheduler_latency_p99_seconds", "The 99th percentile of the time that goroutines waited for a processor, in about the last minute. Above a few milliseconds, the node is short of CPU.", new(machine.SchedulerWaits).P99)
 	n.env.Registry.MustRegister(clusterCollector{n})
+	metric.MustSet(n.env.Registry, "dunlin_cluster_").GaugeFunc("converged_timestamp_seconds",
+		"Unix time before which every acknowledged write has reached all replicas, as this node last found; 0 if that is unknown. It stands still while a member is down.",
+		n.Reporter.ConvergedUntil)
+}
+
+// countDiscards leaves out the table of consumer groups, whose writes are all conditional, and so lose nothing.
+func (n *Node) countDiscards(table *schema.TableView, rows int) {
+	if table.Keyspace != schema.BuiltinKeyspace || table.Name != groupstore.TableName {
+		n.metrics.tables.Table(table.ID).Discard(rows)
+	}
 }
 
 // newTableMetrics registers the metrics by table, which the coordinator feeds.

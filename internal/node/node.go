@@ -187,7 +187,7 @@ func (n *Node) build() error {
 	n.replica, err = replica.New(n.cfg.replica(), replica.Env{
 		Engine: n.engine, Self: n.catalog.Self(), View: n.catalog.View, CatchUp: n.catalog.Learner.CatchUp,
 		Clock: n.clock, Stalled: n.ceiling.Stalled, StalledWrites: n.Readiness.stalledReplica, CPUQuota: n.env.CPUQuota,
-		Horizon: n.Healing.Horizon, Panics: n.panics, Logger: n.log, Registerer: n.env.Registry,
+		Horizon: n.Healing.Horizon, Discarded: n.countDiscards, Panics: n.panics, Logger: n.log, Registerer: n.env.Registry,
 	})
 	if err != nil {
 		return err

@@ -15,7 +15,7 @@ func (n *Node) newReporter() *report.Reporter {
 		Cluster: n.cluster, Facts: n.facts, Started: n.started, Physical: n.env.Physical, Now: n.wall.Now, Panics: n.panics,
 		Catalog: n.catalog, Roster: n.peers, Transport: n.transport, Consumers: n.consumers, Topology: n.Topology,
 		Disk: reportedDisk{n}, Engine: n.engine, Replica: n.replica, Labels: diskwatch.NewFigure[doctor.Label](n.diskWatch, n.panics),
-		Samples: n.staleness, Traffic: n.metrics.traffic, Rejects: n.rejects,
+		Samples: n.staleness, Tables: n.metrics.tables, Traffic: n.metrics.traffic, Rejects: n.rejects,
 		Hints: n.Healing.hints, AntiEntropy: n.Healing.antientropy, Rebalance: n.rebalance,
 	})
 }

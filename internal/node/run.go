@@ -107,6 +107,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	n.startHealing(g)
 	n.startUpkeep(g)
 	g.start("history", n.job(job{name: "history", every: report.HistoryEvery, step: n.Reporter.SampleHistory}))
+	g.start("convergence", n.job(job{name: "convergence", every: report.ConvergenceEvery, step: n.Reporter.CheckConvergence}))
 	n.startCoordinator(g)
 	g.start("consumer groups", n.jobAfterHold(job{name: "consumer groups", every: groupstore.MonitorEvery, step: n.consumers.Step}))
 	g.start("http", n.frontends.runHTTP)

@@ -49,7 +49,7 @@ type part struct {
 	retired   int             // rows below a retention floor, which are dropped
 	repeated  int             // rows that the store has already, which are left out
 	tooLate   bool            // its ingest time was behind the watermark
-	suspects  []order.Suspect // rows of an ordered group that may be superseded
+	suspects  []order.Suspect // rows of an ordered group, a hint or a repair that may be superseded
 	changed   []token.RangeID // whose leaves' records it has changed
 	deleted   []deletedStream
 }

@@ -46,6 +46,7 @@
 //     total: see shardIDs.
 //   - The entries of secondary indexes are in the batches of their rows (package index).
 //   - The acknowledgement of an ordered group names each row that something stored supersedes (order.go).
+//     Such rows of hints and repairs are only counted (discards.go).
 //   - Every Apply ends in exactly one call of its sink, also after Close.
 //
 // Goroutines: Apply runs on its caller's goroutine and the committers', Read

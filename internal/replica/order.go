@@ -67,6 +67,8 @@ func (a *apply) acknowledge() {
 	switch {
 	case len(suspects) == 0:
 		a.end(wire.Verdict{})
+	case !a.group.Ordered:
+		a.acknowledgeCopy(suspects)
 	case !r.mayWait():
 		a.end(wire.Verdict{Code: wire.Failed, Detail: "the node is stopping"})
 	default:

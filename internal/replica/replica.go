@@ -17,6 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/conc"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/internal/replica/directory"
@@ -55,6 +56,9 @@ type Env struct {
 	StalledWrites func() error
 	// CPUQuota takes the place of GOMAXPROCS for the share of queries; 0: there is none.
 	CPUQuota float64
+	// Discarded hears of rows that came by a hint or a repair after a newer write had replaced them. Nil: they
+	// are not looked for.
+	Discarded func(table *schema.TableView, rows int)
 	// Panics contains a panic in the read for an acknowledgement. It may be nil.
 	Panics     *panics.Guard
 	Logger     *slog.Logger
@@ -123,6 +127,8 @@ type Replica struct {
 	shardIDs   shardIDs
 	deletions  deletionTimes
 
+	discardChecks conc.Rate // in rows
+
 	reads     readGuard
 	slices    sync.Pool // of *sliceBuffer
 	queries   *queryShare
@@ -157,6 +163,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 		committers: make([]committer, env.Engine.Committers()),
 		removed:    map[uint32]uint32{},
 	}
+	r.discardChecks.Burst = discardChecksBurst
 	r.Leaves = newLeaves(r.engine, &r.views)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	var err error

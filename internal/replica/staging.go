@@ -94,8 +94,11 @@ func (s *staging) stageRow(row plannedRow) {
 // noteOrder raises the bounds of a row, and remembers it if its acknowledgement must wait for a read.
 func (s *staging) noteOrder(row plannedRow) {
 	doubt := s.state.bounds.Note(row.key, row.value)
-	if doubt != order.NoDoubt && s.a.group.Ordered {
-		bound := s.state.bounds.Of(row.key)
+	if doubt == order.NoDoubt || (!s.a.group.Ordered && !s.a.countsDiscards()) {
+		return
+	}
+	bound := s.state.bounds.Of(row.key)
+	if s.a.group.Ordered || s.mayBeDiscarded(row, bound) {
 		s.suspects = append(s.suspects, order.Suspect{Key: row.key, Fragment: row.value, Doubt: doubt, Bound: bound})
 	}
 }

@@ -115,6 +115,13 @@ func replicas() panels {
 			query{maxBy("address", withAddress("dunlin_transport_peer_latency_seconds")), "{{address}}"}),
 		graph("Ranges to receive", units.Number, "What each node still lacks in the topology change in progress.",
 			query{sumBy("instance", "dunlin_rebalance_ranges - dunlin_rebalance_complete_ranges"), "{{instance}}"}).Decimals(0),
+		graph("Replicas converged up to", units.Seconds,
+			"Every write that was acknowledged longer ago has reached all replicas. It grows while a member is down. A gap means that it is unknown, as during a topology change.",
+			query{"time() - max(" + inCluster(nonzero("dunlin_cluster_converged_timestamp_seconds")) + ")", "ago"}).Span(12),
+		graph("Discarded writes", units.Number,
+			"Rows that reached a replica by a hint or a repair after a newer write had replaced them, since the nodes started. "+
+				"A step after a partition indicates lost updates. Ordinary overwrites during an outage can count too.",
+			query{topTen(sumBy("keyspace, table", "dunlin_table_discarded_writes_total")), "{{keyspace}}.{{table}}"}).Span(12).Decimals(0),
 	}
 }
 

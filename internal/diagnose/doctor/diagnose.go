@@ -61,6 +61,7 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e.checkQueue()
 	e.checkHints()
 	e.checkRepair()
+	e.checkDiscards()
 	e.checkTombstoneGC()
 	e.checkMerges()
 	e.checkRetention()

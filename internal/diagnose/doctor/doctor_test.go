@@ -325,6 +325,11 @@ func (f fact) applyToNode(s *Snapshot) bool {
 		r.Retention.OverLimit = map[uint32]string{schema.EventsTable: f.rest(2)}
 	case "limit-stopped":
 		r.Retention.LimitStopped = true
+	case "discards": // ROWS AGE TABLE...
+		r.Discards = map[string]Discards{}
+		for _, table := range f.words[4:] {
+			r.Discards[table] = Discards{Rows: uint64(f.number(2)), Age: f.duration(3)}
+		}
 	case "lost-writes": // AGE
 		r.LostWrites = &LostWrites{Count: 2, Age: f.duration(2)}
 	case "crashed": // AGE CAUSE

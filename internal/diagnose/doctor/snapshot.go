@@ -9,6 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
 	"github.com/dunlindb/dunlin/internal/diagnose/rejects"
+	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -42,6 +43,9 @@ type Report struct {
 
 	// LostWrites is nil if it has never lost synced writes.
 	LostWrites *LostWrites `json:"lost_writes,omitempty"`
+
+	// Discards are by "keyspace.table".
+	Discards map[string]Discards `json:"discards,omitempty"`
 
 	// Rejections are what it has refused of shippers.
 	Rejections []rejects.Tally `json:"rejections,omitempty"`
@@ -139,6 +143,8 @@ type Snapshot struct {
 
 	Replication []client.ReplicationChange // that are copying, queued or blocked
 	LastBackup  *Backup                    // nil: none was recorded
+
+	Convergence staleness.Convergence
 
 	RecoveryLoss *document.RecoveryLoss // nil: none is recorded
 	Moved        *document.Moved        // nil: the catalog has the asked node's address

@@ -7,7 +7,7 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
-// Cluster is what the members have reported about one table.
+// Cluster is what the members have reported about one table, or about all if Table is nil.
 type Cluster struct {
 	View    *schema.View
 	Table   *schema.TableView
@@ -46,7 +46,7 @@ type MemberReport struct {
 type Hints struct {
 	Target ring.NodeID   `json:"target"`
 	Count  int64         `json:"count"`
-	Age    time.Duration `json:"age"` // of the oldest
+	Age    time.Duration `json:"age"` // of the oldest; 0: unknown
 	// Counted hints were acknowledged in place of a replica, and may be a write's only copies.
 	Counted bool `json:"counted"`
 }

@@ -5,6 +5,8 @@
 //   - What is usual: how long after its acknowledgement a write is visible to every read (lag.go).
 //   - The worst case: which replicas are behind, and how old a write must be to be on all (worst.go).
 //
+// The worst case of all tables is their Convergence (convergence.go).
+//
 // Every write goes to all replicas, whatever its level, so one sample tells about all levels. A
 // write at W is acknowledged when the confirmations reach W. It is safe from reads at R when the
 // replicas that have not confirmed it are too few for R, in any datacenter. Its lag is the time

@@ -97,6 +97,9 @@ func (c *Cluster) replicatedAge() (age time.Duration, unknown string) {
 		unverified = max(unverified, m.Report.OldestUnverified)
 		sinceReplay = min(sinceReplay, m.Report.SinceCountedReplay)
 		for _, h := range m.Report.Hints {
+			if h.Counted && h.Age == 0 {
+				return 0, "hints that have counted toward a level are waiting, and their age is unknown"
+			}
 			if h.Counted {
 				counted = max(counted, h.Age)
 			}

@@ -107,6 +107,7 @@ func (s *Server) addReports(ctx context.Context, status *Status) (asked bool) {
 		return false // the status of a node that is no member lists none
 	}
 	status.Availability = snapshot.Availability()
+	status.Convergence = &snapshot.Convergence
 	for i := range snapshot.Members {
 		m := &snapshot.Members[i]
 		at := slices.IndexFunc(status.Members, func(row Member) bool { return row.ID == m.ID.String() })

@@ -5,6 +5,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
+	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 )
 
 // Status is what a node knows of itself and its cluster.
@@ -36,6 +37,8 @@ type Status struct {
 	Keyspaces []Keyspace `json:"keyspaces,omitempty"`
 	// Availability is set only with members=all, and only while a member is down, or refuses reads or writes.
 	Availability *doctor.Availability `json:"availability,omitempty"`
+	// Convergence is set only with members=all.
+	Convergence *staleness.Convergence `json:"convergence,omitempty"`
 	// Change is the change of the layout on its way.
 	Change *client.ChangeProgress `json:"change,omitempty"`
 	// ReplicationChanges are those that are copying, and then the queue in its order.

@@ -4,5 +4,5 @@
 // A Reporter changes nothing in the node: it only reads the parts in its Env. A member that is
 // known to be unreachable is not waited for.
 //
-// The package has no long-lived goroutines. SampleHistory is a job.
+// The package has no long-lived goroutines. SampleHistory and CheckConvergence are jobs.
 package report

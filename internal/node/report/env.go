@@ -5,6 +5,7 @@ import (
 
 	"github.com/dunlindb/dunlin/antientropy"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/coordinator/tablemetrics"
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/internal/cluster/copyguard"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
@@ -46,6 +47,7 @@ type Env struct {
 	Replica *replica.Replica
 	Labels  *diskwatch.Figure[doctor.Label] // keeps the count of labels, which reads the disk
 	Samples *staleness.Recorder
+	Tables  *tablemetrics.Set
 	Traffic *traffic.Meter
 	Rejects *rejects.Recorder
 

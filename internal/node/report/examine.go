@@ -42,6 +42,7 @@ func (r *Reporter) Examine(ctx context.Context) (*doctor.Snapshot, error) {
 	var replies members.Replies[doctor.Member]
 	var asking sync.WaitGroup
 	asking.Go(func() { replies = members.Ask(ctx, r.poll(reportTimeout), members.Of(v.Ring), r.examineMember) })
+	asking.Go(func() { s.Convergence = r.askConvergence(ctx, v) })
 	s.Change = r.examineChange(ctx, v)
 	asking.Wait()
 	for i, reply := range replies {

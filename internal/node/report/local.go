@@ -35,6 +35,7 @@ func (r *Reporter) Local() *doctor.Report {
 		DiskSpeed:    facts.DiskSpeed,
 		Hints:        r.hintsReport(),
 		Repair:       r.repairReport(),
+		Discards:     r.discardsReport(),
 		Retention:    facts.Retention,
 		Certificate:  facts.Certificate,
 		MoveIdle:     r.history.moveIdle(v),
@@ -122,6 +123,14 @@ func (r *Reporter) repairReport() doctor.Repair {
 		out.Unverified = max(out.Unverified, t.OldestUnverified)
 	}
 	return out
+}
+
+func (r *Reporter) discardsReport() map[string]doctor.Discards {
+	all := map[string]doctor.Discards{}
+	for table, d := range r.env.Tables.Discards() {
+		all[table] = doctor.Discards{Rows: d.Rows, Age: time.Since(d.Last)}
+	}
+	return all
 }
 
 func (r *Reporter) crashReport(last *panics.Crash) *doctor.Crash {

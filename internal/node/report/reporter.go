@@ -31,7 +31,8 @@ type Reporter struct {
 	env     Env
 	history history
 
-	rejections peerRejections
+	rejections  peerRejections
+	convergence convergence
 
 	// Running has the queries that this node coordinates.
 	Running running.Registry

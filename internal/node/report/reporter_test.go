@@ -39,7 +39,7 @@ func TestMembersWithoutAReport(t *testing.T) {
 	parts := emptyParts{down: kit.Node(down)}
 	env := Env{
 		Catalog: parts, Roster: parts, Transport: parts, Consumers: parts,
-		Self: kit.Node(self), Physical: time.Now, Now: time.Now, Panics: kit.Guard(t, panics.Admin, 3),
+		Self: kit.Node(self), Physical: time.Now, Now: time.Now, Panics: kit.Guard(t, panics.Admin, 4),
 		View: func() *schema.View { return v },
 		Call: func(ctx context.Context, to ring.NodeID, kind string, _ []byte) ([]byte, error) {
 			if to == kit.Node(refusing) {

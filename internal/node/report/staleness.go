@@ -19,6 +19,8 @@ type stalenessRequest struct {
 	Keyspace string        `json:"keyspace"`
 	Table    string        `json:"table"`
 	Window   time.Duration `json:"window"`
+	// AllTablesOf asks about all tables of that catalog instead. Release 0.8 refuses such a request.
+	AllTablesOf *schema.Version `json:"all_tables_of,omitempty"`
 }
 
 // Staleness asks all members at once about a table ("keyspace.table") and the samples of a window.
@@ -33,14 +35,20 @@ func (r *Reporter) Staleness(ctx context.Context, table string, window time.Dura
 	if t == nil {
 		return nil, &schema.NotFoundError{Table: table}
 	}
-	body, _ := json.Marshal(stalenessRequest{Keyspace: keyspace, Table: name, Window: window}) // strings and a number
+	c := r.askStaleness(ctx, v, stalenessRequest{Keyspace: keyspace, Table: name, Window: window})
+	c.Table = t
+	return c, nil
+}
+
+func (r *Reporter) askStaleness(ctx context.Context, v *schema.View, request stalenessRequest) *staleness.Cluster {
+	body, _ := json.Marshal(request) // strings and numbers
 	began := time.Now()
 	replies := ask[staleness.MemberReport](ctx, r, v, reportTimeout, CallStaleness, body)
-	c := &staleness.Cluster{View: v, Table: t, Window: window, Elapsed: time.Since(began)}
+	c := &staleness.Cluster{View: v, Window: request.Window, Elapsed: time.Since(began)}
 	for _, reply := range replies {
 		c.Members = append(c.Members, stalenessMember(reply.Get()))
 	}
-	return c, nil
+	return c
 }
 
 // stalenessMember counts a member as up if it has sent any response, even a refusal.
@@ -56,6 +64,9 @@ func (r *Reporter) localStaleness(body []byte) (*staleness.MemberReport, error) 
 	var request stalenessRequest
 	if err := json.Unmarshal(body, &request); err != nil {
 		return nil, wire.Refuse("refused", "the request cannot be read: %v", err)
+	}
+	if request.AllTablesOf != nil {
+		return r.localConvergence(*request.AllTablesOf)
 	}
 	unknown := wire.Refuse("refused", "it does not know the table yet")
 	v := r.env.View()

@@ -26,6 +26,8 @@ type Group struct {
 	Place hlc.Timestamp
 	// Ordered asks the replica to name the rows for which it holds something newer (Verdict.Newer).
 	Ordered bool
+	// Replayed marks a hint that is delivered to a replica. It needs schema.FeatureRelease09.
+	Replayed bool
 	// TTLClock, unless it is 0, is what the clock that has started the rows' TTL shows now. A replica whose
 	// own clock is far ahead of that refuses the group.
 	TTLClock hlc.Timestamp

@@ -27,6 +27,7 @@ const (
 	flagOrdered   = 1 << 3 // group
 	flagTTLClock  = 1 << 4 // group
 	flagBlocks    = 1 << 5 // group
+	flagReplayed  = 1 << 6 // group
 	flagReverse   = 1 << 0 // read
 	flagDigest    = 1 << 1 // read
 	flagStart     = 1 << 2 // read: Start is not nil
@@ -75,7 +76,7 @@ func AppendGroup(dst []byte, g *Group) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(g.Born))
 	dst = binary.BigEndian.AppendUint32(dst, uint32(g.Count))
 	dst = append(dst, flag(held, flagTarget)|flag(g.Place > 0, flagPlace)|flag(g.Batch.ID != 0, flagBatch)|
-		flag(g.Ordered, flagOrdered)|flag(g.TTLClock > 0, flagTTLClock)|flag(len(g.Blocks) > 0, flagBlocks))
+		flag(g.Ordered, flagOrdered)|flag(g.TTLClock > 0, flagTTLClock)|flag(len(g.Blocks) > 0, flagBlocks)|flag(g.Replayed, flagReplayed))
 	if held {
 		dst = append(dst, g.Target[:]...)
 	}
@@ -102,8 +103,9 @@ func AppendGroup(dst []byte, g *Group) []byte {
 func DecodeGroup(b []byte) (Group, error) {
 	d := Decoder{B: b}
 	g := Group{Version: d.Uint64(), Born: hlc.Timestamp(d.Uint64()), Count: int(d.Uint32())}
-	f := d.Flags(flagTarget | flagPlace | flagBatch | flagOrdered | flagTTLClock | flagBlocks)
+	f := d.Flags(flagTarget | flagPlace | flagBatch | flagOrdered | flagTTLClock | flagBlocks | flagReplayed)
 	g.Ordered = f&flagOrdered != 0
+	g.Replayed = f&flagReplayed != 0
 	if f&flagTarget != 0 {
 		copy(g.Target[:], d.Take(len(g.Target)))
 		d.Require(g.Target != (ring.NodeID{}))

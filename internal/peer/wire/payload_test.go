@@ -126,6 +126,7 @@ func TestGroupRoundTrip(t *testing.T) {
 		{Version: 1 << 60, Born: -5, Count: 2, Entries: []byte("four")},
 		{Count: 1, Target: ring.NodeID{1, 15: 2}, Entries: []byte("four")},
 		{Count: 1, Place: 7, Entries: []byte("four")},
+		{Count: 1, Replayed: true, Entries: []byte("four")},
 		{Count: 1, Place: 7, Ordered: true, TTLClock: 9, Entries: []byte("four")},
 		{Count: 1, Place: 7, Target: ring.NodeID{1}, Entries: []byte("four")},
 		{Count: 1, Batch: Batch{ID: 1 << 63, Level: 17}, Entries: []byte("four")},

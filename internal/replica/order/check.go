@@ -41,8 +41,7 @@ const rowsPerLook = 64
 // write's own first attempt. It names a bound only for damaged data: no retry could read that either, and writes
 // must continue.
 func Check(ctx context.Context, suspects []Suspect, store Store, gaps storage.Gaps) (_ wire.Newer, err error) {
-	slices.SortFunc(suspects, func(a, b Suspect) int { return bytes.Compare(a.Key, b.Key) })
-	c := checker{store: store, gaps: gaps, first: suspects[0].Key, last: suspects[len(suspects)-1].Key}
+	c := newChecker(suspects, store, gaps)
 	defer func() { err = errors.Join(err, c.close()) }()
 
 	newer := map[wire.RowID]hlc.Timestamp{}
@@ -84,6 +83,12 @@ type checker struct {
 	written, stored      record.Row
 }
 
+// newChecker sorts the suspects.
+func newChecker(suspects []Suspect, store Store, gaps storage.Gaps) checker {
+	slices.SortFunc(suspects, func(a, b Suspect) int { return bytes.Compare(a.Key, b.Key) })
+	return checker{store: store, gaps: gaps, first: suspects[0].Key, last: suspects[len(suspects)-1].Key}
+}
+
 func (c *checker) close() (err error) {
 	for _, cursor := range [...]*storage.Cursor{c.walker, c.finder} {
 		if cursor != nil {
@@ -122,20 +127,26 @@ func (c *checker) superseding(ctx context.Context, s Suspect) (int64, error) {
 	if k.Space == record.SpaceHeads {
 		return supersedingHead(ctx, c.store, &k, s.Fragment)
 	}
-	shadow := int64(record.NoShadow)
+	shadow, err := c.loadRow(s, &k)
+	if err != nil {
+		return 0, err
+	}
+	return c.written.SupersededIn(&c.stored, shadow), nil
+}
+
+// loadRow makes c.written and c.stored those of a suspect, and returns the row's Head.ShadowAt.
+func (c *checker) loadRow(s Suspect, k *record.Key) (shadow int64, err error) {
+	shadow = record.NoShadow
 	if s.Doubt == MayBeDeleted {
-		if err := c.readHead(&k); err != nil {
+		if err := c.readHead(k); err != nil {
 			return 0, err
 		}
 		shadow = c.head.ShadowAt(k.Suffix)
 	}
-	if err := c.readRow(s.Key, &k); err != nil {
+	if err := c.readRow(s.Key, k); err != nil {
 		return 0, err
 	}
-	if err := record.DecodeRow(s.Fragment, &c.written); err != nil {
-		return 0, err
-	}
-	return c.written.SupersededIn(&c.stored, shadow), nil
+	return shadow, record.DecodeRow(s.Fragment, &c.written)
 }
 
 // readHead makes c.head that of a key's partition.

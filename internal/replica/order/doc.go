@@ -3,7 +3,7 @@
 //
 // Nearly all writes are the newest of their rows, and must not pay for a read. So Bounds keeps an upper bound
 // of the stored timestamps of each row, in memory. Only a write that is not above its bound is a Suspect, and
-// Check reads what is stored of it.
+// Check reads what is stored of it. CountDiscarded does the same for the rows of hints and repairs.
 //
 // Most bounds are shared by many rows, so a timestamp in the future would make suspects of unrelated writes
 // until that time. It gets a bound of its own partition instead (future.go). If it has entered the shared

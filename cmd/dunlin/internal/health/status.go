@@ -3,6 +3,7 @@ package health
 import (
 	"fmt"
 	"io"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/lookup"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/moves"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
+	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
 	"github.com/dunlindb/dunlin/ring/token"
 )
@@ -29,6 +31,9 @@ many ranges and replicas each has. That node asks the others for their version, 
 and hints. HINTS PENDING wait on other nodes for this member; HINTS HELD wait on this
 member for others. A member that is down shows "?". ADVERTISED is the name or address at
 which other nodes reach a member, and HTTP the one for clients.
+
+Every write that was acknowledged before the time in "replicas converged up to" has
+reached all of its replicas. That time stands still while a member is down.
 
 REPLICAS HELD counts the ranges that a member holds in any keyspace. The table of
 keyspaces has the replicas of a range in each datacenter, without those that are still
@@ -79,6 +84,9 @@ func printStatus(out io.Writer, s admin.Status) error {
 		(time.Duration(s.UptimeSeconds) * time.Second).String(), text.Bytes(s.Storage.Bytes), text.Count(int(s.Storage.RowsEstimate), "row", "rows"))
 	if b := s.LastBackup; b != nil {
 		fmt.Fprintf(out, "last backup: %s, to %s\n", text.Time(&b.Finished), text.Plain(b.Destination))
+	}
+	if c := s.Convergence; c != nil {
+		fmt.Fprintln(out, "replicas converged up to: "+convergenceText(c))
 	}
 	if s.NextCA != nil {
 		fmt.Fprintf(out, "CA rotation pending: the new CA takes over at %s. Give clients the output of \"dunlin ca\" before then\n", text.Time(s.NextCA))
@@ -138,6 +146,17 @@ func printStatus(out io.Writer, s admin.Status) error {
 	}
 	fmt.Fprintln(out)
 	return printTables(out, s.Tables)
+}
+
+func convergenceText(c *staleness.Convergence) string {
+	if c.Until == nil {
+		return "unknown, because " + text.Plain(c.Obstacle)
+	}
+	line := fmt.Sprintf("%s (%s ago)", text.Time(c.Until), text.Seconds(math.Ceil(c.AgeSeconds)))
+	if c.Obstacle != "" {
+		line += ", and no further, because " + text.Plain(c.Obstacle)
+	}
+	return line
 }
 
 func printTables(out io.Writer, tables []admin.Table) error {

@@ -55,3 +55,18 @@ func TestStatusWithoutCluster(t *testing.T) {
 		t.Errorf("it says:\n%s", s)
 	}
 }
+
+func TestStatusSaysUpToWhenReplicasHaveConverged(t *testing.T) {
+	for convergence, want := range map[string]string{
+		`{"until":"2027-01-09T15:20:31Z","age_seconds":14.2}`:                               "2027-01-09 15:20:31Z (15s ago)",
+		`{"until":"2027-01-09T15:20:31Z","age_seconds":600,"obstacle":"n3 did not report"}`: "2027-01-09 15:20:31Z (10m0s ago), and no further, because n3 did not report",
+		`{"obstacle":"a topology change is in progress"}`:                                   "unknown, because a topology change is in progress",
+	} {
+		var out strings.Builder
+		status := json.RawMessage(`{"catalog_version":9,"convergence":` + convergence + `}`)
+		err := cli.Show(&out, cli.OutputFlag{}, status, printStatus)
+		if err != nil || !strings.Contains(out.String(), "\nreplicas converged up to: "+want+"\n") {
+			t.Errorf("%v: the status is\n%s", err, &out)
+		}
+	}
+}
