@@ -12,8 +12,8 @@ import (
 
 // scopes have few letters, so that they overlap, and names that look like other forms.
 func scopes() *rapid.Generator[Scope] {
-	name := rapid.StringMatching(`(table:|keyspace:|stream:|prefix:)?[ab*.]{0,3}`)
-	return rapid.OneOf(rapid.Map(name, Stream), rapid.Map(name, Streams), rapid.SampledFrom([]Scope{
+	name := rapid.StringMatching(`(table:|keyspace:|stream:|prefix:|bucket:)?[ab*.\\]{0,3}`)
+	return rapid.OneOf(rapid.Map(name, Stream), rapid.Map(name, Streams), rapid.Map(name, Bucket), rapid.Map(name, Buckets), rapid.SampledFrom([]Scope{
 		Everything(), {Keyspace: "dunlin"}, {Keyspace: "dun"}, {Keyspace: "dunlin", Table: "kv"}, {Keyspace: "dun", Table: "events"},
 	}))
 }
@@ -25,7 +25,7 @@ func TestScopesAreReadAsWritten(t *testing.T) {
 			t.Fatalf("%#v is written %s, and read as %#v: %v", s, s, read, err)
 		}
 	})
-	for _, text := range []string{"", "table:kv", "table:.kv", "table:*.kv", "\xff"} {
+	for _, text := range []string{"", "table:kv", "table:.kv", "table:*.kv", "bucket:", "\xff"} {
 		if s, err := ParseScope(text); err == nil {
 			t.Errorf("%q is read as %#v", text, s)
 		}
@@ -37,6 +37,12 @@ func TestRightsHoldBelow(t *testing.T) {
 	path := func(s Scope) string {
 		if s == Everything() {
 			return ""
+		}
+		if s.OfBuckets() && s.Prefix {
+			return "dunlin/kv/http/" + s.Bucket
+		}
+		if s.OfBuckets() {
+			return "dunlin/kv/http/" + s.Bucket + "/"
 		}
 		if s.Prefix {
 			return "dunlin/events/" + s.Stream
@@ -77,6 +83,8 @@ func TestRefusalsNameTheCommand(t *testing.T) {
 		{Append, Streams("")}:       `tugs may not append to all streams: use only permitted streams, or grant those that are needed: dunlin user grant tugs --append 'PREFIX*'`,
 		{Append, Stream("*")}:       `tugs may not append to stream "*": dunlin user grant tugs --append 'stream:*'`,
 		{Write, Stream("';rm")}:     `tugs may not write to stream "';rm": dunlin user grant tugs --write ''\'';rm'`,
+		{Write, Bucket("a*")}:       `tugs may not write to bucket "a*": dunlin user grant tugs --write 'bucket:a\*'`,
+		{Read, Buckets("")}:         `tugs may not read all buckets: name a permitted bucket, or grant those that are needed: dunlin user grant tugs --read 'bucket:NAME'`,
 		Administer():                `tugs is not an administrator: dunlin user grant tugs --administrator`,
 		Monitoring():                `tugs may not read the metrics: dunlin user grant tugs --monitor`,
 	} {
@@ -170,7 +178,7 @@ func TestTreesCoverWhatTheirPrefixesDo(t *testing.T) {
 		}
 		r := reachOf(grants, Read)
 		for _, name := range rapid.SliceOfN(rapid.StringMatching(`[abäö]{0,6}`), 50, 50).Draw(t, "names") {
-			if want := slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(name, p) }); r.tree.covers(name) != want {
+			if want := slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(name, p) }); r.streams.tree.covers(name) != want {
 				t.Fatalf("%q is covered: %v", name, !want)
 			}
 		}

@@ -46,7 +46,8 @@ type Scope struct {
 	Keyspace string // "*": all
 	Table    string // empty: all of the keyspace
 	Stream   string // empty: all of the table
-	Prefix   bool   // Stream is what names begin with
+	Prefix   bool   // Stream or Bucket is what names begin with
+	Bucket   string // in place of Stream: see OfBuckets
 }
 
 // Everything is all keyspaces.
@@ -63,10 +64,10 @@ func Streams(prefix string) Scope {
 }
 
 // ScopeForms tells people how a scope is written.
-const ScopeForms = "STREAM, 'PREFIX*', table:KEYSPACE.TABLE, keyspace:KEYSPACE, or 'keyspace:*' for everything"
+const ScopeForms = "STREAM, 'PREFIX*', bucket:NAME, 'bucket:PREFIX*', table:KEYSPACE.TABLE, keyspace:KEYSPACE, or 'keyspace:*' for everything"
 
 // ParseScope reads one of ScopeForms. Names of streams that look like another form are
-// written stream:NAME and prefix:NAME.
+// written stream:NAME and prefix:NAME. The final star of a bucket's name is written \*.
 func ParseScope(text string) (s Scope, err error) {
 	kind, name, _ := strings.Cut(text, ":")
 	switch {
@@ -80,10 +81,12 @@ func ParseScope(text string) (s Scope, err error) {
 		s = Stream(name)
 	case kind == "prefix" && name != "":
 		s = Streams(name)
-	case strings.HasSuffix(text, "*"):
-		s = Streams(text[:len(text)-1])
+	case strings.HasPrefix(text, bucketMark):
+		if name != "" {
+			s = parseBuckets(name)
+		}
 	case text != "":
-		s = Stream(text)
+		s = parseStreams(text)
 	}
 	if s.Keyspace == "" || !utf8.ValidString(text) {
 		return Scope{}, fmt.Errorf("cannot grant a permission on %q: use %s", text, ScopeForms)
@@ -91,10 +94,20 @@ func ParseScope(text string) (s Scope, err error) {
 	return s, nil
 }
 
+// parseStreams reads STREAM or PREFIX*.
+func parseStreams(text string) Scope {
+	if prefix, starred := strings.CutSuffix(text, "*"); starred {
+		return Streams(prefix)
+	}
+	return Stream(text)
+}
+
 // String is the shortest text that ParseScope reads as s.
 func (s Scope) String() string {
 	short, long := s.Stream, "stream:"+s.Stream
 	switch {
+	case s.OfBuckets():
+		return bucketMark + s.bucketText()
 	case s.Table == "":
 		return "keyspace:" + s.Keyspace
 	case s.Stream == "":
@@ -120,6 +133,8 @@ func (s *Scope) UnmarshalText(text []byte) (err error) {
 // words names the scope in a sentence.
 func (s Scope) words() string {
 	switch {
+	case s.OfBuckets():
+		return s.bucketWords()
 	case s.Prefix:
 		return fmt.Sprintf("the streams that begin with %q", s.Stream)
 	case s.Stream != "":
@@ -143,7 +158,7 @@ func Administer() Grant { return Grant{Admin, Everything()} }
 func Monitoring() Grant { return Grant{Monitor, Everything()} }
 
 // String is the flag of "dunlin user grant". People paste it into shells, and clients choose
-// the names of streams: so it is quoted.
+// the names of streams and buckets: so it is quoted.
 func (g Grant) String() string {
 	if g.Right == Admin {
 		return "--administrator"

@@ -41,36 +41,62 @@ type Role struct {
 
 // reach is where a user has a right.
 type reach struct {
-	whole    []Scope  // tables and more
-	prefixes []string // in order; none begins with another
-	tree     tree     // of them, if there are any
-	streams  map[string]bool
+	whole            []Scope // tables and more
+	streams, buckets nameSet
 }
 
 func reachOf(grants []Grant, right Right) (r reach) {
-	var prefixes []string
-	r.streams = map[string]bool{}
 	for _, g := range grants {
 		switch {
 		case !g.Right.includes(right):
+		case g.On.OfBuckets():
+			r.buckets.add(g.On.Bucket, g.On.Prefix)
 		case g.On.Stream == "":
 			r.whole = append(r.whole, g.On)
-		case g.On.Prefix:
-			prefixes = append(prefixes, g.On.Stream)
 		default:
-			r.streams[g.On.Stream] = true
+			r.streams.add(g.On.Stream, g.On.Prefix)
 		}
 	}
-	slices.Sort(prefixes)
-	for _, p := range prefixes {
-		if n := len(r.prefixes); n == 0 || !strings.HasPrefix(p, r.prefixes[n-1]) {
-			r.prefixes = append(r.prefixes, p)
-		}
-	}
-	if len(r.prefixes) > 0 {
-		r.tree = treeOf(r.prefixes, 0)
-	}
+	r.streams.finish()
+	r.buckets.finish()
 	return r
+}
+
+// nameSet is names of one kind, and prefixes of such names.
+type nameSet struct {
+	prefixes []string // in order; none begins with another
+	tree     tree     // of them, if there are any
+	exact    map[string]bool
+}
+
+func (s *nameSet) add(name string, isPrefix bool) {
+	switch {
+	case isPrefix:
+		s.prefixes = append(s.prefixes, name)
+	case s.exact == nil:
+		s.exact = map[string]bool{name: true}
+	default:
+		s.exact[name] = true
+	}
+}
+
+// finish follows the last add.
+func (s *nameSet) finish() {
+	var shortest []string
+	slices.Sort(s.prefixes)
+	for _, p := range s.prefixes {
+		if n := len(shortest); n == 0 || !strings.HasPrefix(p, shortest[n-1]) {
+			shortest = append(shortest, p)
+		}
+	}
+	s.prefixes = shortest
+	if len(shortest) > 0 {
+		s.tree = treeOf(shortest, 0)
+	}
+}
+
+func (s *nameSet) covers(name string, isPrefix bool) bool {
+	return len(s.prefixes) > 0 && s.tree.covers(name) || !isPrefix && s.exact[name]
 }
 
 // May reports whether the user has a right on all of a scope.
@@ -89,12 +115,15 @@ func (reach *reach) covers(on *Scope) bool {
 			return true
 		}
 	}
-	return len(reach.prefixes) > 0 && reach.tree.covers(on.Stream) || !on.Prefix && reach.streams[on.Stream]
+	if on.OfBuckets() {
+		return reach.buckets.covers(on.Bucket, on.Prefix)
+	}
+	return reach.streams.covers(on.Stream, on.Prefix)
 }
 
 // MaySome reports whether the user has a right on any stream.
 func (r *Role) MaySome(right Right) bool {
-	some := func(o *Role) bool { return len(o.reach[right].prefixes)+len(o.reach[right].streams) > 0 }
+	some := func(o *Role) bool { return len(o.reach[right].streams.prefixes)+len(o.reach[right].streams.exact) > 0 }
 	return slices.ContainsFunc(r.all, some) || r.May(&Grant{right, Streams("")})
 }
 
@@ -102,10 +131,10 @@ func (r *Role) MaySome(right Right) bool {
 // order. A right on all streams is not among them: ask May for that.
 func (r *Role) Streams(right Right) (names, prefixes []string) {
 	for _, role := range r.all {
-		for name := range role.reach[right].streams {
+		for name := range role.reach[right].streams.exact {
 			names = append(names, name)
 		}
-		prefixes = append(prefixes, role.reach[right].prefixes...)
+		prefixes = append(prefixes, role.reach[right].streams.prefixes...)
 	}
 	return names, prefixes
 }
@@ -120,15 +149,15 @@ type DeniedError struct {
 // Deny is the error for a right that the user lacks.
 func (r *Role) Deny(g Grant) *DeniedError {
 	e := &DeniedError{User: r.Name, Lacks: g}
-	prefixes := r.reach[g.Right].prefixes
+	prefixes := r.reach[g.Right].streams.prefixes
 	if at, _ := slices.BinarySearch(prefixes, g.On.Stream); g.On == Streams(g.On.Stream) && at < len(prefixes) && strings.HasPrefix(prefixes[at], g.On.Stream) {
 		e.Part = prefixes[at]
 	}
 	return e
 }
 
-// Error names the command that helps. People paste it, so it never grants all streams: a request
-// that names no stream or prefix seldom needs them all.
+// Error names the command that helps. People paste it, so it never grants all streams or buckets: a request
+// that names none seldom needs them all.
 func (e *DeniedError) Error() string {
 	var what string
 	switch e.Lacks.Right {
@@ -145,6 +174,10 @@ func (e *DeniedError) Error() string {
 	if e.Lacks.On == Streams("") {
 		some := Grant{Right: e.Lacks.Right, On: Streams("PREFIX")}
 		return fmt.Sprintf("%[1]s %[2]s: use only permitted streams, or grant those that are needed: dunlin user grant %[1]s %[3]s", e.User, what, some)
+	}
+	if e.Lacks.On == Buckets("") {
+		one := Grant{Right: e.Lacks.Right, On: Bucket("NAME")}
+		return fmt.Sprintf("%[1]s %[2]s: name a permitted bucket, or grant those that are needed: dunlin user grant %[1]s %[3]s", e.User, what, one)
 	}
 	return fmt.Sprintf("%[1]s %[2]s: dunlin user grant %[1]s %[3]s", e.User, what, e.Lacks)
 }

@@ -11,13 +11,13 @@ func (r Right) Permissions() []string {
 	return [Monitor + 1][]string{Read: {"SELECT"}, Append: {"APPEND"}, Write: {"MODIFY"}, Define: {"CREATE", "ALTER", "DROP"}}[r]
 }
 
-// Resource is the scope as system_auth has it: data/keyspace/table, and behind that its streams.
+// Resource is the scope as system_auth has it: data/keyspace/table, and behind that its streams or buckets.
 func (s Scope) Resource() string {
 	table := path.Join("data", s.Keyspace, s.Table)
 	switch {
 	case s == Everything():
 		return "data"
-	case s.Stream != "":
+	case s.Stream != "" || s.OfBuckets():
 		return table + "/" + s.String()
 	}
 	return table

@@ -11,11 +11,11 @@ import (
 
 // User is somebody who may log in, or a role that gives its rights to others. CQL calls both roles.
 type User struct {
-	Name    string   `json:"name"`
-	Secrets []Hash   `json:"secrets"` // at most two; the newest last
-	Grants  []Grant  `json:"grants,omitempty"`
-	Roles   []string `json:"roles,omitempty"` // whose rights it has too, in order
-	NoLogin bool     `json:"no_login,omitempty"`
+	Name    string       `json:"name"`
+	Secrets []Hash       `json:"secrets"` // at most two; the newest last
+	Grants  StoredGrants `json:"grants,omitempty"`
+	Roles   []string     `json:"roles,omitempty"` // whose rights it has too, in order
+	NoLogin bool         `json:"no_login,omitempty"`
 	// WriteRate limits the bytes per second that the user writes through each node; 0 is no limit.
 	WriteRate int64 `json:"write_rate,omitempty"`
 }
@@ -93,6 +93,9 @@ func (c *Change) validate() error {
 		}
 		if g.Right == Monitor && g != Monitoring() {
 			return fmt.Errorf("monitor applies only to %s: the metrics cannot be granted in part", Everything())
+		}
+		if g.On.OfBuckets() && g.Right != Read && g.Right != Write {
+			return fmt.Errorf("only read and write apply to buckets, such as %.70q", g.On)
 		}
 		if g.Right == Define && g.On.Stream != "" {
 			return fmt.Errorf("%.70q is a stream: define applies only to table:KEYSPACE.TABLE or keyspace:KEYSPACE", g.On)

@@ -8,6 +8,22 @@ import (
 	"testing"
 )
 
+// TestNoGrantOnABucketReachesAnOlderNode, which would take it for one on a stream.
+func TestNoGrantOnABucketReachesAnOlderNode(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/status" {
+			t.Errorf("%s %s is sent", r.Method, r.URL)
+		}
+		_, _ = io.WriteString(w, `{"feature_level":10}`)
+	}))
+	defer node.Close()
+	var loud strings.Builder
+	code := run(t.Context(), strings.Fields("user grant ada --read bucket:carts --node "+node.URL), io.Discard, &loud)
+	if code == 0 || !strings.Contains(loud.String(), "needs feature level 11") {
+		t.Errorf("exit code %d: %s", code, &loud)
+	}
+}
+
 func TestUserCommandsSendTheNamesOfTheAPI(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)

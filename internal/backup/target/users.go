@@ -8,6 +8,7 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/internal/cluster/document"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // addedUsers is what addUsers has done.
@@ -35,7 +36,7 @@ func addUsers(d document.Document, users []access.User) (_ document.Document, di
 			did.notes = append(did.notes, fmt.Sprintf("user %s does not get permissions on what the cluster lacks: %s", u.Name, access.Flags(omitted)))
 		}
 		u.Grants = granted
-		if err = checkUser(&u, users); err == nil {
+		if err = checkUser(&u, users, d.FeatureLevel()); err == nil {
 			d.Users, err = d.Users.Put(u)
 		}
 		if err != nil {
@@ -49,7 +50,7 @@ func addUsers(d document.Document, users []access.User) (_ document.Document, di
 	return d, did, nil
 }
 
-func checkUser(u *access.User, all []access.User) error {
+func checkUser(u *access.User, all []access.User, level schema.FeatureLevel) error {
 	const maxSecrets = 2
 	if len(u.Secrets) > maxSecrets {
 		return errors.New("it has more than two passwords")
@@ -65,5 +66,5 @@ func checkUser(u *access.User, all []access.User) error {
 			return fmt.Errorf("its role %q is not among the users", role)
 		}
 	}
-	return nil
+	return document.CheckGrants(level, u.Grants)
 }

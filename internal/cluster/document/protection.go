@@ -6,6 +6,7 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/internal/cluster/certs"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // FirstAdministrator is the user that a protected cluster begins with.
@@ -36,6 +37,9 @@ func (d Document) Protect(a certs.Authority, secret access.Hash) (Document, erro
 // ChangeUser makes a change of a user. It never says ErrUnchanged: by an old version that may be
 // untrue, and only a vote finds out.
 func (d Document) ChangeUser(c *access.Change) (_ Document, err error) {
+	if err := CheckGrants(d.FeatureLevel(), c.Grants); err != nil {
+		return d, err
+	}
 	if d.Users, err = c.Apply(d.Users); err != nil {
 		return d, err
 	}
@@ -46,6 +50,17 @@ func (d Document) ChangeUser(c *access.Change) (_ Document, err error) {
 		}
 	}
 	return d, nil
+}
+
+// CheckGrants refuses grants that a cluster of some feature level cannot have.
+func CheckGrants(level schema.FeatureLevel, grants []access.Grant) error {
+	for _, g := range grants {
+		if g.On.OfBuckets() && level < schema.FeatureRelease09 {
+			return Conflictf(`%.70q is a permission on buckets, which needs feature level %d, but the cluster has level %d: upgrade all nodes first. `+
+				`For streams with such names, write stream:NAME or prefix:NAME`, g.On, schema.FeatureRelease09, level)
+		}
+	}
+	return nil
 }
 
 // Has reports whether the keyspace or table of a scope exists.

@@ -41,6 +41,7 @@ var fixedForms = map[string]string{
 	"time.Duration":                 "nanoseconds",
 	"encoding/json.RawMessage":      "any JSON",
 	"github.com/google/uuid.UUID":   "UUID",
+	"access.StoredGrants":           "array of [stored grants](../backup-format.md#stored-grants)",
 	"internal/model/schema.Seconds": "seconds",
 	"internal/model/types.Type":     "[CQL type](../backup-format.md#files)",
 }

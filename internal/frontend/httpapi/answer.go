@@ -42,6 +42,8 @@ type answer struct {
 	tenant tenancy.Scope
 	usage  usage.Write
 
+	refused map[access.Grant]error // for the items of its body
+
 	holder  *bounds.Holder // the request
 	asked   bool           // for its place
 	noPlace error          // why it has none

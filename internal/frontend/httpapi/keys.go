@@ -1,14 +1,13 @@
 package httpapi
 
 import (
-	"encoding/base64"
 	"fmt"
 	"net/http"
 
+	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/rows"
-	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring/token"
@@ -59,7 +58,7 @@ func (h *valueHandler) listKeys(w *answer, r *http.Request) error {
 		return err
 	}
 	if result.More {
-		page.Next = new(base64.RawURLEncoding.EncodeToString(result.End.Partition))
+		page.Next = new(keysCursor(req, result, func(bucket string) bool { return w.caller.May(readGrant(access.Bucket(bucket))) }))
 	}
 	if len(page.Keys) == 0 && !result.More && q.query["cursor"] == "" {
 		page.Warning = starWarning(q.query["prefix"])
@@ -88,9 +87,8 @@ func (h *valueHandler) keysRequest(q *request) (req *coordinator.ScanRequest, er
 		where(keyColumn, schema.Less, prefix+"\xff") // UTF-8 has no such byte
 	}
 	if cursor, given := q.query["cursor"]; given {
-		req.After.Partition, err = base64.RawURLEncoding.DecodeString(cursor)
-		if names, malformed := record.DecodeCompositeKey(req.After.Partition); err != nil || malformed != nil || len(names) != 2 {
-			return nil, problem.BadInput("cursor", "is not valid: pass the previous page's next, or leave it out for the first page")
+		if err := continueAt(req, cursor); err != nil {
+			return nil, err
 		}
 	}
 	if req.MaxRows, err = q.limit(limitUnset, limitMax); err != nil {

@@ -57,7 +57,7 @@ func TestListKeys(t *testing.T) {
 			t.Errorf("%q is in %d pages, of %d keys", key, n, len(seen))
 		}
 	}
-	for _, query := range []string{"bucket=", "cursor=", "cursor=!", "cursor=YWJj", "limit=0", "prefix=%FF", "r=some"} {
+	for _, query := range []string{"bucket=", "cursor=", "cursor=!", "cursor=YWJj", "cursor=t.", "cursor=t.9223372036854775808", "limit=0", "prefix=%FF", "r=some"} {
 		f.want(f.do("GET /v1/keys?"+query, ""), 400)
 	}
 }

@@ -1728,7 +1728,7 @@ paths:
       summary: List keys.
       description: |
         Keys come in token order, which is not the order of their names. Every listing scans all buckets. A page ends at `limit` keys, or when
-        half of its timeout has passed, so it may be short or empty: continue until `next` is null. Needs `read` on `table:dunlin.kv`.
+        half of its timeout has passed, so it may be short or empty: continue until `next` is null. Needs `read` on the bucket, or without `bucket` on `bucket:*`.
       parameters:
         - {name: bucket, in: query, description: "only this bucket; default: all buckets", schema: {$ref: "#/components/schemas/Name"}}
         - {name: prefix, in: query, description: only keys that start with this, schema: {type: string}}

@@ -61,9 +61,8 @@ func (a *API) readMany(w *answer, r *http.Request) error {
 		return err
 	}
 	reads := make([]pointRead, len(wanted))
-	planner := readPlanner{answer: w, checked: map[access.Scope]error{}}
 	for i := range wanted {
-		reads[i] = planner.planRead(&wanted[i], opts)
+		reads[i] = w.planRead(&wanted[i], opts)
 	}
 	atOnce, each := a.readsAtOnce(reads)
 	if err := w.hold(r.Context(), atOnce*each); err != nil {
@@ -157,24 +156,8 @@ func hasLoneSurrogate(text []byte, wanted []wantedRow) bool {
 	return decoded > bytes.Count(text, []byte(replacement))+bytes.Count(bytes.ToLower(text), []byte(`\ufffd`))
 }
 
-// readPlanner plans the reads of one request.
-type readPlanner struct {
-	*answer
-	checked map[access.Scope]error
-}
-
-// mayRead checks each scope once, so that the items of one request cannot flood the audit log.
-func (w *readPlanner) mayRead(scope access.Scope) error {
-	err, checked := w.checked[scope]
-	if !checked {
-		err = w.caller.Check(&access.Grant{Right: access.Read, On: scope})
-		w.checked[scope] = err
-	}
-	return err
-}
-
 // planRead checks an item and the caller's right to it. A read that may not run has its error.
-func (w *readPlanner) planRead(wanted *wantedRow, opts coordinator.ReadOptions) pointRead {
+func (w *answer) planRead(wanted *wantedRow, opts coordinator.ReadOptions) pointRead {
 	read := pointRead{Request: coordinator.ReadRequest{MaxRows: 1, MaxBytes: pageBytes, Options: opts}}
 	isEvent := wanted.Stream != "" || wanted.ID != ""
 	isValue := wanted.Bucket != "" || wanted.Key != ""
@@ -189,12 +172,12 @@ func (w *readPlanner) planRead(wanted *wantedRow, opts coordinator.ReadOptions) 
 	return read
 }
 
-func (w *readPlanner) planEventRead(read *pointRead, wanted *wantedRow) error {
+func (w *answer) planEventRead(read *pointRead, wanted *wantedRow) error {
 	stream := []byte(wanted.Stream)
 	if err := w.api.limits.CheckName("stream", stream); err != nil {
 		return err
 	}
-	if err := w.mayRead(access.Stream(wanted.Stream)); err != nil {
+	if err := w.allowedOnItem(access.Grant{Right: access.Read, On: access.Stream(wanted.Stream)}); err != nil {
 		return err
 	}
 	if err := w.tenant.CheckStream(stream); err != nil {
@@ -224,8 +207,8 @@ func (w *readPlanner) planEventRead(read *pointRead, wanted *wantedRow) error {
 	return nil
 }
 
-func (w *readPlanner) planValueRead(read *pointRead, wanted *wantedRow) (err error) {
-	if err := w.mayRead(valuesScope); err != nil {
+func (w *answer) planValueRead(read *pointRead, wanted *wantedRow) (err error) {
+	if err := w.allowedOnBucket(access.Read, wanted.Bucket); err != nil {
 		return err
 	}
 	q := &read.Request

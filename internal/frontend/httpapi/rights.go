@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/internal/model/schema"
 )
 
 // need is what a route asks of its callers in a protected cluster.
@@ -26,11 +25,9 @@ const (
 	selected                     // the streams that a query selects: those without the right are left out
 	followed                     // as selected if its query has the parameter "query", else as prefix
 	someGroup                    // the streams of a consumer group, which the handler checks
-	values                       // keys and values
+	values                       // the bucket that its path or query names, or else all buckets
 	eachItem                     // the events and values that its body names: each is checked by itself
 )
-
-var valuesScope = access.Scope{Keyspace: schema.BuiltinKeyspace, Table: "kv"}
 
 // anybody needs no login.
 var anybody = need{on: nothing}
@@ -52,7 +49,11 @@ func (n need) grant(r *http.Request) access.Grant {
 	case selected, someGroup, eachItem:
 		g.On = access.Streams("")
 	case values:
-		g.On = valuesScope
+		bucket := r.PathValue("bucket")
+		if bucket == "" {
+			bucket = parameter(r.URL.RawQuery, "bucket")
+		}
+		g.On = access.Bucket(bucket)
 	}
 	return g
 }
@@ -115,6 +116,25 @@ func (w *answer) checkNeed(n need) error {
 
 // allowed checks again: a request may last longer than its right.
 func (w *answer) allowed() error { return w.caller.Check(&w.grant) }
+
+// allowedOnBucket checks an item of a body.
+func (w *answer) allowedOnBucket(right access.Right, bucket string) error {
+	return w.allowedOnItem(access.Grant{Right: right, On: access.Bucket(bucket)})
+}
+
+// allowedOnItem audits each refusal once, so that the items of one request cannot flood the audit log.
+func (w *answer) allowedOnItem(g access.Grant) error {
+	if w.caller.May(&g) {
+		return nil
+	}
+	if w.refused == nil {
+		w.refused = map[access.Grant]error{}
+	}
+	if w.refused[g] == nil {
+		w.refused[g] = w.caller.Check(&g)
+	}
+	return w.refused[g]
+}
 
 // restrictedOn reports whether the caller's appends to a stream must leave stored events as they are.
 func (w *answer) restrictedOn(stream []byte) bool {

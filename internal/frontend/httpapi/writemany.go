@@ -91,7 +91,7 @@ func (h *valueHandler) addItem(w *answer, wr *coordinator.Write, item *writeItem
 	if err != nil {
 		return err
 	}
-	if err := w.caller.Check(&access.Grant{Right: access.Write, On: valuesScope}); err != nil {
+	if err := w.allowedOnBucket(access.Write, item.Bucket); err != nil {
 		return err
 	}
 	row, err := item.row(h.valueBytes)

@@ -156,6 +156,7 @@ func (r *releaseCluster) upgradeNodeByNode() {
 	r.checkPolicies("both versions run", first)
 	r.checkLines("both versions run", last, first)
 	r.checkErasures(first, last)
+	r.grantStreamNamedAsBucket(first, last)
 	r.appendDense("both versions run", first, last)
 	r.checkSeries("both versions run", first, last)
 	r.checkDeadLetters("both versions run", first)
@@ -173,6 +174,7 @@ func (r *releaseCluster) upgradeNodeByNode() {
 	stopWriters()
 	programs.finish()
 	r.checkStored("all nodes are upgraded", last, first)
+	r.checkStreamNamedAsBucket(first)
 	r.rollBackAfterUpgrade(first)
 
 	t.Log("all nodes crash and start again")

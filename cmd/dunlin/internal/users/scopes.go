@@ -11,8 +11,26 @@ import (
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
+	"github.com/dunlindb/dunlin/internal/cluster/document"
 	"github.com/dunlindb/dunlin/internal/frontend/admin"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 )
+
+// checkFeatureLevel keeps permissions on buckets from a node of release 0.8, which would take them for streams.
+func checkFeatureLevel(ctx context.Context, c *client.Admin, grants []access.Grant) error {
+	if document.CheckGrants(schema.OldestFeatureLevel, grants) == nil {
+		return nil
+	}
+	raw, err := c.Status(ctx)
+	if err != nil {
+		return err
+	}
+	var status admin.Status
+	if err := json.Unmarshal(raw, &status); err != nil {
+		return fmt.Errorf("read the cluster's feature level: %w", err)
+	}
+	return document.CheckGrants(schema.FeatureLevel(status.FeatureLevel), grants)
+}
 
 // warnOfStreamScopes warns of each permission on streams that looks like one on something else.
 func warnOfStreamScopes(ctx context.Context, c *client.Admin, typed []string, loud io.Writer) {
@@ -46,8 +64,8 @@ func scopeWarning(what string, tables []admin.Table) string {
 	switch {
 	case what == explicit:
 		return ""
-	case slices.Contains([]string{"kv", "bucket", "key", "dunlin.kv"}, first):
-		return warning + " Keys and values are granted only as a whole: table:dunlin.kv."
+	case slices.Contains([]string{"kv", "bucket", "buckets", "key", "dunlin.kv"}, first):
+		return warning + " For keys and values, use bucket:NAME or table:dunlin.kv."
 	case slices.ContainsFunc(tables, func(t admin.Table) bool { return t.Name == on.Stream }):
 		return fmt.Sprintf("%s For the table, use table:%s.", warning, text.Plain(on.Stream))
 	case strings.ContainsAny(on.Stream, "*,:") || strings.HasPrefix(on.Stream, "dunlin."):

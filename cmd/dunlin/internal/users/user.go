@@ -33,7 +33,7 @@ and take effect at once, also on open connections.`,
 	}
 	cmd.AddCommand(
 		newUserChange(access.AddUser, "Add a user, and show its password once", "tugs --append 'harbour/*' --read 'harbour/*'"),
-		newUserChange(access.AddGrants, "Grant permissions to a user", "tugs --read 'weather/*' --write table:dunlin.kv"),
+		newUserChange(access.AddGrants, "Grant permissions to a user", "tugs --read 'weather/*' --write bucket:positions"),
 		newUserChange(access.RevokeGrants, "Revoke permissions, exactly as they were granted", "tugs --read 'weather/*'"),
 		newUserChange(access.AddSecret, "Rotate a password: add a second one, then remove the first with --drop-old", "tugs"),
 		newUserChange(access.DropUser, "Remove a user", "tugs"),
@@ -55,7 +55,7 @@ func newUserChange(kind access.Kind, short, example string) *cobra.Command {
 	cmd := &cobra.Command{Use: string(kind) + " NAME", Short: short, Example: fmt.Sprintf("  dunlin user %s %s", kind, example), Args: cobra.ExactArgs(1)}
 	f := cmd.Flags()
 	if kind != access.AddSecret && kind != access.DropUser {
-		cmd.Long = short + ".\n\nWHAT is " + access.ScopeForms + ".\nKeys and values are in table:dunlin.kv. Each flag may be given several times."
+		cmd.Long = short + ".\n\nWHAT is " + access.ScopeForms + ".\nA bucket is for the HTTP API, and table:dunlin.kv has all buckets, also in CQL.\nEach flag may be given several times."
 		f.StringArrayVar(&flags.on[access.Read], "read", nil, "read, list and tail `WHAT`")
 		f.StringArrayVar(&flags.on[access.Append], "append", nil, "add events to `WHAT`")
 		f.StringArrayVar(&flags.on[access.Write], "write", nil, "add, overwrite and delete in `WHAT`")
@@ -75,6 +75,9 @@ func newUserChange(kind access.Kind, short, example string) *cobra.Command {
 	return cli.Asking(cmd, "text", func(c *client.Admin, args []string) (done client.AccessChanged, err error) {
 		if change, err = flags.change(kind, args[0], cmd.InOrStdin()); err != nil {
 			return done, cli.Usage(err)
+		}
+		if err := checkFeatureLevel(cmd.Context(), c, change.Grants); err != nil {
+			return done, err
 		}
 		if err := resolveGrants(cmd.Context(), c, &change); err != nil {
 			return done, err

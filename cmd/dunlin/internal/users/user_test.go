@@ -21,6 +21,7 @@ func TestScopeWarnings(t *testing.T) {
 	for what, want := range map[string]string{
 		"kv:cursors": "table:dunlin.kv", "kv:*": "table:dunlin.kv", "KV/cursors": "table:dunlin.kv", "dunlin.kv": "table:dunlin.kv",
 		"shop.orders": "table:shop.orders", "tables:shop.orders": "Permissions apply to", "a,b": "'stream:a,b'", "a/*/b*": "a prefix",
+		"buckets:carts": "bucket:NAME", "bucket:carts": "", "bucket:*": "", "stream:bucket:carts": "",
 		"stream:kv:cursors": "", "prefix:tenant:": "", "harbour/*": "", "*": "every stream", "table:dunlin.events": "", "orders.eu": "", "kvetch": "", "table:dunlin.kv": "",
 	} {
 		if got := scopeWarning(what, tables); !strings.Contains(got, want) || want == "" && got != "" {

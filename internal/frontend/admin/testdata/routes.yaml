@@ -174,7 +174,7 @@
       does: Lists the users and their permissions.
       response: "[]client.User"
     - pattern: POST /v1/users
-      does: Changes a user. `kind` is `add`, `grant`, `revoke`, `secret`, `drop-old-secret`, `limit` or `drop`. A grant's `right` is `read`, `append`, `write`, `define` or `admin`. Its `on` is a stream, `PREFIX*`, `table:KEYSPACE.TABLE`, `keyspace:KEYSPACE` or `keyspace:*`.
+      does: Changes a user. `kind` is `add`, `grant`, `revoke`, `secret`, `drop-old-secret`, `limit` or `drop`. A grant's `right` is `read`, `append`, `write`, `define` or `admin`. Its `on` is a stream, `PREFIX*`, `bucket:NAME`, `bucket:PREFIX*`, `table:KEYSPACE.TABLE`, `keyspace:KEYSPACE` or `keyspace:*`.
       request: client.UserChange
       response: client.AccessChanged
     - pattern: POST /v1/auth

@@ -53,6 +53,8 @@ func resource(s access.Scope) string {
 		return "<all keyspaces>"
 	case s.Table == "":
 		return "<keyspace " + s.Keyspace + ">"
+	case s.OfBuckets():
+		return "<" + strings.Replace(s.String(), ":", " ", 1) + ">"
 	case s.Stream == "":
 		return "<table " + s.Keyspace + "." + s.Table + ">"
 	}
