@@ -91,6 +91,7 @@ func (w *world) sideStep() {
 	w.aside(func() { w.stepAside(50, []action{{"lose a response", 1, (*world).loseAnyResponse}}) })
 	w.aside(func() { w.stepAside(60, []action{{"delete between two pages", 1, (*world).deleteBetweenPages}}) })
 	w.aside(func() { w.stepAside(20, valueActions()) })
+	w.aside(func() { w.stepAside(80, []action{{"use grants by bucket", 1, (*world).useBucket}}) })
 }
 
 func (w *world) stepAside(odds int, actions []action) {

@@ -32,6 +32,7 @@
 //   - a client's retry undoes what another user has done since its first attempt (retries.go);
 //   - an item of a batch of values does not do what a request of its own must (writemany.go), or a read
 //     tells another expiry than the write has named (expiries.go);
+//   - a user reaches a bucket without a grant on it (restricted_buckets.go);
 //   - an event has survived, at any level, and a tail (lasting_tail.go) or the group never gets it;
 //   - a tail repeats an event that was not written again (repeats.go), or exceeds its batch;
 //   - the group commits past an event that is neither handled nor a dead letter (groups.go), or two

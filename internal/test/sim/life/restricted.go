@@ -11,19 +11,24 @@ import (
 	"github.com/dunlindb/dunlin/event"
 )
 
-// asProducer does some work as a new user who may only append. Only a protected cluster has such users.
+// asProducer does some work as a new user who may only append.
 func (w *world) asProducer(work func(limitedUser)) {
+	w.asUser("producer", []access.Grant{{Right: access.Append, On: access.Streams("")}}, work)
+}
+
+// asUser does some work as a new user of some kind. Only a protected cluster has users.
+func (w *world) asUser(kind string, grants []access.Grant, work func(limitedUser)) {
 	if !w.settings.Protected {
 		return
 	}
 	w.events++
-	name, node := fmt.Sprint("producer", w.events), w.connectedNode()
+	name, node := fmt.Sprint(kind, w.events), w.connectedNode()
 	var done client.AccessChanged
 	change := func(c access.Change) bool {
 		c.Name = name
 		return node != nil && w.fetch(adminRequest(node, http.MethodPost, "/v1/users", c), &done)
 	}
-	if !change(access.Change{Kind: access.AddUser, Grants: []access.Grant{{Right: access.Append, On: access.Streams("")}}}) {
+	if !change(access.Change{Kind: access.AddUser, Grants: grants}) {
 		return
 	}
 	defer change(access.Change{Kind: access.DropUser})
@@ -87,9 +92,14 @@ func (r *row) uncoverIgnored() {
 }
 
 func (w *world) requestOf(u limitedUser, stream, level string) *request {
-	r := w.streamRequest(http.MethodPost, stream, "/events")
+	r := u.sends(w.streamRequest(http.MethodPost, stream, "/events"))
+	r.query.Set("w", level)
+	return r
+}
+
+// sends makes a request the user's, and sends it to the node that is sure to know the user.
+func (u limitedUser) sends(r *request) *request {
 	r.to = u.node
 	(&http.Request{Header: r.header}).SetBasicAuth(u.name, u.secret)
-	r.query.Set("w", level)
 	return r
 }

@@ -29,6 +29,30 @@ func TestAppendsWithoutWrite(t *testing.T) {
 	}
 }
 
+// TestGrantsByBucket dwells on users who may use only one bucket.
+func TestGrantsByBucket(t *testing.T) {
+	const attempt, enough = "batch with a forbidden bucket", 30
+	actions := []action{
+		{"use grants by bucket", 20, (*world).useBucket},
+		{"put a value", 5, (*world).putValue},
+		{"get a value", 10, (*world).getValue},
+		{"crash", 2, (*world).crash},
+	}
+	report := simulate(t, Options{Seed: threeReplicas}, func(o Options) Report {
+		w := newWorld(o)
+		w.settings.Protected = true
+		return w.live(func() {
+			for began := time.Now(); time.Since(began) < time.Hour && !w.failed() && w.report.Happened[attempt] < enough; time.Sleep(thinkTime) {
+				w.step(drawAction(w.script, actions))
+			}
+			w.heal()
+		})
+	})
+	if report.Happened[attempt] < enough || report.Judged == 0 {
+		t.Errorf("%d rows were judged in a life with %v", report.Judged, report.Happened)
+	}
+}
+
 func TestIgnoredAppendShowsOnlyAfterTheLossOfAllCopies(t *testing.T) {
 	r := &row{versions: []version{
 		{},
