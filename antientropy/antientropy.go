@@ -110,6 +110,8 @@ type Env struct {
 	LostLog func(id token.RangeID) bool
 	// RecordLoss is called before rows are given up, which waits for its success; nil: nothing records that.
 	RecordLoss func(ctx context.Context) error
+	// Outdated hears of pulled entries that are not applied, because newer rows are stored; nil: nobody does.
+	Outdated func(ctx context.Context, v *schema.View, entries []byte)
 	// OnCorrupt hears of a range of which something cannot be read; nil: nobody does.
 	OnCorrupt  func(id token.RangeID, err error)
 	Logger     *slog.Logger

@@ -154,8 +154,8 @@ func (lr *leafReader) copyRows(ctx context.Context, about *message.Subject, p *m
 
 // withoutKnown drops the pulled rows that are here already. The two sides of an incremental session
 // list different supersets of what is new, so many keys only seem to differ.
-func (lr *leafReader) withoutKnown(rows []byte) ([]byte, error) {
-	news, read, err := tree.WithoutKnown(lr.env.Engine, rows)
+func (lr *leafReader) withoutKnown(rows []byte, outdated func(key, fragment []byte)) ([]byte, error) {
+	news, read, err := tree.WithoutKnown(lr.env.Engine, rows, outdated)
 	lr.metrics.rowsRead.Add(float64(read))
 	return news, err
 }

@@ -141,7 +141,7 @@ func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message
 		return p, err
 	}
 	if about.Since != 0 {
-		if answer.Rows, err = a.reader.withoutKnown(answer.Rows); err != nil {
+		if answer.Rows, err = a.withoutKnown(ctx, v, from, about, answer.Rows); err != nil {
 			return p, err
 		}
 	}

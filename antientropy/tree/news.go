@@ -11,8 +11,8 @@ import (
 
 // WithoutKnown returns those of a peer's entries that would change what is stored here, and how
 // many it has looked up. Entries that cannot be parsed are kept, for the caller's checks to refuse.
-// The error may be storage.ErrCorrupt.
-func WithoutKnown(e *storage.Engine, rows []byte) (news []byte, read int, err error) {
+// outdated sees the others that differ from what is stored. The error may be storage.ErrCorrupt.
+func WithoutKnown(e *storage.Engine, rows []byte, outdated func(key, fragment []byte)) (news []byte, read int, err error) {
 	for len(rows) > 0 && err == nil {
 		key, _, _, unreadable := record.NextEntry(rows)
 		leaf, ok := record.LeafOf(key)
@@ -20,14 +20,14 @@ func WithoutKnown(e *storage.Engine, rows []byte) (news []byte, read int, err er
 			return append(news, rows...), read, nil
 		}
 		var n int
-		news, rows, n, err = appendNews(news, e, leaf, rows)
+		news, rows, n, err = appendNews(news, e, leaf, rows, outdated)
 		read += n
 	}
 	return news, read, err
 }
 
 // appendNews does so with the first entries, as far as they are of one leaf.
-func appendNews(dst []byte, e *storage.Engine, leaf record.Leaf, rows []byte) (news, rest []byte, read int, err error) {
+func appendNews(dst []byte, e *storage.Engine, leaf record.Leaf, rows []byte, outdated func(key, fragment []byte)) (news, rest []byte, read int, err error) {
 	cursor, err := e.Cursor(leaf.Bounds())
 	if err != nil {
 		return nil, nil, 0, err
@@ -38,14 +38,16 @@ func appendNews(dst []byte, e *storage.Engine, leaf record.Leaf, rows []byte) (n
 		if l, ok := record.LeafOf(key); unreadable != nil || !ok || l != leaf {
 			break
 		}
-		var known bool
+		var known, same bool
 		if keys.find(key) {
-			known, err = includes(cursor, leaf.Space, fragment)
+			known, same, err = includes(cursor, leaf.Space, fragment)
 		} else {
 			err = cursor.Err()
 		}
 		if !known {
 			dst = append(dst, rows[:len(rows)-len(next)]...)
+		} else if !same {
+			outdated(key, fragment)
 		}
 		rows = next
 		read++
@@ -53,17 +55,18 @@ func appendNews(dst []byte, e *storage.Engine, leaf record.Leaf, rows []byte) (n
 	return dst, rows, read, errors.Join(err, cursor.Close())
 }
 
-// includes reports whether merging a fragment into the row at the cursor would leave that row as it is.
-func includes(cursor *storage.Cursor, space record.Space, fragment []byte) (bool, error) {
+// includes reports whether merging a fragment into the row at the cursor would leave that row as it is,
+// and whether the two are the same.
+func includes(cursor *storage.Cursor, space record.Space, fragment []byte) (known, same bool, err error) {
 	stored, err := cursor.Value()
 	if err != nil || bytes.Equal(stored, fragment) {
-		return err == nil, err
+		return err == nil, err == nil, err
 	}
 	var merger record.Merger
 	merger.Reset(space)
 	merger.Add(stored)
 	merger.Add(fragment)
-	return bytes.Equal(merger.Finish(nil), stored), nil
+	return bytes.Equal(merger.Finish(nil), stored), false, nil
 }
 
 // WithoutShadowed returns a peer's entries without the rows that a partition or range tombstone here

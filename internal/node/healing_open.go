@@ -45,7 +45,7 @@ func (n *Node) openAntiEntropy() error {
 		WantedBaselines: n.replica.Sums.WantedBaselines,
 		ReceivePacks:    func(v *schema.View) (antientropy.Reception, error) { return n.replica.ReceivePacks(v) },
 		Engine:          n.engine, Clock: n.clock,
-		Call: n.transport.ControlTo, Alive: n.peers.Alive, OnCorrupt: n.replica.Quarantine.Note,
+		Call: n.transport.ControlTo, Alive: n.peers.Alive, OnCorrupt: n.replica.Quarantine.Note, Outdated: n.replica.CountOutdated,
 		Pace: n.pace, Hints: n.custody, Abstains: n.replica.Abstentions.Until, LostLog: n.replica.Abstentions.LostLog, RecordLoss: n.recordLostRows,
 		Logger: n.log, Registerer: n.env.Registry,
 	}

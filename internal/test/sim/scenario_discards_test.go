@@ -46,7 +46,7 @@ func (o *outage) healed() {
 }
 
 func TestPartitionDiscardsValues(t *testing.T) {
-	for _, hints := range []bool{true} {
+	for _, hints := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			o := newOutage(t, 3, mechanisms{hints: hints, antiEntropy: true})
 			defer o.end()
