@@ -310,11 +310,18 @@ func cli(t *testing.T, args ...string) (code int, out string) {
 // cliWith is cli with further environment variables.
 func cliWith(t *testing.T, env []string, args ...string) (code int, out string) {
 	t.Helper()
-	cmd := exec.Command(binary, args...)
+	// A command that waits for ever must fail its own test, and not end all tests at the suite's timeout.
+	const limit = 10 * time.Minute
+	ctx, cancel := context.WithTimeout(context.Background(), limit) // a test's own context has ended in its cleanups
+	defer cancel()
+	cmd := exec.CommandContext(ctx, binary, args...)
 	cmd.Env = append(os.Environ(), env...)
 	b, err := cmd.CombinedOutput()
 	if cmd.ProcessState == nil {
 		t.Fatal(err)
+	}
+	if ctx.Err() != nil {
+		t.Errorf("%q has not ended within %s:\n%s", args, limit, b)
 	}
 	return cmd.ProcessState.ExitCode(), strings.TrimSpace(string(b))
 }
