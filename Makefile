@@ -23,7 +23,7 @@ GOTEST := env $(LAZY_GC) $(GO) test -vet=off -count=1
 # Property tests get the same inputs each time, so that a rare input fails no unrelated commit. RAPID_SEED=0 draws new ones.
 export RAPID_SEED ?= 1
 # Go reports a skipped test only with -v.
-REPORT_SKIPPED = @[ "$$(id -u)" = 0 ] || echo "SKIPPED for lack of root: the tests that create network namespaces or mount file systems (internal/test/e2e)"
+REPORT_SKIPPED = @[ "$$(id -u)" = 0 ] && [ -e /dev/fuse ] || echo "SKIPPED for lack of root or FUSE: the tests that create network namespaces or mount file systems (internal/test/e2e)"
 
 # The list must fit on a screen, so one line may name related targets.
 .PHONY: help
@@ -88,7 +88,7 @@ test-all: lint test-packages test-sim test-life test-e2e ## all tests that need 
 
 # One more package runs than there are cores, because some tests wait. The longest packages start first.
 test-packages:
-	$(GOTEST) -timeout 40m -p $$(($(JOBS) + 1)) ./storage/... $$($(GO) list ./... | grep -vE '/internal/test/(sim|sim/life|e2e)$$')
+	$(GOTEST) -timeout 40m -p $$(($(JOBS) + 1)) ./storage/... $$($(GO) list -e ./... | grep -vE '/internal/test/(sim|sim/life|e2e)$$')
 
 test-sim:
 	$(LAZY_GC) $(GO) test -c -vet=off -o bin/test-sim.test ./internal/test/sim
@@ -104,7 +104,7 @@ test-e2e:
 
 # The tests of the benchmarks' own program.
 test-compare:
-	$(GO) test -C scripts/compare -count=1 . ./internal/... ./query ./scale ./systems
+	$(GO) test -C scripts/compare -count=1 . ./breadth ./internal/... ./query ./scale ./systems
 
 # The house rules are tests: internal/test/tidy.
 .PHONY: vet

@@ -1,9 +1,12 @@
 #!/usr/bin/env bash
 # Prints the packages of this module whose folder or test data differs from the main branch: that of the
-# remote origin, or else the local one. Outside a git checkout it prints nothing.
+# remote origin, or else the local one. Without that branch it prints only a warning.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-base=$(git merge-base HEAD origin/main 2>/dev/null || git merge-base HEAD main 2>/dev/null) || exit 0
+if ! base=$(git merge-base HEAD origin/main 2>/dev/null || git merge-base HEAD main 2>/dev/null); then
+  echo "SKIPPED: the tests of changed packages, because this checkout shares no commit with origin/main or main" >&2
+  exit 0
+fi
 
 folders=$({
   git diff --name-only --no-renames "$base"

@@ -94,7 +94,7 @@ func (s *surface) addOpenAPI(t *testing.T) {
 
 // addAdminRoutes takes the routes from the listing that the compatibility check uses.
 func (s *surface) addAdminRoutes(t *testing.T) {
-	list := exec.Command("go", "test", "-vet=off", "-tags", "surface", "-run", "^TestListSurface$", "-v", "./internal/frontend/admin", "./internal/frontend/console")
+	list := exec.Command("go", "test", "-vet=off", "-tags", "surface,pebblegozstd", "-run", "^TestListSurface$", "-v", "./internal/frontend/admin", "./internal/frontend/console")
 	list.Dir = "../../../.."
 	out, err := list.CombinedOutput()
 	routes := regexp.MustCompile(`(?m)^surface: route \w+ (\w+ /\S*)$`).FindAllStringSubmatch(string(out), -1)
