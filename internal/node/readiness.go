@@ -30,8 +30,9 @@ type Readiness struct {
 	diskWatch *diskwatch.Watch
 	log       *slog.Logger
 
-	serving atomic.Bool           // clients are served; Unready adds what else must hold
-	refusal atomic.Pointer[error] // why most peers refuse this node; nil: they do not
+	serving   atomic.Bool           // clients are served; Unready adds what else must hold
+	hadQuorum atomic.Bool           // at some time since the node began to serve
+	refusal   atomic.Pointer[error] // why most peers refuse this node; nil: they do not
 }
 
 // Serving reports whether the node has started, as a member of a cluster, and is not stopping.
@@ -61,7 +62,7 @@ func (r *Readiness) Unready() []string {
 	if err := r.peers.Unresolved(); err != nil {
 		reasons = append(reasons, err.Error())
 	}
-	if err := r.peers.Isolation(); err != nil {
+	if err := r.checkQuorum(); err != nil {
 		reasons = append(reasons, err.Error())
 		if moved := r.catalog.Moved(); moved != nil {
 			reasons = append(reasons, moved.Advice())
@@ -73,6 +74,27 @@ func (r *Readiness) Unready() []string {
 // LocallyReady reports whether the node would be ready if it reached a quorum.
 func (r *Readiness) LocallyReady() bool {
 	return r.serving.Load() && r.stalledReads() == nil && r.unfit() == nil && r.peers.Unresolved() == nil
+}
+
+// HadQuorum reports whether the node has reached a quorum since its start.
+func (r *Readiness) HadQuorum() bool { return r.hadQuorum.Load() }
+
+// checkQuorum says why this node reaches no quorum now. If it reaches one, that is remembered.
+func (r *Readiness) checkQuorum() error {
+	member := r.serving.Load() // first, because a node that has not joined is not isolated either
+	err := r.peers.Isolation()
+	if member && err == nil {
+		r.hadQuorum.Store(true)
+	}
+	return err
+}
+
+// watchForQuorum is a job, so that a node remembers its first quorum even if nothing probes it then.
+func (r *Readiness) watchForQuorum(context.Context) (idle bool, err error) {
+	if !r.HadQuorum() {
+		_ = r.checkQuorum() // Unready reports the lack of one
+	}
+	return true, nil
 }
 
 var errHeldBack = fmt.Errorf("%w: this node has no space for the newest catalog, so its own is outdated; use another node", nospace.ErrNoSpace)

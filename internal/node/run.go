@@ -155,6 +155,7 @@ func (n *Node) startFitness(g *group) {
 	g.start("disk comparison", n.job(job{name: "disk comparison", every: fitness.CompareEvery, step: n.Readiness.outlier.Compare}))
 	g.start("skew", n.job(job{name: "skew", every: fitness.Every, wake: n.fitness.Wake(), step: n.fitness.Check}))
 	g.start("refused", n.job(job{name: "refused", every: fitness.Every, step: n.Readiness.checkRefused}))
+	g.start("first quorum", n.job(job{name: "first quorum", every: fitness.Every, step: n.Readiness.watchForQuorum}))
 	g.start("confirmed time", n.job(job{name: "confirmed time", every: fitness.Every, step: n.fitness.Confirm}))
 }
 

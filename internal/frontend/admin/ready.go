@@ -14,6 +14,8 @@ type Readiness interface {
 	Unready() []string
 	// LocallyReady disregards the quorum.
 	LocallyReady() bool
+	// HadQuorum reports whether it has reached a quorum since its start.
+	HadQuorum() bool
 }
 
 // DataReadiness is whether a node holds the data that it should: *node.Healing.
@@ -23,7 +25,8 @@ type DataReadiness interface {
 }
 
 // ready takes quorum=false from load balancers whose clients write at one or any, and data=true from
-// supervisors that stop a node whenever the others are ready.
+// supervisors that stop a node whenever the others are ready. It takes quorum_once=true from those
+// that are both, as Kubernetes is. That is no third value of quorum, which release 0.8 would refuse.
 func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	needsQuorum, err := strconv.ParseBool(cmp.Or(query.Get("quorum"), "true"))
@@ -35,6 +38,14 @@ func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
 	if err != nil && query.Has("data") {
 		http.Error(w, "data must be true or false", http.StatusBadRequest)
 		return
+	}
+	onceSuffices, err := strconv.ParseBool(query.Get("quorum_once"))
+	if err != nil && query.Has("quorum_once") {
+		http.Error(w, "quorum_once must be true or false", http.StatusBadRequest)
+		return
+	}
+	if onceSuffices && s.env.Readiness.HadQuorum() {
+		needsQuorum = false
 	}
 	reasons := s.env.Readiness.Unready()
 	if !needsQuorum && s.env.Readiness.LocallyReady() {

@@ -12,6 +12,7 @@ for the web console.
 No credentials needed:
   GET /healthz            liveness: the process is running
   GET /readyz             readiness: 200, or 503 with the reasons; ?quorum=false needs no quorum,
+                          ?quorum_once=true needs one only once after the start,
                           and ?data=true also needs the node to hold its data
 
 For users with --monitor if authentication is on, unless metrics.public is set:

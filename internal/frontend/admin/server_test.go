@@ -42,6 +42,7 @@ func (*fakeNode) AcceptLoss(context.Context) error { return nil }
 
 func (n *fakeNode) Unready() []string  { return n.unready }
 func (n *fakeNode) LocallyReady() bool { return false }
+func (n *fakeNode) HadQuorum() bool    { return false }
 func (n *fakeNode) Layout() *Layout    { return n.layout }
 
 func (n *fakeNode) HeaviestStreams(_ context.Context, written bool, most int) ([]client.HeavyStream, error) {

@@ -50,7 +50,7 @@ func TestSignals(t *testing.T) {
 	write(false)
 	n.signal(syscall.SIGTERM)
 	n.awaitLog("draining") // at the level of the first reload
-	for path, want := range map[string]int{"/readyz": 503, "/readyz?quorum=false": 503, "/healthz": 200} {
+	for path, want := range map[string]int{"/readyz": 503, "/readyz?quorum=false": 503, "/readyz?quorum_once=true": 503, "/healthz": 200} {
 		if got, body := get(n.admin() + path); got != want {
 			t.Errorf("%s of a draining node: %d %s", path, got, body)
 		}
@@ -71,7 +71,7 @@ func TestReadyWithoutQuorum(t *testing.T) {
 	n.args = append(n.args, "--replication-factor", "3")
 	n.start()
 	n.awaitLog("msg=ready")
-	for query, want := range map[string]int{"": 503, "?quorum=true": 503, "?quorum=false": 200, "?quorum=maybe": 400} {
+	for query, want := range map[string]int{"": 503, "?quorum=true": 503, "?quorum=false": 200, "?quorum_once=true": 503, "?quorum=maybe": 400} {
 		if got, body := get(n.admin() + "/readyz" + query); got != want {
 			t.Errorf("/readyz%s: %d %s", query, got, body)
 		}

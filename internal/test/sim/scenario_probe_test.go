@@ -12,9 +12,13 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
-// probeForData is the response to the chart's readiness probe; empty if there is none.
+// probeForData is the response to the chart's default readiness probe; empty if there is none.
 func (o *outage) probeForData(machine int) string {
-	resp, err := o.client.http.Get("http://" + netip.AddrPortFrom(o.client.nodes[machine], adminPort).String() + "/readyz?data=true")
+	return o.probeReadiness(machine, "data=true&quorum_once=true")
+}
+
+func (o *outage) probeReadiness(machine int, query string) string {
+	resp, err := o.client.http.Get("http://" + netip.AddrPortFrom(o.client.nodes[machine], adminPort).String() + "/readyz?" + query)
 	if err != nil {
 		return ""
 	}
@@ -74,6 +78,36 @@ func TestQuarantineFailsTheProbe(t *testing.T) {
 		o.awaitWhole(10*time.Minute, 0)
 		if said := o.probeForData(0); said != "ready" {
 			t.Errorf("after the repair: %q", said)
+		}
+	})
+}
+
+// TestASurvivorPassesTheProbe until it restarts, even if nothing has probed it while it had a quorum.
+func TestASurvivorPassesTheProbe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOutage(t, 3, everyday)
+		defer o.end()
+		const survivor, noQuorum = 0, "that a quorum needs"
+		o.restart(survivor)
+		o.c.Stop(1)
+		o.c.Stop(2)
+		time.Sleep(10 * time.Minute)
+		if said := o.probeForData(survivor); said != "ready" {
+			t.Errorf("the survivor says %q", said)
+		}
+		if said := o.probeReadiness(survivor, "data=true"); !strings.Contains(said, noQuorum) {
+			t.Errorf("the strict probe gets %q", said)
+		}
+
+		o.restart(survivor)
+		time.Sleep(time.Minute)
+		if said := o.probeForData(survivor); !strings.Contains(said, noQuorum) {
+			t.Errorf("after a restart without a quorum, the node says %q", said)
+		}
+		o.c.Start(1)
+		time.Sleep(time.Minute)
+		if said := o.probeForData(survivor); said != "ready" {
+			t.Errorf("with a quorum, the node says %q", said)
 		}
 	})
 }

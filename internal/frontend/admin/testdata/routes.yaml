@@ -11,6 +11,7 @@
       does: Responds with `ready`, or with 503 and one reason a line.
       parameters:
         quorum: If `false`, the node need not reach a quorum.
+        quorum_once: If `true`, it is enough that the node has reached a quorum since its start.
         data: If `true`, the node must also hold its data.
     - pattern: GET /metrics
       does: Returns the [metrics](metrics.md), in Prometheus's format.
