@@ -2,6 +2,7 @@
 image: {tag: "1", pullPolicy: Always, pullSecrets: [registry]}
 replicas: 1
 autoInit: false
+readiness: {quorum: always}
 joinToken: {existingSecret: token}
 config: {replication_factor: 1, zone: a, events: {window: 1d}, http: {hosts: "events.example,db.example"}}
 zoneLabel: ""

@@ -5,7 +5,8 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 charts=(dist/dunlin-*.tgz)
 chart=${charts[0]}
-host=127.0.79.1
+# The ports are fixed, so each run takes a loopback address from its process id, which is below 2^22.
+host=127.$((128 + ($$ >> 16))).$((($$ >> 8) & 255)).$(($$ & 255))
 
 work=$(mktemp -d)
 trap 'jobs -p | xargs -r kill -9; wait 2>/dev/null; rm -rf "$work"' EXIT
@@ -58,6 +59,7 @@ render() { helm template "${release:-dunlin}" "$chart" --namespace harbour --set
 refused "No Dunlin image is published" helm template dunlin "$chart"
 refused "replicaCount" render --set replicaCount=5
 refused "/updateStrategy" render --set updateStrategy=Recreate
+refused "/readiness/quorum" render --set readiness.quorum=false
 refused "raise replicas" render --set replicas=1
 refused "the chart manages it" render --set config.bootstrap=true
 refused "share of the whole machine" render --set resources.limits=null

@@ -22,6 +22,12 @@ updateStrategy: RollingUpdate
 # which has lost all its volumes does not come back empty.
 autoInit: true
 
+readiness:
+  # When a pod needs a quorum to be ready. It always needs its data. See docs/kubernetes.md.
+  #   once:   after its start. It then stays in the Service without one, and serves the levels one and any.
+  #   always: a pod that is cut off leaves the Service. Without any quorum, clients reach no pod.
+  quorum: once
+
 joinToken:
   # A Secret whose key "token" has at least 26 random characters. If empty, the chart generates one.
   existingSecret: ""
@@ -75,6 +81,7 @@ spread:
 # one zone. A member whose zone changes does not start: see docs/kubernetes.md.
 zoneLabel: topology.kubernetes.io/zone
 
+# It counts ready pods. With readiness.quorum: once, those include a pod that is cut off from the others.
 podDisruptionBudget:
   enabled: true
   maxUnavailable: 1

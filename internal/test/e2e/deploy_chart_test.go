@@ -116,6 +116,7 @@ func TestDeployChart(t *testing.T) {
 		{"kill all pods", r.killAll},
 		{"delete a pod", r.deletePod},
 		{"upgrade beside a broken pod", r.upgradeBesideBrokenPod},
+		{"lose the quorum", r.loseQuorum},
 		{"scale out and in", r.scale},
 		{"lose a volume", r.loseVolume},
 		{"back up", r.backUp},
@@ -217,6 +218,40 @@ func (r *chartRelease) upgradeBesideBrokenPod() {
 		r.run(c.broken, p.address, chartZone(c.broken))
 		r.awaitReady(c.broken)
 	}
+}
+
+// loseQuorum: by default the last pod stays in the Service, but the hook lets no rollout begin.
+func (r *chartRelease) loseQuorum() {
+	if r.objects["Service/dunlin"].Spec.Unready {
+		r.t.Error("the clients' Service publishes pods that are not ready")
+	}
+	r.apply(chartHosts, "readiness.quorum=always")
+	strict := r.statefulSet().Spec.Template.Spec.Containers[0].Readiness
+	r.apply(chartHosts)
+	last := r.pods[0]
+	if err := last.probe(strict); err != nil {
+		r.t.Errorf("with readiness.quorum=always and a quorum: %v", err)
+	}
+
+	r.pods[1].server.kill()
+	r.pods[2].server.kill()
+	last.awaitNoQuorum()
+	if err := last.probe(last.spec.Readiness); err != nil {
+		r.t.Errorf("the last pod leaves the Service: %v", err)
+	}
+	if last.probe(strict) == nil {
+		r.t.Error("with readiness.quorum=always, the last pod stays in the Service")
+	}
+	if status, body := r.request(last, "dunlin", "POST", "/v1/ingest?stream=harbour/tugs&w=one", `{"tug":"Knot"}`); status != http.StatusOK {
+		r.t.Fatal(status, body)
+	}
+	r.written++
+	r.checkUpgrade("dunlin-0.dunlin-nodes" + chartDomain + ":7483 is not ready")
+
+	for _, i := range []int{1, 2} {
+		r.run(i, r.pods[i].address, chartZone(i))
+	}
+	r.awaitReady(0, 1, 2)
 }
 
 func (r *chartRelease) scale() {

@@ -31,6 +31,7 @@ type kubeObject struct {
 	Data map[string]string
 	Spec struct {
 		ServiceName string `yaml:"serviceName"`
+		Unready     bool   `yaml:"publishNotReadyAddresses"`
 		Template    podTemplate
 		JobTemplate struct {
 			Spec struct{ Template podTemplate }

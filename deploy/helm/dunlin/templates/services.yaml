@@ -14,7 +14,7 @@ spec:
     - {name: http, port: 7480, targetPort: http}
     - {name: cql, port: 9042, targetPort: cql}
 ---
-# Gives each pod a name that follows it to a new address.
+# Gives each pod a name that follows it to a new address. It is not for clients: it lists unready pods too.
 apiVersion: v1
 kind: Service
 metadata:

@@ -99,7 +99,12 @@ spec:
           # The disruption budget counts ready pods as replicas, so a pod that lacks its data must not be ready.
           # It fills all the same, because the headless Service publishes it.
           readinessProbe:
+            {{- /* An upgrade with --reuse-values may lack the whole group. */}}
+            {{- if eq ((.Values.readiness).quorum | default "once") "once" }}
+            httpGet: {path: "/readyz?data=true&quorum_once=true", port: admin}
+            {{- else }}
             httpGet: {path: "/readyz?data=true", port: admin}
+            {{- end }}
             periodSeconds: 3
             timeoutSeconds: 3
             failureThreshold: 2
