@@ -310,10 +310,10 @@ deploy-systemd:
 	scripts/dist/debian.sh $(DEBIAN)
 	$(DEPLOYTEST) -run TestDeploySystemd -debian $(DEBIAN)
 
-# Run the image's file system: alone, as the compose file does, and as the chart does.
+# Run the image's file system: alone, as the manual's "docker run" does, as the compose file does, and as the chart does.
 deploy-image:
 	scripts/dist/tools.sh ip skopeo umoci helm docker-compose
-	$(DEPLOYTEST) -run 'TestDeploy(Image|Compose|Chart)'
+	$(DEPLOYTEST) -run 'TestDeploy(Image|OneContainer|Compose|Chart)'
 
 # Give the chart to a real kube-apiserver.
 deploy-chart:

@@ -1,5 +1,6 @@
 # Three nodes, Prometheus and Grafana on one machine, for a trial.
-# Docker Compose accepts this file, but has never started it, and Grafana has never run: see docs/tested.md.
+# Docker Compose 2.26 has run the nodes of release 0.8 once, through seven kinds of fault. No engine has
+# run the health check, the published ports, or the services prometheus and grafana: see docs/tested.md.
 #
 # In this directory:
 #
@@ -7,8 +8,9 @@
 #   echo GRAFANA_PASSWORD=$(openssl rand -hex 16) >> .env    # of Grafana's user admin
 #   mkdir login
 #   docker compose up -d
-#   docker compose exec n1 dunlin init
-#   docker compose exec n1 dunlin user secret admin    # to log in at https://localhost:7483/
+#   docker compose exec n1 dunlin init    # prints the password of admin, for https://localhost:7483/
+#
+# The nodes become healthy only after that command, so do not give the first "up" the flag --wait.
 #
 # Prometheus needs a login, and the cluster's CA certificate:
 #
@@ -26,6 +28,7 @@
 #   docker compose up -d grafana
 #
 # No image is published: compose builds one from the checkout. All ports are bound to loopback.
+# To run an application beside the nodes, see docs/install.md.
 name: dunlin
 
 x-node: &node
@@ -38,7 +41,14 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
   mem_limit: 1g
   stop_grace_period: 60s
-  ulimits: {nofile: 65536}
+  # A node is healthy once it has its data and has reached a quorum. It stays healthy without one.
+  healthcheck:
+    test: [CMD, dunlin, status, --ready]
+    interval: 5s
+    timeout: 5s
+    retries: 2
+    # Time for "dunlin init". The first check that passes ends it.
+    start_period: 10m
 
 x-settings: &settings
   DUNLIN_LISTEN_HOST: 0.0.0.0

@@ -126,6 +126,14 @@ quietly() {
   }
 }
 
+# declare_volume IMAGE edits the image's configuration, because "crane mutate" has no flag for volumes.
+declare_volume() {
+  crane config "$1" | python3 -c 'import json, sys
+image = json.load(sys.stdin)
+image["config"]["Volumes"] = {"/data": {}}
+json.dump(image, sys.stdout)' | crane edit config "$1"
+}
+
 # image DIR ARCH pushes one platform's image. deploy/Dockerfile has the same settings.
 image() {
   local root=$work/rootfs-$2
@@ -140,6 +148,7 @@ image() {
     --label org.opencontainers.image.title=dunlin \
     --label org.opencontainers.image.licenses=Apache-2.0 \
     --label "org.opencontainers.image.version=$version"
+  quietly declare_volume "$repository:$2"
   images+=(--manifest "$repository:$2")
 }
 

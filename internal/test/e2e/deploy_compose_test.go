@@ -5,9 +5,10 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -19,64 +20,239 @@ type composeService struct {
 	Environment map[string]string
 	Ports       []struct{ Target int }
 	Volumes     []struct{ Type, Source, Target string }
+	Ulimits     map[string]any
+	Healthcheck struct{ Test []string }
 }
 
-// TestDeployCompose: Docker Compose accepts the archive's compose file, the files that it mounts
-// are in the archive, and its nodes' commands and environment form a protected cluster.
+// composeProject runs the services of the archive's compose file as processes.
+type composeProject struct {
+	t          *testing.T
+	net        *network
+	image      *ociImage
+	dir        string // has compose.yaml
+	services   map[string]composeService
+	volumes    map[string]bindMount
+	containers map[string]*container
+	servers    map[string]*containerProcess
+}
+
+var (
+	composeNodes     = []string{"n1", "n2", "n3"}
+	composeAddresses = map[string]int{"n1": 1, "n2": 2, "n3": 3, "app": 4}
+)
+
+const composeVariables = "DUNLIN_JOIN_TOKEN=00112233445566778899aabbccddeeff\nGRAFANA_PASSWORD=ffeeddcc\n"
+
+// TestDeployCompose: Docker Compose accepts the archive's compose file, its nodes form a protected
+// cluster, and the application of docs/install.md reaches them.
 func TestDeployCompose(t *testing.T) {
+	p := newComposeProject(t)
+	p.checkFile()
+	p.upNodes()
+	p.bootstrap()
+	p.addApplication()
+	p.checkDriversAddresses()
+	p.loseQuorum()
+}
+
+func newComposeProject(t *testing.T) *composeProject {
 	image := unpackImage(t)
 	dir := t.TempDir()
 	stdoutOf(t, exec.Command("tar", "-xzf", artifact(t, "dunlin_*_linux_"+runtime.GOARCH+".tar.gz"), "--strip-components=1", "-C", dir))
-	putFile(t, dir+"/deploy/.env", "DUNLIN_JOIN_TOKEN=00112233445566778899aabbccddeeff\nGRAFANA_PASSWORD=ffeeddcc\n")
-	if err := os.Mkdir(dir+"/deploy/login", 0o700); err != nil {
+	p := &composeProject{
+		t: t, net: deployNetwork(t, len(composeAddresses)), image: image, dir: dir + "/deploy",
+		volumes: map[string]bindMount{}, containers: map[string]*container{}, servers: map[string]*containerProcess{},
+	}
+	putFile(t, p.dir+"/.env", composeVariables)
+	if err := os.Mkdir(p.dir+"/login", 0o700); err != nil {
 		t.Fatal(err)
 	}
+	records := ""
+	for name, address := range composeAddresses {
+		records += p.net.host(address) + " " + name + "\n"
+	}
+	putFile(t, p.dir+"/hosts", records)
+	p.readFiles()
+	return p
+}
+
+// readFiles has Docker Compose merge the project's files, and fill in their variables.
+func (p *composeProject) readFiles() {
 	compose := exec.Command("docker-compose", "config", "--format", "json")
-	compose.Dir = dir + "/deploy"
-	compose.Env = []string{"HOME=" + dir}
+	compose.Dir = p.dir
+	compose.Env = []string{"HOME=" + p.dir}
 	var project struct{ Services map[string]composeService }
-	if err := json.Unmarshal([]byte(stdoutOf(t, compose)), &project); err != nil {
-		t.Fatal(err)
+	if err := json.Unmarshal([]byte(stdoutOf(p.t, compose)), &project); err != nil {
+		p.t.Fatal(err)
 	}
-	for name, service := range project.Services {
+	p.services = project.Services
+}
+
+func (p *composeProject) checkFile() {
+	for name, service := range p.services {
 		for _, v := range service.Volumes {
 			if _, err := os.Stat(v.Source); v.Type == "bind" && err != nil {
-				t.Errorf("%s: %v", name, err)
+				p.t.Errorf("%s: %v", name, err)
+			}
+		}
+		if len(service.Ulimits) > 0 {
+			p.t.Errorf("%s does not start if the engine's own limits are below %v", name, service.Ulimits)
+		}
+	}
+	grafana := p.services["grafana"].Environment
+	if grafana["GF_AUTH_ANONYMOUS_ENABLED"] != "" || grafana["GF_SECURITY_ADMIN_PASSWORD"] != "ffeeddcc" {
+		p.t.Errorf("Grafana shows events without the operator's password: %v", grafana)
+	}
+	if ports := p.services["prometheus"].Ports; len(ports) > 0 {
+		p.t.Errorf("Prometheus shows the protected cluster's metrics without a login, at %v", ports)
+	}
+}
+
+// create makes a service's container, with the volumes of its earlier one. Every service gets Dunlin's image.
+func (p *composeProject) create(name string) *container {
+	c := &container{net: p.net, image: p.image, address: composeAddresses[name], hostname: "id-of-" + name}
+	c.mounts = []bindMount{{p.dir + "/hosts", "/etc/hosts", "ro"}}
+	for _, v := range p.services[name].Volumes {
+		if v.Type == "bind" {
+			c.mounts = append(c.mounts, bindMount{v.Source, v.Target, "ro"})
+			continue
+		}
+		if _, exists := p.volumes[v.Source]; !exists {
+			p.volumes[v.Source] = p.image.newVolume(p.t, v.Target)
+		}
+		c.mounts = append(c.mounts, p.volumes[v.Source])
+	}
+	for key, value := range p.services[name].Environment {
+		c.env = append(c.env, key+"="+value)
+	}
+	p.containers[name] = c
+	return c
+}
+
+// upNodes starts the nodes in new containers.
+func (p *composeProject) upNodes() {
+	for _, server := range p.servers {
+		server.kill()
+	}
+	for _, name := range composeNodes {
+		p.servers[name] = p.create(name).serve(p.services[name].Command)
+	}
+}
+
+// health runs a node's health check.
+func (p *composeProject) health(name string) (code int, output string) {
+	test := p.services[name].Healthcheck.Test
+	if len(test) < 2 || test[0] != "CMD" {
+		p.t.Fatalf("%s has the health check %q, and the image has no shell", name, test)
+	}
+	check := p.containers[name].start(test[1:]...)
+	code = check.wait(deployDeadline)
+	return code, check.log.String()
+}
+
+func (p *composeProject) awaitHealthy() {
+	for _, name := range composeNodes {
+		await(p.t, deployDeadline, name+" to be healthy", func() bool {
+			code, _ := p.health(name)
+			return code == 0
+		})
+	}
+}
+
+// exec runs a line such as "docker compose exec -T n1 dunlin ca > ca.pem", which must succeed.
+func (p *composeProject) exec(line string) string {
+	p.t.Helper()
+	command, file, redirected := strings.Cut(line, " > ")
+	words := wordsAfter(p.t, "docker compose exec ", command)
+	if words[0] == "-T" {
+		words = words[1:]
+	}
+	output := p.containers[words[0]].exec(words[1:]...)
+	if redirected {
+		putFile(p.t, p.dir+"/"+file, output)
+	}
+	return output
+}
+
+// bootstrap follows the top of the file. The nodes are unhealthy until then, and admin gets one password.
+func (p *composeProject) bootstrap() {
+	for _, name := range composeNodes {
+		await(p.t, deployDeadline, name+" to say why it is unhealthy", func() bool {
+			code, output := p.health(name)
+			return code == 1 && strings.Contains(output, "has not joined a cluster")
+		})
+	}
+	file := contents(p.dir + "/compose.yaml")
+	if strings.Contains(file, "user secret admin") {
+		p.t.Error("the file has its user make a second password for admin")
+	}
+	output := p.exec(regexp.MustCompile(`docker compose exec \w+ dunlin init`).FindString(file))
+	password := regexp.MustCompile(`administrator +admin +(\S+)`).FindStringSubmatch(output)
+	if password == nil {
+		p.t.Fatalf("dunlin init prints no password:\n%s", output)
+	}
+	p.awaitHealthy()
+	awaitNormalMembers(p.containers["n3"], 3)
+
+	operator := *p.containers["n1"]
+	operator.env = []string{"DUNLIN_USER=admin", "DUNLIN_PASSWORD=" + password[1]}
+	operator.exec("dunlin", "user", "list")
+}
+
+// addApplication follows docs/install.md. Dunlin's commands stand in for the application.
+func (p *composeProject) addApplication() {
+	section := installSection(p.t, "### An application beside the nodes")
+	output := ""
+	for _, line := range consoleCommands(section) {
+		output += p.exec(line)
+	}
+	putFile(p.t, p.dir+"/.env", composeVariables+"APP_PASSWORD="+shownPassword.FindStringSubmatch(output)[1]+"\n")
+	_, override, _ := strings.Cut(section, "```yaml")
+	override, _, _ = strings.Cut(override, "```")
+	putFile(p.t, p.dir+"/compose.override.yaml", strings.ReplaceAll(override, "\n   ", "\n"))
+	p.readFiles()
+	p.upNodes()
+	p.awaitHealthy()
+
+	app := p.create("app")
+	app.exec("dunlin", "kv", "put", "harbour", "tug", "Knot")
+	for _, name := range composeNodes {
+		if got := app.exec("dunlin", "kv", "get", "harbour", "tug", "--http", "https://"+name+":7480"); !strings.Contains(got, "Knot") {
+			p.t.Errorf("the application reads %q through %s", got, name)
+		}
+	}
+}
+
+// checkDriversAddresses: a driver is given the containers' own addresses, and not the published ones.
+func (p *composeProject) checkDriversAddresses() {
+	for _, asked := range composeNodes {
+		peers := p.containers["app"].exec("dunlin", "cql", "--host", asked+":9042", "-e",
+			"SELECT JSON native_address, native_port, data_center FROM system.peers_v2")
+		for _, peer := range composeNodes {
+			want := fmt.Sprintf(`{"native_address": %q, "native_port": 9042, "data_center": "datacenter1"}`, p.net.host(composeAddresses[peer]))
+			if peer != asked && !strings.Contains(peers, want) {
+				p.t.Errorf("%s does not list %s:\n%s", asked, want, peers)
 			}
 		}
 	}
-	grafana := project.Services["grafana"].Environment
-	if grafana["GF_AUTH_ANONYMOUS_ENABLED"] != "" || grafana["GF_SECURITY_ADMIN_PASSWORD"] != "ffeeddcc" {
-		t.Errorf("Grafana shows events without the operator's password: %v", grafana)
-	}
-	if ports := project.Services["prometheus"].Ports; len(ports) > 0 {
-		t.Errorf("Prometheus shows the protected cluster's metrics without a login, at %v", ports)
-	}
+}
 
-	w := deployNetwork(t, 3)
-	hosts := filepath.Join(dir, "hosts")
-	putFile(t, hosts, "10.0.0.1 n1\n10.0.0.2 n2\n10.0.0.3 n3\n")
-	var nodes []*container
-	for i := 1; i <= 3; i++ {
-		name := fmt.Sprint("n", i)
-		service := project.Services[name]
-		c := &container{net: w, image: image, address: i, hostname: name, mounts: []bindMount{{hosts, "/etc/hosts", "ro"}}}
-		for _, v := range service.Volumes {
-			c.mounts = append(c.mounts, image.newVolume(t, v.Target))
-		}
-		for key, value := range service.Environment {
-			c.env = append(c.env, key+"="+value)
-		}
-		c.serve(service.Command)
-		nodes = append(nodes, c)
+// loseQuorum: the last node stays healthy, and takes the application's writes.
+func (p *composeProject) loseQuorum() {
+	p.servers["n2"].kill()
+	p.servers["n3"].kill()
+	p.containers["n1"].awaitNoQuorum()
+	if code, output := p.health("n1"); code != 0 {
+		p.t.Errorf("the last node is unhealthy: %s", output)
 	}
-	var first *containerProcess
-	await(t, deployDeadline, "dunlin init", func() bool {
-		first = nodes[0].start("dunlin", "init")
-		return first.wait(deployDeadline) == 0
+	p.containers["app"].exec("dunlin", "kv", "put", "harbour", "tug", "Stint", "--w", "one")
+}
+
+// awaitNoQuorum waits until the container's node fails the strict probe.
+func (c *container) awaitNoQuorum() {
+	h := c.net.http(c.address)
+	await(c.net.t, deployDeadline, c.hostname+" to lose its quorum", func() bool {
+		resp, err := h.Get("http://" + c.net.host(c.address) + ":7483/readyz")
+		return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusServiceUnavailable
 	})
-	if !strings.Contains(first.log.String(), "Authentication is on") {
-		t.Errorf("dunlin init: %s", first.log.String())
-	}
-	awaitNormalMembers(nodes[2], 3)
 }

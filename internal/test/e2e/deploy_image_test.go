@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -76,9 +77,9 @@ func putFile(t *testing.T, path, text string) {
 type ociImage struct {
 	root   string
 	Config struct {
-		User, WorkingDir     string
-		Env, Entrypoint, Cmd []string
-		ExposedPorts         map[string]struct{}
+		User, WorkingDir      string
+		Env, Entrypoint, Cmd  []string
+		ExposedPorts, Volumes map[string]struct{}
 	}
 }
 
@@ -228,13 +229,10 @@ func TestDeployImage(t *testing.T) {
 	if uid, _, _ := strings.Cut(config.User, ":"); uid == "" || uid == "0" || uid == "root" {
 		t.Errorf("the image runs as %q", config.User)
 	}
-	var ports []string
-	for port := range config.ExposedPorts {
-		ports = append(ports, port)
-	}
-	slices.Sort(ports)
-	settings := fmt.Sprintf("USER %s\nWORKDIR %s\nENV %s\nEXPOSE %s\nENTRYPOINT %q\nCMD %q\n",
-		config.User, config.WorkingDir, strings.Join(config.Env, " "), strings.Join(ports, " "), config.Entrypoint, config.Cmd)
+	ports := slices.Sorted(maps.Keys(config.ExposedPorts))
+	volumes := slices.Sorted(maps.Keys(config.Volumes))
+	settings := fmt.Sprintf("USER %s\nVOLUME %s\nWORKDIR %s\nENV %s\nEXPOSE %s\nENTRYPOINT %q\nCMD %q\n",
+		config.User, strings.Join(volumes, " "), config.WorkingDir, strings.Join(config.Env, " "), strings.Join(ports, " "), config.Entrypoint, config.Cmd)
 	if !strings.HasSuffix(contents("../../../deploy/Dockerfile"), settings) {
 		t.Errorf("deploy/Dockerfile does not end with the image's settings:\n%s", settings)
 	}
