@@ -70,7 +70,7 @@ stage_linked() {
       [[ ! -d $file ]] || file+=/README.md
       cp --parents "$file" "$1"
       added=true
-    done < <(cd "$1" && grep -roP --include='*.md' '\]\(\K[^):#]+(?=[)#])' .)
+    done < <(env -C "$1" "$PWD/scripts/dist/links.sh" .)
   done
 }
 

@@ -18,7 +18,7 @@ check_links() {
   local page target broken=
   while IFS=: read -r page target; do
     [[ -e ${page%/*}/$target ]] || broken+=$'\n'"${page#"$work"/}: $target"
-  done < <(grep -roP --include='*.md' '\]\(\K[^):#]+(?=[)#])' "$1")
+  done < <(../scripts/dist/links.sh "$1")
   [[ -z $broken ]] || fail "broken links in the manual:$broken"
 }
 
