@@ -153,6 +153,9 @@ func (p *composeProject) health(name string) (code int, output string) {
 func (p *composeProject) awaitHealthy() {
 	for _, name := range composeNodes {
 		await(p.t, deployDeadline, name+" to be healthy", func() bool {
+			if p.servers[name].ended() {
+				p.t.Fatalf("%s has exited", name)
+			}
 			code, _ := p.health(name)
 			return code == 0
 		})
