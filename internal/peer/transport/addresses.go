@@ -90,10 +90,10 @@ func (t *Transport) heard(id ring.NodeID, address string, boot uint64) {
 		return
 	}
 	t.told[id] = address
-	h := p.hello.Load()
-	connected := p.requests.connected.Load() && h != nil
+	connected := p.requests.connected.Load()
 	// A machine that loses power closes no connection, so the next request would be the one to find it dead.
-	connectedToEarlierStart := connected && boot > h.Boot
+	// The peer's last hello does not tell: another line may have reached the new start already.
+	connectedToEarlierStart := connected && boot > p.requests.boot.Load()
 	moved := p.address() != address
 	if connectedToEarlierStart || (moved && !connected) {
 		set := maps.Clone(byID)

@@ -159,6 +159,7 @@ func TestAPeersNewStartEndsTheOldConnection(t *testing.T) {
 		restarted := b.hello
 		restarted.Boot++
 		b.says.Store(&restarted)
+		a.peer(id(2)).hello.Store(&restarted) // as if a line for calls had connected first
 		b.SetPeers(nil)
 		b.SetPeers([]Peer{{id(1), address(1)}})
 		sink.expect(1, wire.Unreachable, 0)

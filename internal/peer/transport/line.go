@@ -77,6 +77,7 @@ type line struct {
 
 	// Written under mu or by the one receiver; read by anybody.
 	connected atomic.Bool
+	boot      atomic.Uint64 // the peer's start that this line has last connected to
 	owes      atomic.Int64  // since when it has owed answers to writes and taken none, ns; 0: it owes none
 	attempts  atomic.Uint64 // ended attempts to connect
 	problem   atomic.Pointer[error]
@@ -317,6 +318,7 @@ func (l *line) admitted(h wire.Hello) {
 	l.hasTried()
 	l.mu.Unlock()
 	l.to.hello.Store(&h)
+	l.boot.Store(h.Boot)
 	l.problem.Store(nil)
 	l.connected.Store(true)
 }
