@@ -31,7 +31,7 @@ plant "rewrites: node's retry of an event undoes a delete" \
 
 plant 'python: each attempt gives an event a new id' \
   --clients appends \
-  --edit sdk/python/src/dunlindb/_writer.py 's/^        event.error = error$/&; old = _codec.to_new_event(event.line); event.line = _codec.encode(old.stream, old.data, old.type, None, None)/'
+  --edit sdk/python/src/dunlindb/_writer.py 's/^        self._undecided.append(event)$/&; old = _codec.to_new_event(event.line); event.line = _codec.encode(old.stream, old.data, old.type, None, None)/'
 
 plant 'python: a cursor is committed before the handler has run' \
   --clients group \

@@ -3,7 +3,8 @@ import { type ConsumeOptions, type Handler, readSettings } from "./consume/optio
 import { readReplaySettings, Replay, type ReplayOptions, type ReplayResult } from "./consume/replay.js";
 import { Worker } from "./consume/worker.js";
 import { InputError } from "./core/errors.js";
-import { type CallOptions, checkOptions, levelText, type WriteOptions } from "./core/input.js";
+import { type CallOptions, checkCallback, checkList, checkOptions, levelText, type WriteOptions } from "./core/input.js";
+import type { ReceiptOptions } from "./core/receipt.js";
 import { Condition, Scope } from "./core/scope.js";
 import type { Ticks, Time } from "./core/time.js";
 import { Eraser, type Erasure, type ErasuresOptions, listErasures } from "./erasures.js";
@@ -13,11 +14,12 @@ import { Cluster } from "./net/cluster.js";
 import { type Config, type ConnectOptions, readConfig } from "./net/config.js";
 import type { StoredEvent } from "./read/event.js";
 import { read, type ReadOptions } from "./read/pages.js";
-import { checkList, type EventRef, PointRead, PointReader } from "./read/points.js";
+import { type EventRef, PointRead, PointReader } from "./read/points.js";
 import { type MetricOptions, query, queryMetric, type QueryOptions, type Series } from "./read/query.js";
 import { tail, type TailOptions, type Watermark } from "./read/tail.js";
 import { deleteStream, type DeleteStreamOptions, listStreams, type ListStreamsOptions, type Stream } from "./streams.js";
 import { Appender } from "./write/append.js";
+import type { Delete, Put } from "./write/change.js";
 import { appendIf, type AppendIfOptions, appendManyIf, type AppendManyIfOptions, type NextEvent } from "./write/conditional.js";
 import { type Appended, appended, Encoder, eventOptionNames, type EventOptions, type NewEvent } from "./write/encode.js";
 import { LogDestination, type LogOptions } from "./write/logs.js";
@@ -25,7 +27,7 @@ import { appendMany, type AppendManyOptions } from "./write/many.js";
 import { Producer, type ProducerHost, type ProducerOptions } from "./write/producer.js";
 import { Sender } from "./write/sender.js";
 
-export interface AppendOptions extends EventOptions, WriteOptions {}
+export interface AppendOptions extends EventOptions, WriteOptions, ReceiptOptions {}
 
 /** Makes a client, which a whole program should share. It checks the options, and connects at the first call. */
 export function connect(options: ConnectOptions = {}): Client {
@@ -42,6 +44,7 @@ export class Client {
   readonly #sender: Sender;
   readonly #appender: Appender;
   readonly #points: PointReader;
+  readonly #values: kv.Values;
   /** Ends as `close` begins, which stops the workers. */
   readonly #open = new Scope();
   /** Ends as `close` finishes, which aborts all that still runs. */
@@ -58,6 +61,7 @@ export class Client {
     this.#sender = new Sender(this.#cluster);
     this.#appender = new Appender(this.#sender, this.#lifetime);
     this.#points = new PointReader(this.#cluster, this.#lifetime);
+    this.#values = new kv.Values(this.#cluster, this.#lifetime);
   }
 
   /**
@@ -67,9 +71,9 @@ export class Client {
    */
   append(stream: string, data: unknown, options: AppendOptions = {}): Promise<Appended> {
     return this.#call(options, async (scope) => {
-      checkOptions(options, [...eventOptionNames, "w", "signal"]);
+      checkOptions(options, [...eventOptionNames, "w", "onReceipt", "signal"]);
       const event = this.#encoder.encode(stream, data, options);
-      await this.#appender.append(scope, event, levelText("w", options.w));
+      await this.#appender.append(scope, event, levelText("w", options.w), checkCallback("onReceipt", options.onReceipt));
       return appended(event);
     });
   }
@@ -165,11 +169,17 @@ export class Client {
   }
 
   /** Returns a key's value, or undefined if it has none. Concurrent calls share requests. */
-  get(bucket: string, key: string, options: kv.GetOptions = {}): Promise<kv.Value | undefined> {
+  get(bucket: string, key: string, options: kv.GetOptions & ReceiptOptions = {}): Promise<kv.Value | undefined> {
     return this.#call(options, async (scope) => {
-      const r = readLevel(options);
+      checkOptions(options, ["r", "onReceipt", "signal"]);
+      const r = levelText("r", options.r);
+      const onReceipt = checkCallback("onReceipt", options.onReceipt);
       const read = PointRead.ofValue(bucket, key);
-      await this.#points.read(scope, read, r, options.signal !== undefined);
+      if (onReceipt === undefined) {
+        await this.#points.read(scope, read, r, options.signal !== undefined);
+      } else {
+        await this.#points.readWithReceipt(scope, read, r, onReceipt);
+      }
       return read.value;
     });
   }
@@ -195,14 +205,33 @@ export class Client {
   /**
    * Stores a value. If a condition does not hold, it throws `ConditionFailedError`. A write with a condition is
    * not retried once it may have been applied: its error then has `mayBeApplied`.
+   *
+   * Concurrent puts and deletes without a condition share requests. Without `ttl` or `expires`, the value is
+   * permanent, even if it replaces one that expires.
    */
   put(bucket: string, key: string, value: string | Uint8Array, options: kv.PutOptions = {}): Promise<kv.Written> {
-    return this.#call(options, (scope) => kv.put(this.#cluster, scope, bucket, key, value, options));
+    return this.#call(options, (scope) => this.#values.put(scope, bucket, key, value, options));
   }
 
   /** Deletes a key. A condition works as in `put`. */
   delete(bucket: string, key: string, options: kv.DeleteOptions = {}): Promise<void> {
-    return this.#call(options, (scope) => kv.remove(this.#cluster, scope, bucket, key, options));
+    return this.#call(options, (scope) => this.#values.delete(scope, bucket, key, options));
+  }
+
+  /**
+   * Puts and deletes values of any buckets with few requests, and returns their number. It is not atomic.
+   *
+   * If the client refuses an item, or two items have one key, it throws `InputError` and sends nothing. After any other
+   * failure it throws `WritesFailedError`, with a result for each write. A write that fails does not stop the others,
+   * unless all writes of a request fail in an outage or at the login.
+   */
+  putMany(writes: Iterable<Put | Delete>, options: WriteOptions = {}): Promise<number> {
+    return this.#call(options, (scope) => this.#values.putMany(scope, writes, options));
+  }
+
+  /** Yields keys in no useful order. Every listing scans all buckets, so it suits maintenance, and not the path of a request. */
+  listKeys(options: kv.ListKeysOptions = {}): AsyncGenerator<kv.Key, void> {
+    return this.#iterate(options, (scope) => kv.listKeys(this.#cluster, scope, options));
   }
 
   /**

@@ -1,18 +1,25 @@
-import { types } from "node:util";
 import { InputError } from "./core/errors.js";
-import { type CallOptions, checkName, checkOptions, checkText, headerText, invalid, type Level, levelText, type WriteOptions } from "./core/input.js";
+import { type CallOptions, checkCallback, checkName, checkOptions, invalid, type Level, levelText, optionalText, type WriteOptions } from "./core/input.js";
+import type { ReceiptOptions } from "./core/receipt.js";
 import type { Scope } from "./core/scope.js";
-import { durationMs, isDurationText } from "./core/time.js";
-import type { Cluster, Request } from "./net/cluster.js";
+import type { Cluster } from "./net/cluster.js";
 import { bodyWith, type Response } from "./net/exchange.js";
-import { targetOf } from "./net/rewrite.js";
+import { paged } from "./read/pages.js";
+import { warner, type WarningOptions } from "./read/warnings.js";
+import { Change, type Delete, encodeAll, encodePut, type Put, valueOptionNames, type ValueOptions } from "./write/change.js";
 import { sendIf } from "./write/conditional.js";
+import { checkWritten, ValueWriter } from "./write/values.js";
 
 export interface Value {
   data: Buffer;
   contentType: string;
   /** For `ifMatch`. */
   version: string;
+  /**
+   * When the value expires, in RFC 3339, or null for never. To keep the expiry, pass this to `put`.
+   * It is missing if a node of release 0.8 has served the read, and `put` refuses undefined.
+   */
+  expires?: string | null;
 }
 
 export interface Written {
@@ -25,22 +32,31 @@ export interface GetOptions extends CallOptions {
   r?: Level | "serial" | "local_serial" | undefined;
 }
 
-export interface DeleteOptions extends WriteOptions {
+export interface DeleteOptions extends WriteOptions, ReceiptOptions {
   /** Writes only if the value has this version, or with `"*"` any. Undefined is refused, unless `ifAbsent` is true. */
   ifMatch?: string | undefined;
 }
 
-export interface PutOptions extends DeleteOptions {
+export interface PutOptions extends DeleteOptions, ValueOptions {
   /** Writes only if the key has no value. */
   ifAbsent?: boolean | undefined;
-  /** The value expires after this time, such as `"90s"` or `"7d"`. A number is refused, since a wrong unit would lose data. */
-  ttl?: string | undefined;
-  /** By default UTF-8 text for a string, and `application/octet-stream` for bytes. */
-  contentType?: string | undefined;
 }
 
-function valueRequest(method: string, bucket: string, key: string, query: Request["query"]): Request {
-  return { method, path: "/v1/kv", query: { bucket: checkName("bucket", bucket), key: checkName("key", key), ...query } };
+export interface ListKeysOptions extends CallOptions, WarningOptions {
+  /** Lists only this bucket; by default all. */
+  bucket?: string | undefined;
+  /** Lists only the keys whose names begin so. A star is no wildcard. */
+  prefix?: string | undefined;
+  /** The most keys to return; by default all. */
+  limit?: number | undefined;
+  /** How many replicas must respond. */
+  r?: Level | undefined;
+}
+
+/** A key in a list. */
+export interface Key {
+  bucket: string;
+  key: string;
 }
 
 /** A proxy that compresses adds W/ to the ETag. */
@@ -49,41 +65,68 @@ export function versionOf(response: Response): string {
 }
 
 function writtenVersion(response: Response): string {
-  bodyWith<{ timestamp: number }>("timestamp", response);
+  checkWritten(response);
   return versionOf(response);
 }
 
-export async function put(cluster: Cluster, scope: Scope, bucket: string, key: string, value: string | Uint8Array, options: PutOptions): Promise<Written> {
-  checkOptions(options, ["ifMatch", "ifAbsent", "ttl", "contentType", "w", "signal"]);
-  const isText = typeof value === "string";
-  if (!isText && !types.isUint8Array(value)) {
-    throw invalid("the value", value, "give a string or a Uint8Array; for JSON, call stringify() first");
+/** The calls that write values. */
+export class Values {
+  readonly #writer: ValueWriter;
+
+  /** @param lifetime of the client */
+  constructor(
+    private readonly cluster: Cluster,
+    lifetime: Scope,
+  ) {
+    this.#writer = new ValueWriter(cluster, lifetime);
   }
-  if (options.ttl !== undefined && !isDurationText(options.ttl)) {
-    throw invalid("ttl", options.ttl, 'give a duration with its unit, such as "90s" or "7d"');
+
+  async put(scope: Scope, bucket: string, key: string, value: string | Uint8Array, options: PutOptions): Promise<Written> {
+    checkOptions(options, ["ifMatch", "ifAbsent", ...valueOptionNames, "w", "onReceipt", "signal"]);
+    return await this.#write(scope, encodePut(bucket, key, value, options), options);
   }
-  const ttl = options.ttl === undefined ? undefined : `${Math.ceil(durationMs("ttl", options.ttl))}ms`;
-  const contentType = options.contentType ?? (isText ? "text/plain; charset=utf-8" : "application/octet-stream");
-  const request: Request = {
-    ...valueRequest("PUT", bucket, key, { ttl, w: levelText("w", options.w) }),
-    headers: { "Content-Type": headerText("contentType", contentType) },
-    body: isText ? checkText("the value", value) : Buffer.from(value), // a copy, since a retry must send the same bytes
+
+  async delete(scope: Scope, bucket: string, key: string, options: DeleteOptions): Promise<void> {
+    checkOptions(options, ["ifMatch", "w", "onReceipt", "signal"]);
+    await this.#write(scope, new Change(bucket, key), options);
+  }
+
+  async putMany(scope: Scope, writes: Iterable<Put | Delete>, options: WriteOptions): Promise<number> {
+    checkOptions(options, ["w", "signal"]);
+    return await this.#writer.writeMany(scope, encodeAll(writes), levelText("w", options.w));
+  }
+
+  async #write(scope: Scope, change: Change, options: PutOptions): Promise<Written> {
+    const version = expectedVersion(options);
+    const w = levelText("w", options.w);
+    const onReceipt = checkCallback("onReceipt", options.onReceipt);
+    if (version === undefined) {
+      await this.#writer.write(scope, change, w, onReceipt);
+      return { version: undefined };
+    }
+    const request = { ...change.request(w), isWrite: true, onReceipt };
+    return { version: (await sendIf(this.cluster, scope, request, { version, recognized: false }, writtenVersion)) || undefined };
+  }
+}
+
+export function listKeys(cluster: Cluster, scope: Scope, options: ListKeysOptions): AsyncGenerator<Key> {
+  checkOptions(options, ["bucket", "prefix", "limit", "r", "onWarning", "signal"]);
+  const warn = warner(options);
+  const query = {
+    bucket: options.bucket === undefined ? undefined : checkName("bucket", options.bucket),
+    prefix: optionalText("prefix", options.prefix),
+    r: levelText("r", options.r),
   };
-  return { version: (await write(cluster, scope, request, options)) || undefined };
-}
-
-export async function remove(cluster: Cluster, scope: Scope, bucket: string, key: string, options: DeleteOptions): Promise<void> {
-  checkOptions(options, ["ifMatch", "w", "signal"]);
-  await write(cluster, scope, valueRequest("DELETE", bucket, key, { w: levelText("w", options.w) }), options);
-}
-
-function write(cluster: Cluster, scope: Scope, request: Request, options: PutOptions): Promise<string> {
-  const version = expectedVersion(options);
-  if (version === undefined) {
-    const targets = [targetOf("key", request.query!["bucket"]!, request.query!["key"]!)];
-    return cluster.write(scope, { ...request, targets }, targets, writtenVersion);
-  }
-  return sendIf(cluster, scope, { ...request, isWrite: true }, { version, recognized: false }, writtenVersion);
+  let found = false;
+  return paged(scope, 5000, options.limit, async (cursor, limit) => {
+    const request = { method: "GET", path: "/v1/keys", query: { ...query, cursor, limit } };
+    const page = await cluster.send(scope, request, (response) => bodyWith<{ keys: Key[]; next: string | null; warning?: string }>("keys", response));
+    found ||= page.keys.length > 0;
+    if (!found && page.warning !== undefined) {
+      warn(page.warning);
+    }
+    return { events: page.keys, next: page.next ?? undefined };
+  });
 }
 
 /** Returns null if the key must have no value, and undefined if the write has no condition. */

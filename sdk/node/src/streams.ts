@@ -1,4 +1,5 @@
-import { type CallOptions, checkFlag, checkName, checkOptions, type Level, levelText, optionalText, type WriteOptions } from "./core/input.js";
+import { type CallOptions, checkCallback, checkFlag, checkName, checkOptions, type Level, levelText, optionalText, type WriteOptions } from "./core/input.js";
+import type { ReceiptOptions } from "./core/receipt.js";
 import type { Scope } from "./core/scope.js";
 import { formatTime, parseBound, type Ticks, type Time } from "./core/time.js";
 import type { Cluster } from "./net/cluster.js";
@@ -64,20 +65,21 @@ function toStream(listed: Listed): Stream {
   return { name: stream, ...details };
 }
 
-export interface DeleteStreamOptions extends WriteOptions, WarningOptions {
+export interface DeleteStreamOptions extends WriteOptions, WarningOptions, ReceiptOptions {
   /** Deletes only the events before this time or age. Undefined is refused, since a missing value must not delete all. */
   before?: Time;
 }
 
 export async function deleteStream(cluster: Cluster, scope: Scope, now: Ticks, stream: string, options: DeleteStreamOptions): Promise<void> {
-  checkOptions(options, ["before", "w", "onWarning", "signal"]);
+  checkOptions(options, ["before", "w", "onWarning", "onReceipt", "signal"]);
+  const onReceipt = checkCallback("onReceipt", options.onReceipt);
   const warn = warner(options);
   const query = {
     stream: checkName("stream", stream),
     before: "before" in options ? formatTime(parseBound("before", options.before, now)) : undefined,
     w: levelText("w", options.w),
   };
-  const request = { method: "DELETE", path: "/v1/stream", query, targets: [targetOf("stream", stream)] };
+  const request = { method: "DELETE", path: "/v1/stream", query, targets: [targetOf("stream", stream)], onReceipt };
   await cluster.write(scope, request, [], (response) => bodyWith<{ timestamp: number }>("timestamp", response));
   if (stream.endsWith("*")) {
     warn(`only the stream named ${JSON.stringify(stream)} was deleted: the star is an ordinary character here`);

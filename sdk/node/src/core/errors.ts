@@ -1,5 +1,6 @@
 import { inspect } from "node:util";
 import { shareClasses } from "./copies.js";
+import { describeReplicas, type OnReceipt, type Receipt, toReceipt } from "./receipt.js";
 
 /** The base class of all errors of this package. */
 export class DunlinError extends Error {
@@ -8,10 +9,15 @@ export class DunlinError extends Error {
   readonly mayBeApplied: boolean;
   /** The id of the event whose append has failed. An append with this `id` cannot store a duplicate. */
   declare readonly eventId?: string;
+  /** After a failure for lack of replicas: which have responded, when, and which have not. */
+  declare readonly receipt?: Receipt;
 
-  constructor(message: string, options: { cause?: unknown; mayBeApplied?: boolean } = {}) {
+  constructor(message: string, options: { cause?: unknown; mayBeApplied?: boolean; receipt?: Receipt | undefined } = {}) {
     super(message, options);
     this.mayBeApplied = options.mayBeApplied ?? false;
+    if (options.receipt !== undefined) {
+      this.receipt = options.receipt;
+    }
   }
 }
 
@@ -74,7 +80,7 @@ export class ResponseError extends DunlinError {
   foreign: boolean;
 
   constructor(problem: Problem, mayBeApplied = false) {
-    super(`${problem.detail || problem.title || "the request has failed"} (${problem.status})`, { mayBeApplied });
+    super(`${problem.detail || problem.title || "the request has failed"} (${problem.status})`, { mayBeApplied, receipt: toReceipt(problem["receipt"]) });
     this.status = problem.status;
     this.problem = problem;
     this.foreign = !hasOwnType(problem);
@@ -136,7 +142,29 @@ export class IncompleteError extends DunlinError {
     const first = failures[0];
     const omission = failures.length < failed ? ` (failures has ${failures.length} of them, and only onError gets all)` : "";
     const summary = `${failed} of ${stored + failed} events were not acknowledged${omission}`;
-    super(`${summary}; event ${first?.index}: ${first?.error.message}`, { cause: first?.error, mayBeApplied });
+    super(`${summary}; event ${first?.index}: ${first?.error.message}`, { cause: first?.error, mayBeApplied, receipt: first?.error.receipt });
+  }
+}
+
+/** Some writes of `putMany` were not acknowledged. */
+export class WritesFailedError extends DunlinError {
+  override name = "WritesFailedError";
+  /** The number of acknowledged writes. */
+  readonly stored: number;
+  /** The number of the other writes. */
+  readonly failed: number;
+
+  constructor(
+    /** For each write of the call, in order, its error, or undefined if it was acknowledged. */
+    readonly results: readonly (DunlinError | undefined)[],
+  ) {
+    const errors = results.filter((error) => error !== undefined);
+    const first = errors[0];
+    const mayBeApplied = results.some((error) => error === undefined || error.mayBeApplied);
+    const summary = `${errors.length} of ${results.length} writes were not acknowledged`;
+    super(`${summary}; write ${results.indexOf(first)}: ${first?.message}`, { cause: first, mayBeApplied, receipt: first?.receipt });
+    this.stored = results.length - errors.length;
+    this.failed = errors.length;
   }
 }
 
@@ -155,7 +183,7 @@ export class ReplayError extends DunlinError {
   }
 }
 
-shareClasses({ DunlinError, InputError, ConnectionError, AbortError, SupersededError, BufferFullError, IncompleteError, ReplayError });
+shareClasses({ DunlinError, InputError, ConnectionError, AbortError, SupersededError, BufferFullError, IncompleteError, WritesFailedError, ReplayError });
 shareClasses({ ResponseError, BadRequestError, LoginError, PermissionError, UnavailableError, ConditionFailedError });
 
 function hasOwnType({ type }: Problem): boolean {
@@ -186,6 +214,16 @@ export function amend(error: DunlinError, facts: { mayBeApplied?: boolean; event
   const copy = new Error(error.message, "cause" in error ? { cause: error.cause } : {});
   Object.setPrototypeOf(copy, Object.getPrototypeOf(error) as object);
   return Object.assign(copy, error, { stack: error.stack }, facts);
+}
+
+/** Keeps an attempt at a node that is down, or a deadline, from hiding which replicas an earlier attempt has lacked. */
+export function recallReplicas(error: DunlinError, earlier: Receipt | undefined): DunlinError {
+  const isUnserved = error instanceof ConnectionError || error instanceof UnavailableError || error instanceof AbortError;
+  if (earlier === undefined || error.receipt !== undefined || !isUnserved) {
+    return error;
+  }
+  const message = `${error.message}; an earlier attempt had too few replicas: ${describeReplicas(earlier)}`;
+  return Object.assign(amend(error, {}), { message, stack: error.stack?.replace(error.message, () => message), receipt: earlier });
 }
 
 /** Wraps an unexpected exception, after which the outcome of a write is unknown. */
@@ -232,4 +270,12 @@ export function show(value: unknown): string {
 export function notify<T>(callback: ((value: T) => unknown) | undefined, value: T): void {
   const call = async () => await callback?.(value);
   call().catch((thrown) => process.emitWarning(`a callback has failed: ${messageOf(thrown)}`, "DunlinWarning"));
+}
+
+/** Gives a user's callback the receipt that a response has, if there are both. */
+export function reportReceipt(onReceipt: OnReceipt | undefined, fields: unknown): void {
+  const receipt = onReceipt && toReceipt(fields);
+  if (receipt !== undefined) {
+    notify(onReceipt, receipt);
+  }
 }

@@ -80,10 +80,18 @@ export function checkInteger(what: string, value: unknown, min: number, max = In
   return value;
 }
 
-export function checkCallback(what: string, value: unknown): void {
+export function checkList<T>(what: string, list: Iterable<T>): T[] {
+  if (typeof list === "string" || typeof list?.[Symbol.iterator] !== "function") {
+    throw invalid(what, list, "give an array");
+  }
+  return [...list];
+}
+
+export function checkCallback<F>(what: string, value: F | undefined): F | undefined {
   if (value !== undefined && typeof value !== "function") {
     throw invalid(what, value, "give a function");
   }
+  return value;
 }
 
 /** The node checks the level itself, and names the valid ones. */

@@ -1,13 +1,14 @@
 // Requests to a cluster: the choice of a node, failover, and the clock that requests carry.
 import { randomInt } from "node:crypto";
 import type http from "node:http";
-import { amend, asDunlinError, ConnectionError, DunlinError, messageOf, problemError, ResponseError, SupersededError } from "../core/errors.js";
+import { amend, asDunlinError, ConnectionError, DunlinError, messageOf, problemError, recallReplicas, reportReceipt, ResponseError, SupersededError } from "../core/errors.js";
+import type { OnReceipt, Receipt } from "../core/receipt.js";
 import { Scope, sleep } from "../core/scope.js";
 import type { Ticks } from "../core/time.js";
 import { performance } from "../core/timers.js";
 import { ClusterClock, type Instant, parseClock } from "./clock.js";
 import { addressOf, type Config } from "./config.js";
-import { Exchange, refusal, type Response, SilenceError } from "./exchange.js";
+import { Exchange, receiptFields, refusal, type Response, SilenceError } from "./exchange.js";
 import { Host, type Node } from "./host.js";
 import { LineSplitter } from "./lines.js";
 import { Attempts, blamesRequest, isForeign, isGatewayFault, isRateLimit, isRetryable } from "./retry.js";
@@ -62,6 +63,10 @@ export interface Request extends Patience {
   unpooled?: boolean;
   /** Is called as each attempt begins, and returns its limit on silence. A 102 response ends a silence too. */
   timeoutMs?: () => number;
+  /** Asks for the receipt of each success, and gets it. */
+  onReceipt?: OnReceipt | undefined;
+  /** Hears of each attempt as it begins. */
+  onAttempt?: (request: Request) => void;
   /** Hears of each failed attempt, and can forbid another. */
   mayRetry?: (error: DunlinError) => boolean;
 }
@@ -95,6 +100,10 @@ export class Cluster {
   async send<T>(scope: Scope, request: Request, read: (response: Response) => T): Promise<T> {
     return await this.#failOver(scope, request, undefined, async (node) => {
       const response = await this.#fetch(scope, node, request);
+      const isServed = response.status < 300 || response.status === 404; // a read that finds nothing has a receipt too
+      if (request.onReceipt !== undefined && isServed) {
+        reportReceipt(request.onReceipt, receiptFields(response, request.isWrite === true));
+      }
       if (response.status >= 300) {
         throw refusal(response, request.isWrite === true);
       }
@@ -116,15 +125,21 @@ export class Cluster {
     const request: Request = { ...plain, isWrite: true, stamped: true };
     const [result, named] = await this.send(scope, request, (response) => [read(response), supersededOf(response)] as const);
     const isSuperseded = supersedes(named, request.timestamp!, request.mayBeStored === true);
-    const rewrite = isSuperseded && Rewrite.plan(named, this.recentWrites.after(request.number!)(replacedBy));
-    if (!rewrite) {
-      return result;
+    const second = isSuperseded ? await this.rewrite(scope, request, named, replacedBy, read) : undefined;
+    return second ?? result;
+  }
+
+  /** Goes on with a stamped write that is stored, but that a newer timestamp hides. It returns undefined if no second write is due. */
+  async rewrite<T>(scope: Scope, request: Request, named: bigint, replacedBy: string[], read: (response: Response) => T): Promise<T | undefined> {
+    const rewrite = Rewrite.plan(named, this.recentWrites.after(request.number!)(replacedBy));
+    if (rewrite === undefined) {
+      return undefined;
     }
     if (request.mayBeStored) {
       throw new SupersededError();
     }
     try {
-      return await this.send(scope, { ...request, timestamp: undefined, rewrite }, read);
+      return await this.send(scope, { ...request, isWrite: true, stamped: true, timestamp: undefined, rewrite }, read);
     } catch (error) {
       throw amend(asDunlinError(error), { mayBeApplied: true }); // the first write may have had a part of its effect
     }
@@ -247,6 +262,7 @@ export class Cluster {
     const pick = () => this.#pick(scope, round);
     let triedAll = false;
     let mayBeApplied = false;
+    let receipt: Receipt | undefined;
     try {
       for (let node = first ?? (await pick()); ; node = await pick()) {
         scope.throwIfEnded();
@@ -260,6 +276,7 @@ export class Cluster {
           const error = asDunlinError(thrown);
           mayBeApplied ||= error.mayBeApplied;
           request.mayBeStored ||= error.mayBeApplied;
+          receipt = error.receipt ?? receipt;
           if (isRetryable(error) || isForeign(error)) {
             node.host.failed();
           }
@@ -291,7 +308,7 @@ export class Cluster {
         }
       }
     } catch (thrown) {
-      throw amend(asDunlinError(thrown), { mayBeApplied });
+      throw amend(recallReplicas(asDunlinError(thrown), receipt), { mayBeApplied });
     }
   }
 
@@ -382,7 +399,8 @@ export class Cluster {
     if (request.timestamp !== undefined) {
       headers["Dunlin-Timestamp"] = String(request.timestamp);
     }
-    const query = encodeForm(request.query ?? {});
+    request.onAttempt?.(request);
+    const query = encodeForm({ ...request.query, ...(request.onReceipt && { receipt: "1" }) });
     const body = typeof request.body === "function" ? request.body() : request.body;
     const message = {
       method: request.method,

@@ -225,6 +225,11 @@ export function bodyWith<T>(field: keyof T & string, response: Response): T {
   return fields as T;
 }
 
+/** Returns the receipt's fields, if there are any. Those of a read are in a header, since its body may be a user's value. */
+export function receiptFields(response: Response, isWrite: boolean): unknown {
+  return isWrite ? (fieldsOf(response.body.toString()) as { receipt?: unknown }).receipt : fieldsOf(String(response.headers["dunlin-receipt"]));
+}
+
 function decodeProblem(contentType: string | undefined, body: Buffer): Partial<Problem> {
   const excerpt = { detail: body.toString("utf8", 0, excerptBytes).trim() };
   try {

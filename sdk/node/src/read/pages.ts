@@ -1,5 +1,6 @@
 import { checkId } from "../core/ids.js";
-import { type CallOptions, checkInteger, checkName, checkOptions, type Level, levelText } from "../core/input.js";
+import { type CallOptions, checkCallback, checkInteger, checkName, checkOptions, type Level, levelText } from "../core/input.js";
+import type { ReceiptOptions } from "../core/receipt.js";
 import type { Scope } from "../core/scope.js";
 import { formatTime, parseBound, type Ticks, type Time } from "../core/time.js";
 import { type Cluster, ndjson } from "../net/cluster.js";
@@ -20,7 +21,7 @@ export interface RangeOptions extends CallOptions {
   limit?: number | undefined;
 }
 
-export interface ReadOptions extends RangeOptions, WarningOptions {
+export interface ReadOptions extends RangeOptions, WarningOptions, ReceiptOptions {
   /** Returns only events after this id. To follow a stream use `tail`, because polling misses events that arrive late. */
   after?: string | undefined;
   /** How many replicas must respond. `serial` makes each page linearizable with conditional appends. */
@@ -77,7 +78,8 @@ export function boundText(what: string, value: Time | undefined, now: Ticks): st
 }
 
 export function read<T>(cluster: Cluster, scope: Scope, now: Ticks, stream: string, options: ReadOptions): AsyncGenerator<StoredEvent<T>> {
-  checkOptions(options, ["since", "until", "after", "desc", "limit", "r", "onWarning", "signal"]);
+  checkOptions(options, ["since", "until", "after", "desc", "limit", "r", "onWarning", "onReceipt", "signal"]);
+  const onReceipt = checkCallback("onReceipt", options.onReceipt);
   const warn = warner(options);
   const query = {
     stream: checkName("stream", stream),
@@ -89,7 +91,7 @@ export function read<T>(cluster: Cluster, scope: Scope, now: Ticks, stream: stri
   };
   let found = false;
   return paged(scope, 1000, options.limit, async (cursor, limit) => {
-    const request = { method: "GET", path: "/v1/stream/events", query: { ...query, cursor, limit }, headers: { Accept: ndjson } };
+    const request = { method: "GET", path: "/v1/stream/events", query: { ...query, cursor, limit }, headers: { Accept: ndjson }, onReceipt };
     const page = await cluster.send(scope, request, (response) => {
       pageWarnings(response).forEach(warn);
       return decodePage<T>(cluster.config, response, stream);

@@ -6,6 +6,7 @@ import { hasStatus, ResponseError, UnavailableError } from "../core/errors.js";
 import { checkId } from "../core/ids.js";
 import { checkName, invalid, textOfHeader } from "../core/input.js";
 import { members } from "../core/json.js";
+import type { OnReceipt } from "../core/receipt.js";
 import { Scope } from "../core/scope.js";
 import { performance } from "../core/timers.js";
 import { type Value, versionOf } from "../kv.js";
@@ -57,16 +58,9 @@ export class PointRead {
   }
 }
 
-export function checkList<T>(what: string, list: Iterable<T>): T[] {
-  if (typeof list === "string" || typeof list?.[Symbol.iterator] !== "function") {
-    throw invalid(what, list, "give an array");
-  }
-  return [...list];
-}
-
 /** A result of POST /v1/read, apart from its event. */
 interface Result {
-  value?: { data: string; content_type: string; version: string };
+  value?: { data: string; content_type: string; version: string; expires?: string | null };
   error?: { type?: string };
 }
 
@@ -121,6 +115,11 @@ export class PointReader {
     } else {
       await this.#readAlone(scope, read, r);
     }
+  }
+
+  /** A shared request has no receipt, so the read goes alone. */
+  async readWithReceipt(scope: Scope, read: PointRead, r: string | undefined, onReceipt: OnReceipt): Promise<void> {
+    await this.#readAlone(scope, read, r, onReceipt);
   }
 
   async readMany(scope: Scope, reads: PointRead[], r: string | undefined): Promise<void> {
@@ -215,7 +214,7 @@ export class PointReader {
     }
     const { value, error } = JSON.parse(line) as Result;
     if (value !== undefined && "key" in read.names) {
-      read.value = { data: Buffer.from(value.data, "base64"), contentType: value.content_type, version: value.version };
+      read.value = { data: Buffer.from(value.data, "base64"), contentType: value.content_type, version: value.version, ...expiryOf(value.expires) };
     }
     read.decided = read.value !== undefined || error?.type === notFound;
   }
@@ -230,14 +229,14 @@ export class PointReader {
     read.decided = true;
   }
 
-  async #readAlone(scope: Scope, read: PointRead, r: string | undefined): Promise<void> {
+  async #readAlone(scope: Scope, read: PointRead, r: string | undefined, onReceipt?: OnReceipt): Promise<void> {
     const { names } = read;
     try {
       if ("id" in names) {
-        const request = { method: "GET", path: `/v1/stream/events/${names.id}`, query: { stream: names.stream, r } };
+        const request = { method: "GET", path: `/v1/stream/events/${names.id}`, query: { stream: names.stream, r }, onReceipt };
         await this.cluster.send(scope, request, (response) => this.#takeEvent(read, response.body.toString().replace(/[\r\n]/g, " ")));
       } else {
-        read.value = await this.cluster.send(scope, { method: "GET", path: "/v1/kv", query: { ...names, r } }, valueOf);
+        read.value = await this.cluster.send(scope, { method: "GET", path: "/v1/kv", query: { ...names, r }, onReceipt }, valueOf);
       }
     } catch (error) {
       // A proxy's 404 says nothing about the item.
@@ -249,7 +248,14 @@ export class PointReader {
 }
 
 function valueOf(response: Response): Value {
-  return { data: response.body, contentType: textOfHeader(response.headers["content-type"] ?? ""), version: versionOf(response) };
+  const contentType = textOfHeader(response.headers["content-type"] ?? "");
+  const expires = response.headers["dunlin-expires"] as string | undefined;
+  return { data: response.body, contentType, version: versionOf(response), ...expiryOf(expires) };
+}
+
+/** A node of release 0.8 says nothing, which is not the same as never. */
+function expiryOf(expires: string | null | undefined): Pick<Value, "expires"> {
+  return expires === undefined ? {} : { expires: expires === "never" ? null : expires };
 }
 
 function* requestsOf(reads: PointRead[]): Generator<PointRead[]> {

@@ -1,5 +1,6 @@
-import { asDunlinError, type Failure, InputError, notify, refusesContent, SupersededError } from "../core/errors.js";
+import { asDunlinError, type Failure, InputError, notify, recallReplicas, refusesContent, SupersededError } from "../core/errors.js";
 import { checkCallback, checkOptions, invalid, levelText, type WriteOptions } from "../core/input.js";
+import type { Receipt } from "../core/receipt.js";
 import type { Scope } from "../core/scope.js";
 import { bulkLimits } from "./batcher.js";
 import { type Encoded, type Encoder, eventOptionNames, type NewEvent } from "./encode.js";
@@ -33,10 +34,12 @@ export async function appendMany(
   const roomBytes = Array.isArray(source) ? Infinity : failureBytesMax;
   const tally = new Tally({ bytes: options.onError ? 0 : roomBytes });
   let stopped = false;
+  let receipt: Receipt | undefined;
   const record = (failure: Failure | undefined, bytes: number) => {
     tally.add(failure, bytes);
     if (failure !== undefined) {
       stopped ||= !isFaultOfEvent(failure);
+      receipt ??= failure.error.receipt;
       notify(options.onError, failure);
     }
   };
@@ -69,7 +72,7 @@ export async function appendMany(
     await outbox.settledBelow(index); // also if the source throws, so that no write goes on after the call
   }
   if (scope.ended) {
-    throw scope.abortError(index > 0);
+    throw recallReplicas(scope.abortError(index > 0), receipt);
   }
   tally.throwIfFailed();
   return tally.stored;

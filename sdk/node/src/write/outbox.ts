@@ -12,7 +12,7 @@ export class Outbox {
   /** Those events by index, oldest first. */
   readonly unsettled = new Map<number, Pending>();
   readonly results = new Condition();
-  readonly #batcher: Batcher;
+  readonly #batcher: Batcher<Pending>;
 
   constructor(limits: BatchLimits, send: (events: Pending[]) => Promise<void>) {
     this.#batcher = new Batcher(limits, send);

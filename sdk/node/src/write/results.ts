@@ -9,6 +9,7 @@ interface ResultLine {
   status?: string;
   timestamp?: number | bigint;
   superseded?: number | bigint;
+  receipt?: unknown;
   error?: Problem;
 }
 
@@ -28,6 +29,8 @@ export interface Results {
   latest: bigint;
   /** The newer timestamps that hide some of the stored events, by index. */
   superseded: Map<number, bigint>;
+  /** The fields of the stored events' receipts, by index, if the request has asked for them. */
+  receipts: Map<number, unknown>;
 }
 
 /** The response's status is 200 whatever happened, so only a line with an event's number and id acknowledges it. */
@@ -37,6 +40,7 @@ export function readResults(lines: string[], ids: string[]): Results {
   let rest: DunlinError | undefined;
   let latest = 0n;
   const superseded = new Map<number, bigint>();
+  const receipts = new Map<number, unknown>();
   for (const text of lines.slice(0, ids.length)) {
     const result = parseLine(text);
     const error = result.error && problemError(result.error, true);
@@ -48,6 +52,9 @@ export function readResults(lines: string[], ids: string[]): Results {
     if (stored && result.superseded) {
       superseded.set(errors.length, BigInt(result.superseded));
     }
+    if (stored && result.receipt) {
+      receipts.set(errors.length, result.receipt);
+    }
     errors.push(stored ? undefined : (error ?? unreported()));
     if (stored && (result.timestamp ?? 0) > latest) {
       latest = BigInt(result.timestamp!);
@@ -58,5 +65,5 @@ export function readResults(lines: string[], ids: string[]): Results {
     rest ??= unreported();
     errors.push(rest);
   }
-  return { errors, reported, latest, superseded };
+  return { errors, reported, latest, superseded, receipts };
 }

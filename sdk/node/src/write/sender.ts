@@ -1,13 +1,13 @@
 // Stores batches of events, for append, appendMany and producers alike.
-import { AbortError, amend, asDunlinError, type DunlinError, hasStatus, SupersededError } from "../core/errors.js";
-import { Scope } from "../core/scope.js";
+import { AbortError, amend, asDunlinError, type DunlinError, hasStatus, reportReceipt, SupersededError } from "../core/errors.js";
+import type { Scope } from "../core/scope.js";
 import { type Cluster, ndjson, type Patience, type Request, supersededOf } from "../net/cluster.js";
 import type { Response } from "../net/exchange.js";
 import { linesOf } from "../net/lines.js";
 import { blamesRequest, isForeign, isGatewayFault, isRateLimit, isRetryable } from "../net/retry.js";
 import { Rewrite, supersedes, targetOf } from "../net/rewrite.js";
 import { eventJson } from "./encode.js";
-import type { Pending } from "./pending.js";
+import { type Pending, unsettled, whileWanted } from "./pending.js";
 import { readResults, type Results } from "./results.js";
 
 /** How many events of a refused batch are sent alone at one time. */
@@ -33,9 +33,6 @@ interface Refusal {
   unread: Pending[];
 }
 
-/** Leaves out the events that wait for a second write. */
-const unsettled = (events: Pending[]) => events.filter((pending) => !pending.settled && pending.superseded === undefined);
-
 const eventTarget = ({ event }: Pending) => targetOf("event", event.stream, event.id);
 
 export class Sender {
@@ -47,16 +44,7 @@ export class Sender {
   /** Settles every event, and never rejects. The requests end early if others settle all events. */
   async send(parent: Scope, batch: Pending[], options: SendOptions): Promise<void> {
     const events = unsettled(batch);
-    const scope = new Scope(parent);
-    let waiting = events.length;
-    for (const pending of events) {
-      pending.onSettled = (error) => {
-        waiting--;
-        if (waiting === 0) {
-          scope.end(error?.cause);
-        }
-      };
-    }
+    const scope = whileWanted(parent, events);
     const first: Delivery = { ...options, scope };
     await this.#deliver(first, events);
     for (const [rewrite, group] of this.#planRewrites(first, events)) {
@@ -144,7 +132,7 @@ export class Sender {
     const request: Request = {
       ...this.#request(delivery, events),
       path: "/v1/events",
-      query: { ack: "each", w: delivery.w },
+      query: { ack: "each", w: delivery.w, receipt: events.some(({ onReceipt }) => onReceipt) ? "1" : undefined },
       headers: { "Content-Type": ndjson },
       body: () => {
         open = unsettled(open);
@@ -152,7 +140,7 @@ export class Sender {
         return open.map(({ event }) => `${eventJson(event, true)}\n`).join("");
       },
       mayRetry: (error) => {
-        open.forEach((pending) => pending.attemptFailed(error));
+        open.filter(({ inFlight }) => inFlight).forEach((pending) => pending.attemptFailed(error));
         request.mayBeStored ||= open.some((pending) => pending.inDoubt);
         return true;
       },
@@ -175,7 +163,9 @@ export class Sender {
     } catch (error) {
       const isOutage = request.outlastsGateway && isGatewayFault(error);
       if (isOutage || !blamesRequest(error) || concernsAllEvents(error)) {
-        open.forEach((pending) => pending.settle(asDunlinError(error)));
+        const failure = asDunlinError(error);
+        const namesReplicas = isRetryable(failure) && failure.receipt !== undefined; // which may be those of another event
+        open.forEach((pending) => pending.settle(namesReplicas ? (pending.error ?? failure) : failure));
       } else {
         refusal = { error, unread: [...open, ...(refusal?.unread ?? [])] };
       }
@@ -186,12 +176,13 @@ export class Sender {
   }
 
   /** Settles the events whose results are final, and returns those that need another attempt. */
-  #applyResults(request: Request, { errors, latest, superseded }: Results, sent: Pending[]): Map<Pending, DunlinError> {
+  #applyResults(request: Request, { errors, latest, superseded, receipts }: Results, sent: Pending[]): Map<Pending, DunlinError> {
     this.cluster.observe(request, latest);
     const retries = new Map<Pending, DunlinError>();
     for (const [i, pending] of sent.entries()) {
       const error = errors[i];
       if (error === undefined) {
+        reportReceipt(pending.settled ? undefined : pending.onReceipt, receipts.get(i));
         acknowledge(request, pending, superseded.get(i));
         continue;
       }
@@ -213,6 +204,7 @@ export class Sender {
       path: "/v1/stream/events",
       query: { stream: event.stream, w: delivery.w },
       headers: { "Content-Type": "application/json" },
+      onReceipt: pending.onReceipt,
       body: () => {
         if (pending.settled) {
           throw new AbortError("the append was aborted"); // its caller may have been told that nothing was written

@@ -22,13 +22,15 @@ from ._errors import (
     ReplayFailed,
     Superseded,
     Unavailable,
+    WritesFailed,
 )
 from ._groups import Group, GroupPosition
 from ._logging import LogHandler
-from ._model import Appended, Event, Match, NewEvent, Point, Series, Value, Watermark
+from ._model import Appended, Delete, Event, Key, Match, NewEvent, Point, Put, Series, Value, Watermark
 from ._producer import AsyncProducer
 from ._pushed import Pushed
 from ._reads import Results
+from ._receipt import Receipt, Replica
 from ._streams import Erasure, Stream
 
 __all__ = [
@@ -41,6 +43,7 @@ __all__ = [
     "Client",
     "ConditionFailed",
     "DeadLetter",
+    "Delete",
     "DunlinError",
     "Erasure",
     "Event",
@@ -49,6 +52,7 @@ __all__ = [
     "Group",
     "GroupPosition",
     "InvalidRequest",
+    "Key",
     "LogHandler",
     "Match",
     "NewEvent",
@@ -58,8 +62,11 @@ __all__ = [
     "Point",
     "Producer",
     "Pushed",
+    "Put",
+    "Receipt",
     "ReplayFailed",
     "Replayed",
+    "Replica",
     "Results",
     "RetryLater",
     "Series",
@@ -68,6 +75,7 @@ __all__ = [
     "Unavailable",
     "Value",
     "Watermark",
+    "WritesFailed",
     "connect",
     "connect_async",
 ]

@@ -1,6 +1,7 @@
 """The client for asyncio. The synchronous client runs the same methods, and shares their docstrings."""
 
 import asyncio
+import functools
 import inspect
 import weakref
 from collections.abc import AsyncIterable, Callable, Iterable, Mapping, Sequence
@@ -8,7 +9,7 @@ from time import time_ns
 from typing import Any, Literal, Self
 from uuid import UUID
 
-from . import _codec, _conditional, _exits, _ids, _points, _reads, _tail, _times
+from . import _changes, _codec, _conditional, _exits, _ids, _keys, _points, _reads, _tail, _times, _values, _writer
 from ._batcher import Batcher
 from ._config import Config, configure
 from ._consume import handlers
@@ -18,14 +19,15 @@ from ._consume.replay import Replay, Replayed
 from ._consume.worker import Worker
 from ._errors import InvalidRequest
 from ._groups import GroupCalls
-from ._model import Appended, Event, Level, Match, NewEvent, Series, Value, Watermark
-from ._names import Name, check_name
+from ._model import Appended, Delete, Event, Key, Level, Match, NewEvent, Put, Series, Value, Watermark
+from ._names import Name, check_name, optional_name
 from ._producer import BUFFER_BYTES, CLOSE_SECONDS, AsyncProducer, Outbox, ProducerOptions, producer_options
-from ._reads import Results
-from ._session import Request, Session, acknowledges_write, log
+from ._reads import Results, check_receipts
+from ._receipt import Receipt
+from ._session import History, Request, Session, acknowledges_write, log
 from ._streams import StreamCalls
 from ._times import Bound, Duration, Time
-from ._writer import Load
+from ._writer import Load, Pending
 
 
 class AsyncClient(GroupCalls, StreamCalls):
@@ -33,12 +35,14 @@ class AsyncClient(GroupCalls, StreamCalls):
 
     `r` and `w` are consistency levels, such as "one", "quorum" (the default), "all" or a number of replicas.
     A cancelled write may have been applied.
-    `deadline` is as `Client` describes.
+    `deadline` and `receipts` are as `Client` describes.
     """
 
     def __init__(self, config: Config) -> None:
         self._session = Session(config)
-        self._batchers: dict[Level | None, Batcher] = {}
+        self._append_batchers: dict[Level | None, Batcher[_codec.Line]] = {}
+        self._value_batchers: dict[Level | None, Batcher[_changes.Change]] = {}
+        self._values = _values.ValueWriter(self._session)
         self._points = _points.PointReader(self._session)
         self._outboxes: weakref.WeakSet[Outbox] = weakref.WeakSet()  # an outbox with events is held by its task
 
@@ -54,6 +58,7 @@ class AsyncClient(GroupCalls, StreamCalls):
         seq: int | None = None,
         w: Level | None = None,
         deadline: Duration | None = None,
+        receipts: list[Receipt] | None = None,
     ) -> Appended:
         """Stores an event. Concurrent appends share requests, and no retry stores an event twice.
 
@@ -72,9 +77,9 @@ class AsyncClient(GroupCalls, StreamCalls):
         """
         self._session.check_usable()
         line = _codec.encode(stream, data, type, id, time, key, seq, self._session.config.encoder)
-        if w not in self._batchers:
-            self._batchers[w] = Batcher(self._session, w)
-        await self._batchers[w].append(line, _times.deadline(deadline))
+        if w not in self._append_batchers:
+            self._append_batchers[w] = Batcher(_writer.new_chunk, functools.partial(_writer.write, self._session), w)
+        await self._append_batchers[w].write(Pending(line, check_receipts(receipts)), _times.deadline(deadline))
         return _codec.appended(line)
 
     async def append_many(
@@ -162,6 +167,7 @@ class AsyncClient(GroupCalls, StreamCalls):
         limit: int | None = None,
         r: Level | None = None,
         deadline: Duration | None = None,
+        receipts: list[Receipt] | None = None,
     ) -> Results[Event]:
         """Iterates over a stream's events by time, and requests pages as they are consumed.
 
@@ -177,10 +183,17 @@ class AsyncClient(GroupCalls, StreamCalls):
         params = _reads.time_range(since, until) | {"order": "desc" if desc else None, "r": r}
         if after is not None:
             params["after"] = _ids.parse(after, "after")
-        return _reads.read(self._session, check_name(stream, "stream"), params, limit, _times.deadline(deadline))
+        stream = check_name(stream, "stream")
+        return _reads.read(self._session, stream, params, limit, _times.deadline(deadline), check_receipts(receipts))
 
     async def delete_stream(
-        self, stream: Name, *, before: Bound | None = None, w: Level | None = None, deadline: Duration | None = None
+        self,
+        stream: Name,
+        *,
+        before: Bound | None = None,
+        w: Level | None = None,
+        deadline: Duration | None = None,
+        receipts: list[Receipt] | None = None,
     ) -> None:
         """Deletes the events of one stream, which need not exist. Events that are written later are kept.
 
@@ -193,16 +206,26 @@ class AsyncClient(GroupCalls, StreamCalls):
         params = {"stream": stream, "w": w}
         if before is not None:
             params["before"] = _times.to_text(min(_times.bound(before, "before", time_ns()), _times.END - _ids.TICK))
-        await self._write(Request("DELETE", "/v1/stream", params, targets=[("stream", stream)]), deadline)
+        request = Request("DELETE", "/v1/stream", params, writes=True, stamped=True, targets=[("stream", stream)])
+        request.deadline = _times.deadline(deadline)
+        request.is_genuine = acknowledges_write
+        request.receipts = check_receipts(receipts)
+        await self._session.write(request, None, History())  # a later delete need not replace all of this one
 
     async def get(
-        self, bucket: Name, key: Name, *, r: Level | None = None, deadline: Duration | None = None
+        self,
+        bucket: Name,
+        key: Name,
+        *,
+        r: Level | None = None,
+        deadline: Duration | None = None,
+        receipts: list[Receipt] | None = None,
     ) -> Value | None:
         """Returns a key's value, or None. Concurrent calls share requests.
 
         With r="serial", the read is linearizable with conditional writes.
         """
-        read = _points.of_value(bucket, key)
+        read = _points.of_value(bucket, key, check_receipts(receipts))
         await self._points.read(read, r, _times.deadline(deadline))
         return read.value
 
@@ -232,27 +255,29 @@ class AsyncClient(GroupCalls, StreamCalls):
         if_match: str | None = None,
         if_absent: bool = False,
         ttl: Duration | None = None,
+        expires: Time | None = None,
         w: Level | None = None,
         deadline: Duration | None = None,
+        receipts: list[Receipt] | None = None,
     ) -> str | None:
         """Stores a value. Returns its new version if there is a condition, and otherwise None.
+
+        Concurrent puts and deletes without a condition share requests. Without `ttl` or `expires`, the value is
+        permanent, even if it replaces one that expires.
 
         Args:
             data: Bytes, or text, which is stored as UTF-8.
             if_match: Stores only if the value has this version. "*" is any version.
             if_absent: Stores only if the key does not exist.
             ttl: The value expires after this timedelta, number of seconds, or text such as "24h".
+            expires: Or at this time, which must not be past. `Value.expires` keeps the expiry that was read.
 
         Raises:
             ConditionFailed: The condition does not hold.
             OutcomeUnknown: A conditional write may have been applied.
         """
-        body, default_type = _value_bytes(data)
-        params = _key(bucket, key) | {"w": w}
-        if ttl is not None:
-            params["ttl"] = _times.milliseconds(_times.seconds(ttl, "ttl"))
-        headers = {"Content-Type": _reads.header_value(content_type or default_type, "content_type")}
-        return await self._write(Request("PUT", "/v1/kv", params, headers, body), deadline, if_match, if_absent)
+        write = Put(bucket, key, data, content_type=content_type, ttl=ttl, expires=expires)
+        return await self._write(write, _conditional.condition(if_match, if_absent), w, deadline, receipts)
 
     async def delete(
         self,
@@ -262,27 +287,69 @@ class AsyncClient(GroupCalls, StreamCalls):
         if_match: str | None = None,
         w: Level | None = None,
         deadline: Duration | None = None,
+        receipts: list[Receipt] | None = None,
     ) -> None:
         """Deletes a key, which need not exist. `if_match` and the errors are those of `put`."""
-        await self._write(Request("DELETE", "/v1/kv", _key(bucket, key) | {"w": w}), deadline, if_match)
+        await self._write(Delete(bucket, key), _conditional.condition(if_match, False), w, deadline, receipts)
 
     async def _write(
-        self, request: Request, deadline: Duration | None, if_match: str | None = None, if_absent: bool = False
+        self,
+        write: Put | Delete,
+        condition: dict[str, str],
+        w: Level | None,
+        deadline: Duration | None,
+        receipts: list[Receipt] | None,
     ) -> str | None:
-        request.deadline = _times.deadline(deadline)
-        request.is_genuine = acknowledges_write
-        if header := _conditional.condition(if_match, if_absent):
-            return _conditional.version_of(
-                await _conditional.write_if(self._session, request, header, repeatable=False)
-            )
-        request.writes = True
-        request.stamped = True
-        key = None
-        if "key" in request.params:  # a later write of a key replaces all of this one, unlike a stream's later delete
-            key = ("key", request.params["bucket"], request.params["key"])
-            request.targets = [key]
-        await self._session.write(request, replaced_by=key)
+        self._session.check_usable()
+        change = _changes.encode(write)
+        check_receipts(receipts)
+        if condition:
+            request = change.request(w)
+            request.deadline = _times.deadline(deadline)
+            request.receipts = receipts
+            response = await _conditional.write_if(self._session, request, condition, repeatable=False)
+            return _conditional.version_of(response)
+        if w not in self._value_batchers:
+            self._value_batchers[w] = Batcher(_values.new_chunk, self._values.write, w)
+        await self._value_batchers[w].write(Pending(change, receipts), _times.deadline(deadline))
         return None
+
+    async def put_many(
+        self, writes: Iterable[Put | Delete], *, w: Level | None = None, deadline: Duration | None = None
+    ) -> int:
+        """Puts and deletes values of any buckets with few requests, and returns their number. It is not atomic.
+
+        A write that fails does not stop the others, unless all writes of a request fail in an outage or at the login.
+
+        Raises:
+            InvalidRequest: The client refuses an item, or two items have one key. Nothing was sent.
+            WritesFailed: Its `results` have the error of each write, or None for one that is stored.
+        """
+        return await self._values.write_many(_changes.encode_all(writes), w, _times.deadline(deadline))
+
+    def list_keys(
+        self,
+        bucket: Name | None = None,
+        *,
+        prefix: Name = "",
+        limit: int | None = None,
+        r: Level | None = None,
+        deadline: Duration | None = None,
+    ) -> Results[Key]:
+        """Iterates over the keys of a bucket, or of all buckets, in no useful order.
+
+        Every listing scans all buckets, so it suits maintenance, and not the path of a request.
+
+        Args:
+            prefix: Only the keys whose names begin so. A star is no wildcard.
+        """
+        _reads.check_limit(limit)
+        params = {
+            "bucket": None if bucket is None else check_name(bucket, "bucket"),
+            "prefix": optional_name(prefix, "prefix"),
+            "r": r,
+        }
+        return Results(_keys.pages(self._session, params, limit, _times.deadline(deadline)))
 
     def query(
         self,
@@ -465,7 +532,8 @@ class AsyncClient(GroupCalls, StreamCalls):
             await self._session.close()
         await self._points.close()
         # An append returns at its own line of a response, so its request may still be ending.
-        if requests := [task for batcher in self._batchers.values() for task in batcher.tasks]:
+        batchers: list[Batcher[Any]] = [*self._append_batchers.values(), *self._value_batchers.values()]
+        if requests := [task for batcher in batchers for task in batcher.tasks]:
             await asyncio.wait(requests)
         for result in results:
             if result is not None:
@@ -476,21 +544,6 @@ class AsyncClient(GroupCalls, StreamCalls):
 
     async def __aexit__(self, *_: object) -> None:
         await self.close()
-
-
-def _key(bucket: Name, key: Name) -> dict[str, object]:
-    return {"bucket": check_name(bucket, "bucket"), "key": check_name(key, "key")}
-
-
-def _value_bytes(data: bytes | str) -> tuple[bytes, str]:
-    if isinstance(data, bytes | bytearray | memoryview):
-        return bytes(data), "application/octet-stream"
-    if not isinstance(data, str):
-        raise InvalidRequest(f"the value is of type {type(data).__name__}: give bytes or a str, such as json.dumps's")
-    try:
-        return data.encode(), "text/plain; charset=utf-8"
-    except UnicodeEncodeError:
-        raise InvalidRequest("the value has a lone surrogate, which UTF-8 cannot hold: give bytes") from None
 
 
 def connector[**P, T](name: str, settings: Callable[P, Config], client: Callable[[Config], T]) -> Callable[P, T]:

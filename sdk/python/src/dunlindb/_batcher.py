@@ -1,71 +1,82 @@
-"""Lets concurrent appends share requests, which costs the nodes far less.
+"""Lets concurrent appends, or concurrent puts and deletes, share requests, which costs the nodes far less.
 
-The batcher never waits for a batch to fill. A batch has the appends of one turn of the event loop, and those that
+The batcher never waits for a batch to fill. A batch has the writes of one turn of the event loop, and those that
 arrive while all permits are taken.
 """
 
 import asyncio
+from collections.abc import Callable, Coroutine
 from dataclasses import dataclass, field
+from typing import Any, Protocol
 
-from ._codec import Line
 from ._errors import DunlinError, expired
 from ._model import Level
-from ._session import Session
-from ._writer import Chunk, LastError, Pending, write
+from ._writer import Chunk, Item, LastError, Pending
 
 _PERMITS = 2  # requests of one consistency level in flight
-# How long a request keeps its permit. A node that hangs would otherwise hold up all appends until the timeout.
+# How long a request keeps its permit. A node that hangs would otherwise hold up all writes until the timeout.
 # Beside many busy threads, even a healthy request takes long, and a shorter time would shrink the batches.
 _PERMIT_SECONDS = 0.25
 
 
+class Send[T: Item](Protocol):
+    """Gives each write of a batch its result."""
+
+    def __call__(
+        self, writes: list[Pending[T]], w: Level | None, /, *, may_retry: Callable[[DunlinError], bool]
+    ) -> Coroutine[Any, Any, None]: ...
+
+
 @dataclass
-class _Batch:
-    chunk: Chunk = field(default_factory=Chunk)
-    events: list[Pending] = field(default_factory=list)
+class _Batch[T: Item]:
+    chunk: Chunk[T]
+    writes: list[Pending[T]] = field(default_factory=list)
     last: LastError = field(default_factory=LastError)
     task: asyncio.Task[None] | None = None
 
-    async def limit(self, event: Pending, deadline: float) -> None:
-        """Fails one event at its deadline. No later attempt has that event, and the others go on."""
+    async def limit(self, write: Pending[T], deadline: float) -> None:
+        """Fails one write at its deadline. No later attempt has that write, and the others go on."""
         if deadline > 0:
-            await asyncio.wait([event.result], timeout=deadline)
-        if not event.result.done():
-            event.fail(expired(deadline, self.last.error))
-            self.cancel_if_unwanted()
+            await asyncio.wait([write.result], timeout=deadline)
+        if not write.result.done():
+            write.fail(expired(deadline, write.error or self.last.error))
+            self.leave(write)
 
-    def cancel_if_unwanted(self) -> None:
-        if self.task and all(event.result.done() for event in reversed(self.events)):
+    def leave(self, write: Pending[T]) -> None:
+        """Ends the requests that nobody waits for."""
+        if write.task:
+            write.task.cancel()
+        if self.task and all(other.result.done() for other in reversed(self.writes)):
             self.task.cancel()
 
 
-class Batcher:
-    """The appends of one consistency level."""
+class Batcher[T: Item]:
+    """The writes of one kind and one consistency level."""
 
-    def __init__(self, session: Session, w: Level | None) -> None:
-        self._session = session
+    def __init__(self, new_chunk: Callable[[], Chunk[T]], send: Send[T], w: Level | None) -> None:
+        self._new_chunk = new_chunk
+        self._send_writes = send
         self._w = w
-        self._open: _Batch | None = None
+        self._open: _Batch[T] | None = None
         self._permits: dict[asyncio.Task[None], asyncio.TimerHandle] = {}
         self.tasks: set[asyncio.Task[None]] = set()
 
-    async def append(self, line: Line, deadline: float | None) -> None:
-        if self._open and not self._open.chunk.add(line):
+    async def write(self, write: Pending[T], deadline: float | None) -> None:
+        if self._open and not self._open.chunk.add(write.line):
             self._send(self._open)  # a full batch needs no permit, so only one batch ever waits
         if self._open is None:
-            self._open = _Batch()
-            self._open.chunk.add(line)
+            self._open = _Batch(self._new_chunk())
+            self._open.chunk.add(write.line)
             asyncio.get_running_loop().call_soon(self._dispatch)
         batch = self._open
-        event = Pending(line)
-        batch.events.append(event)
+        batch.writes.append(write)
         try:
             if deadline is not None:
-                await batch.limit(event, deadline)
-            error = await event.result
+                await batch.limit(write, deadline)
+            error = await write.result
         except asyncio.CancelledError:
-            event.result.cancel()
-            batch.cancel_if_unwanted()
+            write.result.cancel()
+            batch.leave(write)
             raise
         if error:
             raise error
@@ -81,21 +92,21 @@ class Batcher:
             timer.cancel()
             self._dispatch()
 
-    def _send(self, batch: _Batch) -> asyncio.Task[None]:
+    def _send(self, batch: _Batch[T]) -> asyncio.Task[None]:
         # The batch takes its timestamp after all its calls have begun. So the timestamp is above that
         # of each write that returned before any of them, as if each call had taken its own.
         self._open = None
-        batch.task = asyncio.create_task(write(self._session, batch.events, self._w, may_retry=batch.last))
+        batch.task = asyncio.create_task(self._send_writes(batch.writes, self._w, may_retry=batch.last))
         self.tasks.add(batch.task)
         batch.task.add_done_callback(lambda task: self._finish(task, batch))
         return batch.task
 
-    def _finish(self, task: asyncio.Task[None], batch: _Batch) -> None:
+    def _finish(self, task: asyncio.Task[None], batch: _Batch[T]) -> None:
         """Leaves no caller waiting, however the task has ended."""
         self.tasks.discard(task)
         if task.cancelled() or task.exception():
-            error = DunlinError("the append was interrupted")
+            error = DunlinError("the write was interrupted")
             error.__cause__ = None if task.cancelled() else task.exception()
-            for event in batch.events:
-                event.in_doubt = True
-                event.fail(error)
+            for write in batch.writes:
+                write.in_doubt = True
+                write.fail(error)

@@ -1,6 +1,6 @@
 """The synchronous client: a facade that runs an AsyncClient on the background loop.
 
-All threads of a process thus use one set of connections, and their concurrent appends share requests.
+All threads of a process thus use one set of connections, and their concurrent calls share requests.
 """
 
 import contextlib
@@ -18,7 +18,7 @@ from ._consume.plan import Selection
 from ._consume.replay import Replay, Replayed
 from ._consume.worker import Worker
 from ._errors import DunlinError
-from ._model import Level, NewEvent
+from ._model import Delete, Level, NewEvent, Put
 from ._names import Name
 from ._producer import BUFFER_BYTES, CLOSE_SECONDS, AsyncProducer, Outbox, ProducerOptions, producer_options
 from ._reads import Results
@@ -85,6 +85,9 @@ class Client:
 
     `deadline` is the most time for all attempts of a call, or of each page of `read` and `query`: a timedelta,
     seconds, or text such as "500ms". The call then fails as after its last attempt, with `may_be_applied`.
+
+    `receipts` is a list, to which a call adds a `Receipt` for each request that succeeds: which replicas have
+    responded, and when. Nodes refuse it with a condition, and with r="serial". A failure has `DunlinError.receipt`.
     """
 
     def __init__(self, config: Config) -> None:
@@ -100,6 +103,7 @@ class Client:
     read_events = _blocking(AsyncClient.read_events)
     put = _blocking(AsyncClient.put)
     delete = _blocking(AsyncClient.delete)
+    list_keys = _iterating(AsyncClient.list_keys)
     query = _iterating(AsyncClient.query)
     query_metric = _blocking(AsyncClient.query_metric)
     tail = _iterating(AsyncClient.tail)
@@ -130,6 +134,13 @@ class Client:
             if load.add(event):
                 _background.current().run(load.flush())
         return _background.current().run(load.finish())
+
+    @_documented_as(AsyncClient.put_many)
+    def put_many(
+        self, writes: Iterable[Put | Delete], *, w: Level | None = None, deadline: Duration | None = None
+    ) -> int:
+        taken = list(writes)  # on this thread, since a generator may call the client
+        return _background.current().run(self._core.get().put_many(taken, w=w, deadline=deadline))
 
     def consume(
         self,

@@ -28,6 +28,14 @@ class Line(NamedTuple):
     text: bytes
     may_replace: bool = False  # the caller has given the id or a key, so the event may have other versions
 
+    @property
+    def target(self) -> tuple[str, str, str]:
+        return ("event", self.stream, self.id)
+
+    @property
+    def size(self) -> int:
+        return len(self.text)
+
 
 def is_model(value: object) -> bool:
     """Recognises an instance of a model of pydantic 2, which this package does not import."""

@@ -58,7 +58,9 @@ async def write_if(session: Session, request: Request, header: dict[str, str], *
         if not error.may_be_applied:
             raise
         message = f"the write may have been applied: {error}"
-        raise OutcomeUnknown(message, status=error.status, may_be_applied=True, problem=error.problem) from error
+        unknown = OutcomeUnknown(message, status=error.status, may_be_applied=True, problem=error.problem)
+        unknown.receipt = error.receipt
+        raise unknown from error
 
 
 async def append_if(

@@ -6,6 +6,8 @@ from dataclasses import dataclass
 from http.client import responses
 from typing import TYPE_CHECKING, Any
 
+from ._receipt import Receipt, to_receipt
+
 if TYPE_CHECKING:
     from ._model import NewEvent
 
@@ -21,6 +23,7 @@ class DunlinError(Exception):
         status: The HTTP status, or None if no node has responded.
         problem: The fields of the node's refusal, such as "detail", "field" and "disk_full".
         id: The event's id, if an append has failed. Pass it as `id` to repeat the append without a duplicate.
+        receipt: After a failure for lack of replicas: which have responded, when, and which have not. Otherwise None.
     """
 
     def __init__(
@@ -36,6 +39,7 @@ class DunlinError(Exception):
         self.may_be_applied = may_be_applied
         self.problem = dict(problem or {})
         self.id: str | None = None
+        self.receipt: Receipt | None = to_receipt(self.problem.get("receipt"))
         self._foreign = False  # the response is not Dunlin's, but perhaps a gateway's
 
 
@@ -118,6 +122,38 @@ def events_failed(stored: int, failed: int, failures: Sequence[Failure]) -> Even
     error.stored = stored
     error.failed = failed
     error.failures = failures
+    error.receipt = first.error.receipt
+    return error
+
+
+class WritesFailed(DunlinError):
+    """Some writes of `put_many` were not acknowledged.
+
+    Attributes:
+        stored: How many writes were acknowledged.
+        failed: How many writes were not.
+        results: For each write of the call, in order, its error, or None if it was acknowledged.
+    """
+
+    stored: int
+    failed: int
+    results: Sequence[DunlinError | None]
+
+
+def writes_failed(results: Sequence[DunlinError | None]) -> WritesFailed:
+    errors = [result for result in results if result]
+    first = errors[0]
+    error = WritesFailed(
+        f"{len(errors)} of {len(results)} writes were not acknowledged; "
+        f"the first is write {results.index(first)}: {first}",
+        status=first.status,
+        may_be_applied=any(result is None or result.may_be_applied for result in results),
+    )
+    error.stored = len(results) - len(errors)
+    error.failed = len(errors)
+    error.results = results
+    error.receipt = first.receipt
+    error.__cause__ = first
     return error
 
 
@@ -192,7 +228,15 @@ def is_rejection(error: DunlinError) -> bool:
 def expired(deadline: float, last: DunlinError | None) -> Unavailable:
     error = Unavailable(f"the deadline of {deadline:g} s has passed: {last or 'no node has responded'}")
     error.__cause__ = last
+    error.receipt = last.receipt if last else None
     return error
+
+
+def recall_replicas(error: DunlinError, earlier: Receipt | None) -> None:
+    """Keeps an attempt at a node that is down from hiding which replicas an earlier attempt has lacked."""
+    if earlier and error.receipt is None and isinstance(error, Unavailable):
+        error.receipt = earlier
+        error.args = (f"{error}; an earlier attempt had too few replicas: {earlier}",)
 
 
 def superseded_error() -> Superseded:

@@ -2,12 +2,13 @@
 
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 from uuid import UUID
 
+from ._errors import DunlinError
 from ._names import Name
 from ._pushed import Pushed, decode_pushed
-from ._times import Time
+from ._times import Duration, Time
 
 Level = str | int
 """A consistency level: "one", "two", "three", "quorum", "all", "local_one", "local_quorum", "each_quorum", or a
@@ -89,6 +90,50 @@ class Value:
     content_type: str
     version: str
     """For `if_match`."""
+    _expires: datetime | Literal["unknown"] | None = field(default=None, repr=False, compare=False)
+
+    @property
+    def expires(self) -> datetime | None:
+        """When the value expires, in UTC. None is never. To keep the expiry, pass this to `put`.
+
+        Raises:
+            DunlinError: A node of release 0.8 has served the read. To assume None would make the value permanent.
+        """
+        if self._expires == "unknown":
+            raise DunlinError(
+                "the value's expiry is unknown, since a node of release 0.8 has served the read: "
+                "upgrade all nodes, or give put a ttl"
+            )
+        return self._expires
+
+
+@dataclass(frozen=True, slots=True)
+class Put:
+    """A value for `put_many`. The fields are the arguments of `put`."""
+
+    bucket: Name
+    key: Name
+    data: bytes | str
+    _: KW_ONLY
+    content_type: str | None = None
+    ttl: Duration | None = None
+    expires: Time | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Delete:
+    """A key that `put_many` deletes."""
+
+    bucket: Name
+    key: Name
+
+
+@dataclass(frozen=True, slots=True)
+class Key:
+    """A key in a list."""
+
+    bucket: str
+    name: str
 
 
 class Point(NamedTuple):

@@ -9,13 +9,15 @@ import base64
 import json
 from collections.abc import Callable, Coroutine, Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from datetime import datetime
+from typing import Any, Literal
 from uuid import UUID
 
 from . import _codec, _conditional, _ids
 from ._errors import DunlinError, InvalidRequest, NotFound, Unavailable, expired, from_problem, is_foreign, malformed
 from ._model import Event, Level, Value
 from ._names import Name, check_name
+from ._receipt import Receipt
 from ._session import NDJSON, Request, Session
 from ._waiting import cancel_and_wait, now, within
 from ._writer import LastError
@@ -32,6 +34,7 @@ _UNMERGED_SECONDS = 60.0  # after the route was refused
 @dataclass
 class PointRead:
     names: dict[str, str]
+    receipts: list[Receipt] | None = None  # a shared request has none, so the read goes alone
     decided: bool = False
     event: Event | None = None
     value: Value | None = None
@@ -51,11 +54,22 @@ class PointRead:
 
 
 def _to_value(fields: dict[str, Any]) -> Value:
-    return Value(base64.b64decode(fields["data"], validate=True), fields["content_type"], fields["version"])
+    data = base64.b64decode(fields["data"], validate=True)
+    return Value(data, fields["content_type"], fields["version"], _expiry(fields.get("expires", "")))
 
 
-def of_value(bucket: Name, key: Name) -> PointRead:
-    return PointRead({"bucket": check_name(bucket, "bucket"), "key": check_name(key, "key")})
+def _expiry(text: str | None) -> datetime | Literal["unknown"] | None:
+    """A node of release 0.8 says nothing, which is not the same as never."""
+    if text is None or text == "never":
+        return None
+    try:
+        return datetime.fromisoformat(text)
+    except ValueError:
+        return "unknown"
+
+
+def of_value(bucket: Name, key: Name, receipts: list[Receipt] | None = None) -> PointRead:
+    return PointRead({"bucket": check_name(bucket, "bucket"), "key": check_name(key, "key")}, receipts)
 
 
 def of_values(bucket: Name, keys: Iterable[Name]) -> list[PointRead]:
@@ -109,7 +123,7 @@ class PointReader:
         """
         self._session.check_usable()
         lane = self._lanes.setdefault(r, _Lane(r))
-        if now() < self._unmerged_until:
+        if read.receipts is not None or now() < self._unmerged_until:
             await self._read_alone(read, r, deadline)
         elif len(lane.permits) < _PERMITS:
             permit = self._take_permit(lane)
@@ -217,7 +231,7 @@ class PointReader:
         params: dict[str, object] = {**read.names, "r": r}
         id = params.pop("id", None)
         path = f"/v1/stream/events/{id}" if id else "/v1/kv"
-        request = Request("GET", path, params, deadline=deadline, may_retry=last or LastError())
+        request = Request("GET", path, params, deadline=deadline, may_retry=last or LastError(), receipts=read.receipts)
         read.event = read.value = None
         try:
             response = await self._session.call(request)
@@ -229,7 +243,8 @@ class PointReader:
             read.event = _codec.to_event(_codec.loads(response.body), response.body, read.names["stream"])
         else:
             content_type = response.headers.get("Content-Type", "")
-            read.value = Value(response.body, content_type, _conditional.version_of(response))
+            expires = _expiry(response.headers.get("Dunlin-Expires", ""))
+            read.value = Value(response.body, content_type, _conditional.version_of(response), expires)
 
 
 def _requests(reads: Sequence[PointRead]) -> list[list[PointRead]]:

@@ -18,7 +18,7 @@ from ._model import Level
 from ._names import Name
 from ._session import Session, log
 from ._waiting import Signal, cancel_and_wait
-from ._writer import Chunk, Pending, write
+from ._writer import Pending, new_chunk, write
 
 BUFFER_BYTES = 16 << 20
 CLOSE_SECONDS = 30.0
@@ -216,7 +216,7 @@ class Outbox:
             self._abandon()
 
     def _take_chunk(self) -> bool:
-        chunk = Chunk()
+        chunk = new_chunk()
         with self._lock:
             while self._queue and chunk.add(self._queue[0]):
                 self._queue.popleft()

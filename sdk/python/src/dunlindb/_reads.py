@@ -12,6 +12,7 @@ from . import _codec, _ids, _times
 from ._errors import DunlinError, InvalidRequest, malformed
 from ._model import Event, Match, Point, Series
 from ._names import Name, check_name
+from ._receipt import Receipt
 from ._session import NDJSON, Request, Response, Session, form, log
 from ._waiting import cancel_and_wait, now
 
@@ -70,7 +71,13 @@ async def _next[T](pages: AsyncGenerator[list[T]]) -> list[T] | None:
 
 def check_limit(limit: int | None) -> None:
     if limit is not None and (not isinstance(limit, int) or limit < 0):
-        raise InvalidRequest(f"limit is {limit!r}: give a number of events, or None for all")
+        raise InvalidRequest(f"limit is {limit!r}: give a number, or None for all")
+
+
+def check_receipts(receipts: list[Receipt] | None) -> list[Receipt] | None:
+    if receipts is not None and not isinstance(receipts, list):
+        raise InvalidRequest(f"receipts is {receipts!r}: give a list, to which the call adds its receipts")
+    return receipts
 
 
 def header_value(value: Name, name: str) -> str:
@@ -126,7 +133,12 @@ async def read_one(session: Session, stream: str, id: str) -> Event:
 
 
 def read(
-    session: Session, stream: str, params: Mapping[str, object], limit: int | None, deadline: float | None = None
+    session: Session,
+    stream: str,
+    params: Mapping[str, object],
+    limit: int | None,
+    deadline: float | None = None,
+    receipts: list[Receipt] | None = None,
 ) -> Results[Event]:
     warned = False
 
@@ -134,7 +146,7 @@ def read(
         nonlocal warned
         all_params = {"stream": stream, **params, **page}
         response = await session.call(
-            Request("GET", "/v1/stream/events", all_params, {"Accept": NDJSON}, deadline=deadline)
+            Request("GET", "/v1/stream/events", all_params, {"Accept": NDJSON}, deadline=deadline, receipts=receipts)
         )
         if not warned and "Dunlin-Warnings" in response.headers:  # each page repeats them
             warned = True

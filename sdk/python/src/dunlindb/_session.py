@@ -22,11 +22,13 @@ from ._errors import (
     is_foreign,
     json_object,
     malformed,
+    recall_replicas,
     superseded_error,
 )
 from ._host import Host
 from ._names import plain
 from ._node import Exchange, Node
+from ._receipt import Receipt, collect
 from ._retry import Retries, jitter
 from ._rewrite import REFUSALS_MAX, RecentWrites, Rewrite, Target, plan_rewrite, supersedes
 from ._waiting import cancel_and_wait, now, within
@@ -67,6 +69,7 @@ class Request:
     limited: bool = True  # false: the request does not wait for a connection behind others
     may_retry: Callable[[DunlinError], bool] = lambda _: True
     is_genuine: Callable[[Response], bool] = lambda _: True  # false: a gateway may have sent this success
+    receipts: list[Receipt] | None = None  # asks for the receipt of each success, and gets it
 
     @property
     def rewritten_by_node(self) -> bool:
@@ -91,13 +94,14 @@ class Response:
     sent: float  # when the successful attempt began
 
 
-@dataclass
-class _History:
+@dataclass(slots=True, kw_only=True)
+class History:
     """What a request's attempts have done so far."""
 
-    in_doubt: bool = False
-    sending: bool = False
-    error: DunlinError | None = None
+    in_doubt: bool = False  # a failed attempt may have been applied
+    sending: bool = False  # an attempt has no result yet
+    error: DunlinError | None = None  # of the last attempt
+    receipt: Receipt | None = None  # of the last attempt that had too few replicas
 
 
 def acknowledges_write(response: Response) -> bool:
@@ -153,43 +157,44 @@ class Session:
         try:
             self.hosts[node.url].refresh()  # no request does that while all the host's nodes are silent
             with suppress(DunlinError):
-                await self._read_whole(node, replace(self._time_request(), limited=False))
+                await self.read_whole(node, replace(self._time_request(), limited=False))
         finally:
             del self._probes[node]
 
     async def call(self, request: Request) -> Response:
-        return await self.retry(request, self._read_whole)
+        return await self.retry(request, self.read_whole)
 
     async def retry[T](self, request: Request, attempt: Callable[[Node, Request], Awaitable[T]]) -> T:
         """Makes attempts until a node has served the request or has refused it for good."""
-        history = _History()
+        history = History()
         return await self._within_deadline(request, history, self._attempts(request, attempt, history))
 
-    async def write(self, request: Request, replaced_by: Target | None) -> None:
+    async def write(self, request: Request, replaced_by: Target | None, history: History) -> None:
         """Makes a stamped write, and one more if a newer timestamp has superseded it, and if that undoes nothing.
 
         The second response needs no check, since the first has named every write from before the call.
         """
-        history = _History()
 
         async def both() -> None:
-            response = await self._attempts(request, self._read_whole, history)
-            superseded = request.superseded_by(response)
-            if not superseded:
-                return
-            own_later = self.recent_writes.after(request.number).get(replaced_by, []) if replaced_by else []
-            request.rewrite = plan_rewrite(superseded, own_later)
-            if request.rewrite is None:
-                return
-            if request.may_be_stored:
-                raise superseded_error()
-            history.in_doubt = True  # the first write is stored, and may have had a part of its effect
-            del request.headers[TIMESTAMP]
-            await self._attempts(request, self._read_whole, history)
+            response = await self._attempts(request, self.read_whole, history)
+            if superseded := request.superseded_by(response):
+                await self.rewrite(request, superseded, replaced_by, history)
 
         await self._within_deadline(request, history, both())
 
-    async def _within_deadline[T](self, request: Request, history: _History, work: Coroutine[Any, Any, T]) -> T:
+    async def rewrite(self, request: Request, superseded: int, replaced_by: Target | None, history: History) -> None:
+        """Goes on with a stamped write that is stored, but that a newer timestamp hides."""
+        own_later = self.recent_writes.after(request.number).get(replaced_by, []) if replaced_by else []
+        request.rewrite = plan_rewrite(superseded, own_later)
+        if request.rewrite is None:
+            return
+        if request.may_be_stored:
+            raise superseded_error()
+        history.in_doubt = True  # the first write is stored, and may have had a part of its effect
+        del request.headers[TIMESTAMP]
+        await self._attempts(request, self.read_whole, history)
+
+    async def _within_deadline[T](self, request: Request, history: History, work: Coroutine[Any, Any, T]) -> T:
         try:
             return await within(request.deadline, work)
         except TimeoutError:
@@ -200,7 +205,7 @@ class Session:
         raise error
 
     async def _attempts[T](
-        self, request: Request, attempt: Callable[[Node, Request], Awaitable[T]], history: _History
+        self, request: Request, attempt: Callable[[Node, Request], Awaitable[T]], history: History
     ) -> T:
         retries = Retries(len(self.hosts), request.attempts or self.config.attempts)
         tried: list[Node] = []
@@ -218,6 +223,8 @@ class Session:
                 request.may_be_stored = request.may_be_stored or may_arrive
                 history.sending = False
                 history.error = error
+                recall_replicas(error, history.receipt)
+                history.receipt = error.receipt or history.receipt
                 error.may_be_applied = history.in_doubt
                 if request.may_be_stored and request.rewritten_by_node:
                     raise  # each attempt would get a higher timestamp
@@ -269,6 +276,8 @@ class Session:
             with closing(await self._exchange(node, request)) as response:
                 if not request.rewritten_by_node:
                     self.clock.observe(_micros(response.headers, "Dunlin-Clock"))
+                if request.receipts is not None and response.status in (200, 404):  # a read that finds nothing has one
+                    collect(request.receipts, json_object(response.headers.get("Dunlin-Receipt", "").encode()))
                 if response.status < 300:
                     yield response.headers, response
                     return
@@ -302,16 +311,18 @@ class Session:
             headers["Authorization"] = self.config.authorization
         if self.clock.seen and request.method != "HEAD":
             headers["Dunlin-Clock"] = str(self.clock.seen)
-        query = form(request.params)
+        query = form(request.params if request.receipts is None else {**request.params, "receipt": 1})
         target = quote(request.path, safe="/%") + ("?" + query if query else "")
         return Message(request.method, target, headers, request.body)
 
-    async def _read_whole(self, node: Node, request: Request) -> Response:
+    async def read_whole(self, node: Node, request: Request) -> Response:
         sent = now()
         async with self.open(node, request) as (headers, body):
             response = Response(headers, await _join(body), sent)
             if not request.is_genuine(response):
                 raise malformed("it lacks the fields of a success")
+            if request.receipts is not None and request.writes:
+                collect(request.receipts, json_object(response.body).get("receipt"))
             return response
 
     async def _stamp(self, node: Node, request: Request) -> None:
@@ -333,7 +344,7 @@ class Session:
     async def ask_time(self, node: Node) -> int:
         """Returns the cluster's clock, in microseconds."""
         for _ in range(_CLOCK_TRIES):
-            response = await self._read_whole(node, self._time_request())
+            response = await self.read_whole(node, self._time_request())
             if now() - response.sent < _CLOCK_QUICK:
                 break
         value = _micros(response.headers, "Dunlin-Clock")

@@ -94,6 +94,13 @@ def check_event_time(time: int, name: str) -> int:
     return time
 
 
+def check_expiry(time: int) -> int:
+    """Refuses only what `to_text` may not be able to write. A node decides by its own clock what is past."""
+    if not 0 <= time < END:
+        raise InvalidRequest("expires is out of range: give a time in the future, and within 20 years")
+    return time
+
+
 def to_datetime(time: int) -> datetime:
     return _EPOCH + timedelta(microseconds=time // 1000)
 

@@ -5,7 +5,7 @@ import copy
 from collections.abc import Callable, Mapping
 from contextlib import aclosing
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Protocol
 
 from . import _codec
 from ._codec import Line
@@ -19,12 +19,14 @@ from ._errors import (
     expired,
     from_problem,
     malformed,
+    recall_replicas,
     superseded_error,
 )
 from ._model import Level, NewEvent
 from ._node import Node
+from ._receipt import Receipt, collect
 from ._rewrite import Rewrite, Target, plan_rewrite, supersedes
-from ._session import NDJSON, TIMESTAMP, Request, Session, split_lines
+from ._session import NDJSON, TIMESTAMP, History, Request, Session, split_lines
 from ._waiting import now, within
 
 # An event costs the nodes far less if its request has about a hundred of its stream. A node groups 1 MiB of a body by
@@ -33,54 +35,76 @@ CHUNK_EVENTS = 8192
 CHUNK_BYTES = 1 << 20
 
 
-class Chunk:
-    """The events of one request."""
+class Item(Protocol):
+    """A write that can share a request: an event, or the change of a value."""
 
-    def __init__(self) -> None:
-        self.lines: list[Line] = []
-        self.bytes = 0
-        self._names: set[tuple[str, str]] = set()
+    @property
+    def id(self) -> str | None: ...
+    @property
+    def target(self) -> Target: ...
+    @property
+    def size(self) -> int: ...
 
-    def add(self, line: Line) -> bool:
+
+class Chunk[T: Item]:
+    """The writes of one request."""
+
+    def __init__(self, lines_max: int, bytes_max: int) -> None:
+        self.lines: list[T] = []
+        self._lines_max = lines_max
+        self._room = bytes_max
+        self._targets: set[Target] = set()
+
+    def add(self, line: T) -> bool:
         """Adds a line if it fits. The first line always fits."""
-        name = (line.stream, line.id)
-        # Two versions of one event would have one timestamp in one request. The stored event could
-        # then get the type of one version and the data of the other.
-        full = len(self.lines) == CHUNK_EVENTS or self.bytes + len(line.text) > CHUNK_BYTES
-        if self.lines and (full or name in self._names):
+        target, size = line.target, line.size
+        # Two versions of one event would have one timestamp in one request. The stored event could then get the
+        # type of one version and the data of the other. Nodes refuse a request that names a key twice.
+        full = len(self.lines) == self._lines_max or size > self._room
+        if self.lines and (full or target in self._targets):
             return False
         self.lines.append(line)
-        self.bytes += len(line.text)
-        self._names.add(name)
+        self._room -= size
+        self._targets.add(target)
         return True
 
 
-@dataclass(slots=True)
-class Pending:
-    """An event on its way. Its result is None once it is stored. Cancelling the result ends its retries."""
+def new_chunk() -> Chunk[Line]:
+    return Chunk(CHUNK_EVENTS, CHUNK_BYTES)
 
-    line: Line
+
+@dataclass(slots=True)
+class Pending[T: Item = Line](History):
+    """A write on its way. Its result is None once it is stored. Cancelling the result ends its retries."""
+
+    line: T
+    receipts: list[Receipt] | None = None  # as in Request
     result: asyncio.Future[DunlinError | None] = field(
         default_factory=lambda: asyncio.get_running_loop().create_future()
     )
-    in_doubt: bool = False  # a failed attempt may have stored the event
     timestamp: int = 0  # of the last attempt that had one
-    sending: bool = False  # an attempt has the event, and no result for it yet
-    error: DunlinError | None = None  # of the last attempt
-    superseded: int = 0  # the newer timestamp that hides the event's first write
+    superseded: int = 0  # the newer timestamp that hides the first write
+    task: asyncio.Task[None] | None = None  # sends this write alone
 
     def end_attempt(self, error: DunlinError) -> None:
         self.sending = False
         self.in_doubt = self.in_doubt or error.may_be_applied
+        self.error = error
+        self.receipt = error.receipt or self.receipt
+
+    def succeed(self) -> None:
+        if not self.result.done():
+            self.result.set_result(None)
 
     def fail(self, error: DunlinError) -> None:
         if self.result.done():
             return
-        own = copy.copy(error)  # many events share a request's error, and each caller raises its own
+        own = copy.copy(error)  # many writes share a request's error, and each caller raises its own
         own.__cause__ = error.__cause__
         self.in_doubt = self.in_doubt or self.sending
         own.may_be_applied = self.in_doubt or self.superseded > 0
         own.id = self.line.id
+        recall_replicas(own, self.receipt)
         self.result.set_result(own)
 
 
@@ -104,9 +128,10 @@ async def write(
     may_retry: Callable[[DunlinError], bool] = lambda _: True,
 ) -> None:
     """Gives each event its result. A retry has only the events that are still undecided."""
+    params = {"ack": "each", "w": w, "receipt": 1 if any(event.receipts is not None for event in events) else None}
 
     def request(stamped: bool) -> Request:
-        made = Request("POST", "/v1/events", {"ack": "each", "w": w}, {"Content-Type": NDJSON}, stamped=stamped)
+        made = Request("POST", "/v1/events", params, {"Content-Type": NDJSON}, stamped=stamped)
         made.attempts = attempts
         made.outlasts_gateways = outlasts_gateways
         made.may_retry = may_retry
@@ -126,7 +151,7 @@ async def write(
 
 
 def _targets(events: list[Pending]) -> list[Target]:
-    return [("event", event.line.stream, event.line.id) for event in events if event.line.may_replace]
+    return [event.line.target for event in events if event.line.may_replace]
 
 
 def _plan_rewrites(session: Session, number: int, events: list[Pending]) -> list[tuple[Rewrite, list[Pending]]]:
@@ -136,7 +161,7 @@ def _plan_rewrites(session: Session, number: int, events: list[Pending]) -> list
     groups: dict[int, tuple[Rewrite, list[Pending]]] = {}
     for event in hidden:
         line = event.line
-        own_later = later.get(("stream", line.stream), []) + later.get(("event", line.stream, line.id), [])
+        own_later = later.get(("stream", line.stream), []) + later.get(line.target, [])
         rewrite = plan_rewrite(event.superseded, own_later)
         if rewrite is None:
             event.result.set_result(None)
@@ -257,12 +282,14 @@ class _Write:
             # The response's Dunlin-Clock is in a trailer, which a connection does not keep.
             if not request.rewritten_by_node:
                 self._session.clock.observe(report.get("timestamp", 0))
+            if event.receipts is not None:
+                collect(event.receipts, report.get("receipt"))
             named = report.get("superseded") if request.stamped and not request.rewrite else None
             if named and supersedes(named, event.timestamp, may_be_stored=event.in_doubt):
                 event.superseded = named
                 event.sending = False
-            elif not event.result.done():
-                event.result.set_result(None)
+            else:
+                event.succeed()
         elif isinstance(error, Unavailable) or error.problem.get("field") == TIMESTAMP:
             self._keep(event, error)
         else:
@@ -271,7 +298,6 @@ class _Write:
 
     def _keep(self, event: Pending, error: DunlinError) -> None:
         event.end_attempt(error)
-        event.error = error
         self._undecided.append(event)
 
 
@@ -283,7 +309,7 @@ class Load:
         self._deadline = deadline
         self._waited = 0.0
         self._w = w
-        self._chunk = Chunk()
+        self._chunk = new_chunk()
         self._overflow: Line | None = None  # begins the next chunk
         self._invalid: tuple[NewEvent, DunlinError] | None = None
         self._failures: list[Failure] = []  # an endless source must not fill the memory with them
@@ -329,7 +355,7 @@ class Load:
             self._failures += failures
         if stops:
             self._raise_failures()
-        self._chunk = Chunk()
+        self._chunk = new_chunk()
         if self._overflow:
             self._chunk.add(self._overflow)
             self._overflow = None
@@ -345,7 +371,7 @@ class Load:
             await within(self._deadline - self._waited, writing)
         except TimeoutError:
             for event in events:
-                event.fail(expired(self._deadline, last.error))
+                event.fail(expired(self._deadline, event.error or last.error))
         self._waited += now() - began
 
     async def finish(self) -> int:
