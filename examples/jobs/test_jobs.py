@@ -1,9 +1,13 @@
-"""Runs the three jobs at once while a node is killed. Each expected value comes from the generated input alone."""
+"""Runs three jobs at once while a node is killed, and the fourth through a network partition.
+
+Each expected value comes from the generated input alone.
+"""
 
 import contextlib
 import json
 import os
 import random
+import socket
 import statistics
 import subprocess
 import threading
@@ -15,16 +19,19 @@ from pathlib import Path
 
 import accounts
 import analytics
+import carts
 import devices
 import dunlindb
+import logins
+import network
 import pytest
 
-HOSTS = ["127.0.106.1", "127.0.106.2", "127.0.106.3"]
 NOW = datetime.now(UTC)
 THIS_HOUR = NOW.replace(minute=0, second=0, microsecond=0)
 TODAY = THIS_HOUR.replace(hour=0)
 ACCOUNTS = [f"a{i}" for i in range(8)]
 OPENING_CENTS = 10_000
+SHOPPERS = [f"s{i}" for i in range(30)]
 
 
 def until(condition):
@@ -34,29 +41,43 @@ def until(condition):
         time.sleep(0.2)
 
 
+def free_hosts():
+    """Three addresses on loopback at which no node listens."""
+    for _ in range(100):
+        subnet = f"127.106.{random.randrange(256)}"
+        hosts = [f"{subnet}.{i}" for i in (1, 2, 3)]
+        with contextlib.suppress(OSError):
+            for host in hosts:
+                socket.create_server((host, 7480)).close()
+            return hosts
+    pytest.fail("port 7480 is taken on all addresses")
+
+
 class Cluster:
     """Three nodes, and an environment in which the command reaches them and never the cluster of the shell."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, hosts, inside=contextlib.nullcontext):
         self.directory = directory
+        self.hosts = hosts
+        self.inside = inside
         self.nodes = []
-        self.address = ",".join(HOSTS)
+        self.address = ",".join(hosts)
         binary = Path(os.environ["DUNLINTEST_BINARY"]).resolve()
         (directory / "dunlin").symlink_to(binary)
         self.environment = {
             "PATH": f"{directory}:{os.defpath}",
             "HOME": str(directory),
             "DUNLIN_NODE": self.address,
-            "DUNLIN_DATA_DIR": str(directory / HOSTS[0]),  # its admin.key allows changes
+            "DUNLIN_DATA_DIR": str(directory / hosts[0]),  # its admin.key allows changes
             "DUNLIN_JOIN_TOKEN": "the-token-of-the-nodes-in-this-test",
             "DUNLIN_MEMORY_BUDGET": "160MiB",
         }
 
-    def start(self):
-        for host in HOSTS:
-            founder = ["--bootstrap", "--insecure", "--replication-factor", "3"]
-            role = founder if host == HOSTS[0] else ["--join", HOSTS[0]]
-            with (self.directory / f"{host}.log").open("w") as log:
+    def start(self, *founder_flags):
+        for host in self.hosts:
+            founder = ["--bootstrap", "--replication-factor", "3", *founder_flags]
+            role = founder if host == self.hosts[0] else ["--join", self.hosts[0]]
+            with self.inside(host), (self.directory / f"{host}.log").open("w") as log:
                 command = ["dunlin", "serve", "--listen-host", host, "--data-dir", self.directory / host, *role]
                 self.nodes.append(subprocess.Popen(command, env=self.environment, stdout=log, stderr=log))
         until(self.has_all_members)
@@ -65,10 +86,11 @@ class Cluster:
         assert all(node.poll() is None for node in self.nodes), f"a node has ended: see the logs in {self.directory}"
         status = json.loads(self.run("dunlin", "status", "-o", "json").stdout or "{}")
         states = [member["state"] for member in status.get("members") or []]
-        return states == ["normal"] * len(HOSTS) and not status.get("change")
+        return states == ["normal"] * len(self.hosts) and not status.get("change")
 
     def run(self, *command):
-        return subprocess.run(command, env=self.environment, cwd=self.directory, capture_output=True, text=True, check=False)
+        with self.inside(self.hosts[0]):
+            return subprocess.run(command, env=self.environment, cwd=self.directory, capture_output=True, text=True, check=False)
 
     def stop(self):
         for node in self.nodes:
@@ -76,15 +98,52 @@ class Cluster:
             node.wait()
 
 
-@pytest.fixture
-def cluster(tmp_path, monkeypatch):
+@pytest.fixture(scope="module", autouse=True)
+def has_own_network():
+    """Comes before all tests, because the client's one thread stays in the network in which it was started."""
+    return network.leave_the_machines_network()
+
+
+@pytest.fixture(autouse=True)
+def without_the_shells_login(monkeypatch):
     for name in ("DUNLIN_USER", "DUNLIN_PASSWORD", "DUNLIN_CA"):
         monkeypatch.delenv(name, raising=False)
-    cluster = Cluster(tmp_path)
+
+
+@pytest.fixture
+def cluster(tmp_path):
+    cluster = Cluster(tmp_path, free_hosts())
+    with contextlib.ExitStack() as stack:
+        stack.callback(cluster.stop)
+        cluster.start("--insecure")
+        yield cluster
+
+
+@pytest.fixture
+def cables(has_own_network):
+    if not has_own_network:
+        pytest.skip("network namespaces need root")
+    return network.Network()
+
+
+@pytest.fixture
+def services(tmp_path, cables):
+    """The clients of a protected cluster, by user: one for the first two nodes, and one for the third."""
+    cluster = Cluster(tmp_path, cables.hosts, cables.inside)
     with contextlib.ExitStack() as stack:
         stack.callback(cluster.stop)
         cluster.start()
-        yield cluster
+        users = cluster.run(Path(__file__).with_name("users.sh"))
+        assert users.returncode == 0, users.stderr
+        ca = tmp_path / "ca.pem"
+        ca.write_text(cluster.run("dunlin", "ca").stdout)
+        yield {
+            user: [
+                stack.enter_context(dunlindb.connect(side, user=user, password=password, ca=ca))
+                for side in (cables.hosts[:2], cables.hosts[2:])
+            ]
+            for user, password in map(str.split, users.stdout.splitlines())
+        }
 
 
 def make_readings(rng):
@@ -233,3 +292,92 @@ def test_three_jobs_share_a_cluster_while_a_node_is_killed(cluster):
             until(lambda: reached(events))
         for ledger in (live, rebuilt):
             assert (ledger.balances, ledger.paid, ledger.in_transit) == (balances, paid, {})
+
+
+def make_changes(rng, items):
+    return [(shopper, rng.choice(items), rng.choice([1, 1, 2, -1])) for shopper in SHOPPERS for _ in range(3)]
+
+
+def change_carts(db, changes):
+    for change in changes:
+        carts.change(db, *change)
+
+
+def filled(changes):
+    """Returns each shopper's cart after the changes."""
+    counts = {shopper: Counter() for shopper in SHOPPERS}
+    for shopper, item, count in changes:
+        counts[shopper][item] += count
+    return {shopper: {item: n for item, n in cart.items() if n > 0} for shopper, cart in counts.items()}
+
+
+def read_carts(db, r):
+    return {shopper: carts.contents(db, shopper, r) for shopper in SHOPPERS}
+
+
+def read_logins(db, r):
+    """Returns the settings and the end of each valid token."""
+    tokens = [key.name for key in db.list_keys(logins.BUCKET, r=r)]
+    return {token: (logins.settings(db, token, r), db.get(logins.BUCKET, token, r=r).expires) for token in tokens}
+
+
+def reaches_all(db):
+    with contextlib.suppress(dunlindb.Unavailable):
+        return carts.contents(db, "nobody", "all") == {}
+    return False
+
+
+def check_permissions(cart_db, login_db, token):
+    for forbidden in (
+        lambda: logins.settings(cart_db, token),
+        lambda: logins.log_in(cart_db, "s0"),
+        lambda: list(cart_db.list_keys(logins.BUCKET)),
+        lambda: cart_db.delete_stream("cart/s0"),
+        lambda: carts.contents(login_db, "s0"),
+        lambda: carts.change(login_db, "s0", "rope", 1),
+        lambda: list(login_db.list_keys(None)),
+    ):
+        with pytest.raises(dunlindb.AccessDenied):
+            forbidden()
+    with pytest.raises(dunlindb.WritesFailed) as refusal:
+        login_db.put_many([dunlindb.Delete(logins.BUCKET, "absent"), dunlindb.Put("prices", "rope", "0")])
+    own, foreign = refusal.value.results
+    assert own is None
+    assert isinstance(foreign, dunlindb.AccessDenied)
+
+
+def test_carts_and_logins_through_a_partition(cables, services):
+    (cart_db, cut_cart_db), (login_db, cut_login_db) = services["carts"], services["logins"]
+    rng = random.Random(1)
+    earlier, of_majority, of_minority = (make_changes(rng, ["rope", item]) for item in ("chart", "flag", "lamp"))
+    ends = {shopper: THIS_HOUR + timedelta(days=1, seconds=i) for i, shopper in enumerate(SHOPPERS)}
+    leavers, stayers = SHOPPERS[:3], SHOPPERS[3:]  # the names of some who stay begin with those of leavers
+
+    change_carts(cart_db, earlier)
+    tokens = logins.invite(login_db, ends)
+    second_token = logins.log_in(login_db, leavers[0])
+    valid = read_logins(login_db, "all")  # these two reads leave all replicas equal
+    assert read_carts(cart_db, "all") == filled(earlier)
+    assert NOW + timedelta(minutes=29) < valid.pop(second_token)[1] < datetime.now(UTC) + timedelta(minutes=31)
+    assert valid == {tokens[shopper]: ({}, ends[shopper]) for shopper in SHOPPERS}
+    check_permissions(cart_db, login_db, second_token)
+
+    cables.plug(cables.hosts[2], "island")
+    change_carts(cart_db, of_majority)
+    change_carts(cut_cart_db, of_minority)
+    for shopper in leavers:
+        logins.log_out_everywhere(login_db, shopper)
+    for shopper in SHOPPERS:
+        assert logins.remember(login_db, tokens[shopper], "language", "fr") == (shopper in stayers)
+    assert read_carts(cart_db, "quorum") == filled(earlier + of_majority)
+    assert read_carts(cut_cart_db, "one") == filled(earlier + of_minority)
+    assert logins.settings(cut_login_db, second_token, "one") == {}  # it has missed the logout
+    with pytest.raises(dunlindb.Unavailable):
+        logins.remember(cut_login_db, second_token, "language", "de")
+
+    cables.plug(cables.hosts[2], "main")
+    until(lambda: reaches_all(cart_db) and reaches_all(cut_cart_db))
+    # Only a read of all replicas is sure to see a write that one has acknowledged.
+    assert read_carts(cart_db, "all") == filled(earlier + of_majority + of_minority)
+    for db in (cut_login_db, login_db):
+        assert read_logins(db, "quorum") == {tokens[shopper]: ({"language": "fr"}, ends[shopper]) for shopper in stayers}
