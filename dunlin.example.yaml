@@ -344,6 +344,11 @@ log:
   # --log-audit-file, DUNLIN_LOG_AUDIT_FILE
   audit_file: ""
 
+  # Log each request that takes longer, with the times of its replicas. Tails and queries are not slow.
+  # 0s logs only the requests that fail for lack of replicas.
+  # --log-slow-request, DUNLIN_LOG_SLOW_REQUEST
+  slow_request: 1s
+
 metrics:
   # How many tables get their own series in metrics, oldest first. The rest are summed under "(other)".
   # Use the same value on all nodes.

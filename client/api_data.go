@@ -145,7 +145,7 @@ type Appended struct {
 	Receipt   *Receipt `json:"receipt,omitempty"`
 }
 
-// Receipt says what happened to a request (receipt=1).
+// Receipt says what happened to a request. See WithReceiptHandler and Problem.Receipt.
 type Receipt struct {
 	Version   uint64           `json:"catalog_version"`
 	Timestamp int64            `json:"timestamp,omitempty"` // of a write, in microseconds
@@ -157,7 +157,9 @@ type Receipt struct {
 
 // ReplicaReceipt is one replica's part.
 type ReplicaReceipt struct {
-	Node    string `json:"node"`
+	Node string `json:"node"`
+	// Outcome is "ok", "pending" (no response yet), "dead" (known to be down), "not asked", "hinted", or
+	// why the replica has failed, such as "overloaded".
 	Outcome string `json:"outcome"`
 	// Latency is the time in milliseconds from the start of the request to this replica's response.
 	// It is 0 if there was none yet.

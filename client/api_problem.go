@@ -38,6 +38,9 @@ type Problem struct {
 	RetryAfter     int    `json:"retry_after,omitempty"`      // seconds
 	Version        string `json:"version,omitempty"`          // the current one, if a condition has failed; empty: nothing is stored
 
+	// Receipt says which replicas responded, and when, if too few have served the request. Detail names them too.
+	Receipt *Receipt `json:"receipt,omitempty"`
+
 	body []byte // the answer, when it is no problem in JSON
 }
 

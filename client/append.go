@@ -61,7 +61,7 @@ func singleAppend(stream string, ev Event, level string) *request {
 }
 
 func (c *Client) appendAlone(ctx context.Context, r *request) (Appended, error) {
-	return parsed[Appended](c.doAppend(ctx, r))
+	return parsed[Appended](withReceipt(ctx, r, c.doAppend))
 }
 
 // memberBytes is the most data of an event that shares a request. A larger one gains little.
@@ -69,7 +69,7 @@ const memberBytes = 16 << 10
 
 // newMember prepares an event for a batch. It returns nil if the event must be sent alone.
 func (c *Client) newMember(ctx context.Context, stream string, ev Event) *member {
-	if c.cfg.Batching == BatchingOff {
+	if c.cfg.Batching == BatchingOff || wantsOwnRequest(ctx) {
 		return nil
 	}
 	if httptrace.ContextClientTrace(ctx) != nil { // net/http itself reads this value

@@ -131,7 +131,7 @@ func (c *Client) Page(ctx context.Context, stream string, o ReadOptions, limit i
 	if o.Desc {
 		query.Set("order", "desc")
 	}
-	return decodePage(c.get(ctx, path, query))
+	return decodePage(withReceipt(ctx, &request{method: http.MethodGet, path: path, query: query}, c.do))
 }
 
 // Event reads one event. Concurrent reads may share requests: see Config.Batching.
@@ -174,7 +174,7 @@ func (c *Client) get(ctx context.Context, path string, query url.Values) (*answe
 
 func (c *Client) delete(ctx context.Context, path string, query url.Values, level string) error {
 	setLevel(query, "w", level)
-	_, err := c.do(ctx, &request{method: http.MethodDelete, path: path, query: query, stamped: true})
+	_, err := withReceipt(ctx, &request{method: http.MethodDelete, path: path, query: query, stamped: true}, c.do)
 	return err
 }
 

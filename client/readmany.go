@@ -107,7 +107,7 @@ func (c *Client) readLeftovers(ctx context.Context, reads []*pointRead, level st
 		}
 		running.Go(func() {
 			defer func() { <-permits }()
-			if err := c.readAlone(ctx, r, level, nil); err != nil && !isMissing(err) {
+			if err := c.readAlone(WithReceiptHandler(ctx, nil), r, level, nil); err != nil && !isMissing(err) {
 				cancel(err)
 			}
 		})
@@ -170,7 +170,7 @@ func (r *pointRead) isDecided() bool {
 // readAlone sends a read by itself. failed is the error of a first attempt in a shared request, or nil.
 func (c *Client) readAlone(ctx context.Context, r *pointRead, level string, failed error) error {
 	setLevel(r.query, "r", level)
-	response, err := c.do(ctx, &request{method: http.MethodGet, path: r.path, query: r.query, failed: failed})
+	response, err := withReceipt(ctx, &request{method: http.MethodGet, path: r.path, query: r.query, failed: failed}, c.do)
 	if err != nil {
 		return err
 	}

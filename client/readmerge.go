@@ -15,7 +15,7 @@ const mergedReadsMax = 32
 // That request is sent after all its calls have begun, with the session's clock of that moment. So each
 // call sees at least what a request of its own would have seen.
 func (c *Client) readPoint(ctx context.Context, r *pointRead, level string) error {
-	if c.cfg.Batching == BatchingOff || httptrace.ContextClientTrace(ctx) != nil || !c.mayShare(ctx, r) {
+	if c.cfg.Batching == BatchingOff || httptrace.ContextClientTrace(ctx) != nil || wantsOwnRequest(ctx) || !c.mayShare(ctx, r) {
 		return c.readAlone(ctx, r, level, nil)
 	}
 	shared := *r // the batch may outlast this call's interest in it

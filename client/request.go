@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -122,6 +123,7 @@ func (c *Client) failOver(ctx context.Context, r *request) (*answer, error) {
 	}
 	r.tried = nil // the request may have been sent before, in another form
 	var last error
+	var explained *Problem // of the latest attempt that has named its replicas
 	var asked time.Duration
 	lastMayBeStored := false
 	allowed := c.cfg.Attempts
@@ -141,6 +143,7 @@ func (c *Client) failOver(ctx context.Context, r *request) (*answer, error) {
 		}
 		lastMayBeStored = mayHaveStoredAny(err) // before the error speaks for earlier attempts too
 		last = r.keepDoubt(err)
+		explained = cmp.Or(problemWithReceipt(err), explained)
 		if lastMayBeStored && r.rewrittenByNode() {
 			break
 		}
@@ -170,7 +173,7 @@ func (c *Client) failOver(ctx context.Context, r *request) (*answer, error) {
 			}
 		}
 	}
-	return nil, last
+	return nil, r.keepReceipt(last, explained)
 }
 
 // keepDoubt makes the error of a plain write's attempt speak for the earlier attempts too. A node's
@@ -351,6 +354,9 @@ func (c *Client) newRequest(ctx context.Context, n *node, r *request, body io.Re
 	}
 	for name, value := range r.header {
 		req.Header.Set(name, value)
+	}
+	if id := requestID(ctx); id != "" {
+		req.Header.Set("X-Request-Id", id)
 	}
 	if clock := c.clock.session(); clock > 0 && !r.clock {
 		req.Header.Set("Dunlin-Clock", strconv.FormatInt(clock, 10))

@@ -98,7 +98,7 @@ func (c *Client) writeSome(ctx context.Context, writes []Write, members []*membe
 		permits <- struct{}{}
 		running.Go(func() {
 			defer func() { <-permits }()
-			errs[i] = c.finishWrite(ctx, &writes[i], level, m.result, timestamp)
+			errs[i] = c.finishWrite(WithReceiptHandler(ctx, nil), &writes[i], level, m.result, timestamp)
 		})
 	}
 	running.Wait()

@@ -13,7 +13,7 @@ const mergedItemBytes = memberBytes * 3 / 2
 // write puts or deletes a value. While all permits of its level are taken, it shares a request, as Append does.
 func (c *Client) write(ctx context.Context, w *Write, level string) error {
 	m := &member{ctx: ctx, name: w.name()}
-	if c.cfg.Batching != BatchingOff && httptrace.ContextClientTrace(ctx) == nil && c.mayShareWrites() {
+	if c.cfg.Batching != BatchingOff && httptrace.ContextClientTrace(ctx) == nil && !wantsOwnRequest(ctx) && c.mayShareWrites() {
 		m.line = w.item(mergedItemBytes)
 	}
 	if m.line == nil {
@@ -51,7 +51,7 @@ func (c *Client) finishWrite(ctx context.Context, w *Write, level string, shared
 	case superseded:
 		r.rewriteAbove(shared.newer)
 	}
-	_, err = c.do(ctx, r)
+	_, err = withReceipt(ctx, r, c.do)
 	return err
 }
 

@@ -213,6 +213,8 @@ func logSettings() []setting {
 			field: func(c *Config) any { return &c.Log.Format }},
 		{key: "log.audit_file", kind: kindText, help: "File for the audit log: failed logins, denied requests, deletes of streams, and changes to users,\nschema and topology.\nIf empty, these go to the main log, regardless of log.level.",
 			field: func(c *Config) any { return &c.Log.AuditFile }},
+		{key: "log.slow_request", kind: kindDuration, help: "Log each request that takes longer, with the times of its replicas. Tails and queries are not slow.\n0s logs only the requests that fail for lack of replicas.",
+			field: func(c *Config) any { return &c.Node.SlowRequest }},
 	}
 }
 

@@ -122,7 +122,7 @@ func (a *attempt) mayRetry(err error) bool {
 
 func (a *attempt) ask(ctx context.Context, q *cas.Request) ([]vote, error) {
 	start := time.Now()
-	votes, err := a.c.poll(ctx, a.voters, q)
+	votes, err := a.c.poll(ctx, (*attemptTracer)(a), a.voters, q)
 	a.roundTime = time.Since(start)
 	return votes, err
 }
@@ -193,6 +193,7 @@ func (a *attempt) noteDecided(effects []evaluated) {
 // them synced also by replicas with periodic durability: they are about to be the only copy.
 func (a *attempt) commit(ctx context.Context, p *cas.Proposal) (GroupResult, error) {
 	entries := record.AppendEntry(p.Entries[:len(p.Entries):len(p.Entries)], a.voters.key(), cas.Promise(a.ballot))
+	ctx = context.WithValue(ctx, TracerKey{}, (*attemptTracer)(a))
 	return a.c.commitEntries(ctx, &a.updates[0].read, a.voters.level, a.born, entries)
 }
 

@@ -185,7 +185,7 @@ func (w *Write) part(view *schema.View, entries []byte, ordered bool) (*Write, e
 	p.terms, p.internal = w.terms, true
 	p.terms.view, p.ordered = view, ordered
 	p.receipt, p.timestamp, p.born, p.place = false, w.timestamp, w.born, w.place
-	p.start, p.deadline = w.start, w.deadline
+	p.start, p.deadline, p.tracer = w.start, w.deadline, w.tracer
 	err := p.addHeld(&wire.Group{Entries: entries})
 	if err == nil && len(p.rows) == 0 {
 		err = errors.New("it has no rows")
@@ -208,7 +208,7 @@ func mayBeApplied(cause error) error {
 	if isTimeout(cause) {
 		return cause
 	}
-	timeout := &quorum.TimeoutError{Need: 1, Write: true}
+	timeout := &quorum.TimeoutError{Need: 1, Write: true, Receipt: quorum.ReceiptOf(cause)}
 	if few, ok := errors.AsType[*quorum.UnavailableError](cause); ok {
 		timeout.Need = cmp.Or(few.Need, 1)
 	}

@@ -33,17 +33,18 @@ type delivery struct {
 	ttlClock        hlc.Timestamp // see wire.Group
 	scattered       bool          // it holds a permit of Coordinator.scattered during stage 1
 
-	writes  []*Write   // until they are sent
-	order   []rowRef   // the rows as the groups have them
-	entries []byte     // of the rows, in that order
-	blocks  blockQueue // of those entries, until the groups have them
-	groups  []group
-	of      []*Write // the groups' writes
-	codes   []int16  // the groups' replicas' outcomes
-	ids     []uint32
-	members []int8   // by member: 0 not asked yet whether it is alive, 1 alive, -1 dead
-	bundles []bundle // empty if each group is a request of its own
-	windows []window // by member; nil unless the write needs flow control
+	writes    []*Write   // until they are sent
+	order     []rowRef   // the rows as the groups have them
+	entries   []byte     // of the rows, in that order
+	blocks    blockQueue // of those entries, until the groups have them
+	groups    []group
+	of        []*Write // the groups' writes
+	codes     []int16  // the groups' replicas' outcomes
+	ids       []uint32
+	responded []time.Duration
+	members   []int8   // by member: 0 not asked yet whether it is alive, 1 alive, -1 dead
+	bundles   []bundle // empty if each group is a request of its own
+	windows   []window // by member; nil unless the write needs flow control
 
 	open       openWrites
 	unanswered atomic.Int32
@@ -100,7 +101,7 @@ func (d *delivery) release() {
 	d.terms, d.scattered = terms{}, false
 	d.entries = d.c.buffers.bytes.Trim(d.entries)
 	d.groups, d.of = d.groups[:0], d.of[:0]
-	d.codes, d.ids = d.codes[:0], d.ids[:0]
+	d.codes, d.ids, d.responded = d.codes[:0], d.ids[:0], d.responded[:0]
 	d.members = d.members[:0]
 	d.c.deliveries.Put(d)
 }
@@ -314,6 +315,8 @@ func (d *delivery) reach(g *group) (can quorum.Replicas, err error) {
 	}
 	if err := g.sets.Unavailable(can); err != nil {
 		err.Sent = d.terms.retried
+		at := quorum.Place{Placement: g.placement, Range: g.token.Range()}
+		err.Receipt = unaskedReceipt(d.terms.view, d.terms.view.Table(g.table), &at, d.terms.level, d.c.alive)
 		d.c.blameHanging(err, d.terms.view.Ring, g.members)
 		return 0, err
 	}

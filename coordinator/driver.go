@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/internal/process/watchdog"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
 )
@@ -24,6 +25,7 @@ type driver[Q, A any] struct {
 	execution
 	fanoutSpec[Q, A]
 	ctx     context.Context
+	level   quorum.Level
 	machine fanout.Machine
 
 	calls    []*call[Q, A]  // by the ID of their request
@@ -50,6 +52,8 @@ type fanoutSpec[Q, A any] struct {
 	ownLimit bool
 	// endOnStale ends the attempt once one replica has a newer catalog, without waiting for staleCheck.
 	endOnStale bool
+	// tracesProgress offers the tracer a receipt before each wait, and not only at the end.
+	tracesProgress bool
 }
 
 // call is one request and its outcome.
@@ -82,6 +86,7 @@ func (d *driver[Q, A]) init(ctx context.Context, e execution, t *target, spec fa
 		return err
 	}
 	d.execution, d.fanoutSpec, d.ctx = e, spec, ctx
+	d.level = t.level
 	d.machine.Init(spec.Config, sets)
 	d.calls = d.room[:0]
 	d.delay = spec.hedgeDelay
@@ -113,7 +118,7 @@ func (d *driver[Q, A]) wait(inspect func(*call[Q, A])) error {
 func (d *driver[Q, A]) next() (*call[Q, A], error) {
 	for timedOut := false; ; {
 		if err := d.machine.Err(timedOut, d.op == opWrite, d.table.ID); err != nil {
-			return nil, d.stale.wrap(err)
+			return nil, d.stale.wrap(quorum.WithReceipt(err, d.receipt(d.machine.Slowest())))
 		}
 		requests := d.machine.Plan()
 		if d.beginInline(requests) {
@@ -125,6 +130,9 @@ func (d *driver[Q, A]) next() (*call[Q, A], error) {
 			continue
 		}
 		d.dispatch(requests)
+		if d.tracesProgress {
+			d.trace()
+		}
 		var hedge <-chan time.Time
 		if d.timer != nil {
 			hedge = d.timer.C
@@ -275,6 +283,7 @@ func (d *driver[Q, A]) responses() iter.Seq[*call[Q, A]] {
 
 // stop lets later requests prefer other replicas to those that this one has waited for in vain.
 func (d *driver[Q, A]) stop() {
+	d.trace()
 	if d.timer == nil {
 		return
 	}
@@ -290,28 +299,6 @@ func (d *driver[Q, A]) stop() {
 			d.c.latencies.Refused(c.to, now)
 		}
 	}
-}
-
-// receipt says what each replica of the first set has last responded.
-func (d *driver[Q, A]) receipt() *Receipt {
-	receipt := &Receipt{Version: d.view.Version.Number, Latency: time.Since(d.start)}
-	for _, replica := range d.machine.Sets()[0].Replicas {
-		r := ReplicaReceipt{Node: d.nodeID(replica.Node), Outcome: "not asked"}
-		responded := false
-		for _, c := range d.calls {
-			switch {
-			case c.Node != replica.Node:
-			case c.done:
-				responded = true
-				r.Outcome = verdictOf(c.err).Code.String()
-				r.Latency = c.sent.Add(c.latency).Sub(d.start)
-			case !responded:
-				r.Outcome = "pending"
-			}
-		}
-		receipt.Replicas = append(receipt.Replicas, r)
-	}
-	return receipt
 }
 
 // verdictOf returns the verdict behind an error of Peers, which may be nil.

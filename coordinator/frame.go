@@ -20,6 +20,7 @@ type execution struct {
 	view  *schema.View
 	table *schema.TableView // as view has it
 
+	tracer    Tracer    // may be nil
 	start     time.Time // of the first attempt
 	extension extension
 	attempt   int          // how many came before this one
@@ -31,11 +32,12 @@ type execution struct {
 func (c *Coordinator) serveRead(ctx context.Context, o op, table *schema.TableView, options ReadOptions,
 	try func(context.Context, execution) (rows int, err error),
 ) (err error) {
-	e := execution{c: c, op: o, table: table, start: time.Now()}
+	e := execution{c: c, op: o, table: table, tracer: tracerOf(ctx), start: time.Now()}
 	rows := 0
 	defer func() {
 		if err != watchdog.ErrTakenOver { // the standby's read was recorded in its place
 			c.observeRead(ctx, o, options.Level, table.ID, e.start, rows, err)
+			noteFailure(e.tracer, err)
 		}
 	}()
 	// A read does not use the session token, so a node that cannot check the token still serves the read.

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -44,8 +45,11 @@ type group struct {
 
 	lateHosts []uint16        // the members that store hints for replicas which have refused
 	givenUp   quorum.Replicas // have failed without such a hint, though tracker may not know that yet
-	responded []time.Time     // by replica; nil unless a write wants a receipt
 	sample    *writeSample    // nil unless the group is sampled
+
+	// These times count from the start of the delivery.
+	responded    []time.Duration // by replica
+	decidedAfter time.Duration
 }
 
 // What codes says of replicas without a verdict.
@@ -78,17 +82,16 @@ func (g *group) fill(d *delivery, entries []byte) {
 			g.wire.Place = p.w.place
 		}
 		g.wire.Ordered = g.wire.Ordered || p.at().ordered
-		if p.w.receipt && g.responded == nil {
-			g.responded = make([]time.Time, len(g.members))
-		}
 	}
 	start := len(d.codes)
 	for range g.members {
 		d.codes = append(d.codes, codeDead)
 		d.ids = append(d.ids, 0)
+		d.responded = append(d.responded, 0)
 	}
 	g.codes = slices.Clip(d.codes[start:])
 	g.ids = slices.Clip(d.ids[start:])
+	g.responded = slices.Clip(d.responded[start:])
 }
 
 // Done handles the verdict of a replica, or of the node that stores a hint for it.
@@ -98,9 +101,7 @@ func (g *group) Done(tag uint32, v wire.Verdict) {
 		return // Done is called again, for the hint
 	}
 	g.mu.Lock()
-	if g.responded != nil {
-		g.responded[tag] = time.Now()
-	}
+	g.responded[tag] = time.Since(d.start)
 	outcome := g.count(tag, v)
 	if g.codes[tag] == codeHinting && v.Code == wire.OK {
 		g.codes[tag] = codeHinted
@@ -112,7 +113,9 @@ func (g *group) Done(tag uint32, v wire.Verdict) {
 	}
 	sample := g.timeResponse(tag)
 	decides := outcome != quorum.Open && !g.decided
-	g.decided = g.decided || decides
+	if decides {
+		g.decided, g.decidedAfter = true, g.responded[tag]
+	}
 	g.mu.Unlock()
 	if decides {
 		g.decide()
@@ -157,25 +160,13 @@ func (g *group) result() GroupResult {
 	return GroupResult{Err: err, Acks: g.tracker.Acks.Len(), Replicas: len(g.members), fenced: fenced, newer: g.newer}
 }
 
-// outcomes is how each replica has responded by now, and how long after start.
-func (g *group) outcomes(start time.Time) (replicas []ReplicaReceipt, hinted bool) {
+// waited is the time from the start of the delivery to the group's decision. Until that, it is longer
+// than any such time.
+func (g *group) waited() time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for tag := range g.members {
-		outcome := "pending"
-		switch code := g.codes[tag]; {
-		case code == codeDead:
-			outcome = "dead"
-		case code == codeHinted:
-			outcome, hinted = "hinted", true
-		case code >= 0:
-			outcome = wire.Code(code).String()
-		}
-		receipt := ReplicaReceipt{Node: g.replica(uint32(tag)), Outcome: outcome}
-		if g.responded != nil && !g.responded[tag].IsZero() {
-			receipt.Latency = g.responded[tag].Sub(start)
-		}
-		replicas = append(replicas, receipt)
+	if g.err == nil && !g.decided {
+		return math.MaxInt64
 	}
-	return replicas, hinted
+	return g.decidedAfter
 }

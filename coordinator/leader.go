@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
@@ -29,6 +30,12 @@ func (w *Write) lead(ctx context.Context, u *counterUpdate) (shards *Write, err 
 		u.request.Version = e.view.ChangedAt(e.table, u.first.token.Range())
 		var refusal wire.Verdict
 		var stale staleCatalog
+		var asked []ReplicaReceipt
+		receipt := func() *Receipt {
+			r := w.newReceipt(u.first.table, u.first.token)
+			r.Replicas = asked
+			return e.addOthers(r)
+		}
 		for _, replica := range sets[0].Replicas {
 			leader := e.view.Ring.Member(replica.Node).ID
 			entries, err := c.env.Increment(ctx, leader, &u.request)
@@ -37,13 +44,14 @@ func (w *Write) lead(ctx context.Context, u *counterUpdate) (shards *Write, err 
 				return err
 			}
 			refusal = verdictOf(err)
+			asked = append(asked, responseOf(leader, refusal.Code, time.Since(w.start)))
 			if !didNothing(refusal) && !errors.Is(err, wire.ErrNotSent) {
-				return mayBeApplied(fmt.Errorf("replica %s: %w", leader, err))
+				return quorum.WithReceipt(mayBeApplied(fmt.Errorf("replica %s: %w", leader, err)), receipt())
 			}
 			stale.note(leader, refusal)
 			refusal.Detail = describe(leader, refusal)
 		}
-		return stale.wrap(refusedByAll(refusal, e.table.ID))
+		return stale.wrap(quorum.WithReceipt(refusedByAll(refusal, e.table.ID), receipt()))
 	})
 	return shards, err
 }

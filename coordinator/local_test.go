@@ -58,7 +58,10 @@ func TestADatacenterIsCutOff(t *testing.T) {
 			_, readErr := near[0].read(t, level, "p")
 			for _, err := range []error{errors.Join(err, resErr(res)), readErr} {
 				var unavailable *quorum.UnavailableError
-				if !errors.As(err, &unavailable) || *unavailable != want {
+				if !errors.As(err, &unavailable) || unavailable.Receipt == nil {
+					t.Fatalf("%s: %v, want %v with a receipt", level, err, &want)
+				}
+				if want.Receipt = unavailable.Receipt; *unavailable != want {
 					t.Errorf("%s: %v, want %v", level, err, &want)
 				}
 			}

@@ -57,19 +57,23 @@ func (w *Write) log(ctx context.Context) (*batch, error) {
 	c := w.c
 	id := c.newBatchID()
 	replicas, err := quorum.Holders(w.terms.view.Ring, c.env.Self, w.terms.level, c.alive, id)
+	first := &w.rows[0]
 	if err != nil {
-		return nil, err
+		view, at := w.terms.view, quorum.Place{Placement: first.placement, Range: first.token.Range()}
+		return nil, quorum.WithReceipt(err, unaskedReceipt(view, view.Table(first.table), &at, w.terms.level, c.alive))
 	}
 	if err := w.admit(ctx); err != nil {
 		return nil, err
 	}
-	b := &batch{c: c, replicas: replicas[:min(len(replicas), batchlogCandidatesMax)], wire: wire.Group{
+	b := &batch{c: c, start: w.start, replicas: replicas[:min(len(replicas), batchlogCandidatesMax)], wire: wire.Group{
 		Version: w.terms.view.Version.Number, Born: w.born, Batch: wire.Batch{ID: id, Level: uint8(w.terms.level)},
 		Count: len(w.rows), Entries: w.added,
 	}}
 	if err := w.whileAdmitted(int64(len(w.added)), func() error { return b.store(ctx, w.deadline) }); err != nil {
 		// It stays in the log: a batchlog replica may be halfway through its replay when a removal arrives.
-		return nil, err
+		receipt := w.newReceipt(first.table, first.token)
+		receipt.Replicas = b.asked
+		return nil, quorum.WithReceipt(err, receipt)
 	}
 	return b, nil
 }
@@ -103,8 +107,9 @@ func (w *Write) available() error {
 type batch struct {
 	c        *Coordinator
 	wire     wire.Group
-	replicas []ring.NodeID // the candidates for batchlog replicas, best first
-	asked    int           // how many of them were sent the batch
+	replicas []ring.NodeID    // the candidates for batchlog replicas, best first
+	asked    []ReplicaReceipt // the first of them, which were sent the batch
+	start    time.Time
 }
 
 // batchlogPatience is the longest that a batch waits for its second batchlog replica, before it does
@@ -121,9 +126,10 @@ func (b *batch) store(ctx context.Context, deadline time.Time) error {
 	responses := make(batchlogResponses, len(b.replicas))
 	var synced, failed, awaited quorum.Replicas // awaited have no response, and are not slow yet
 	for {
-		for ; (synced|awaited).Len() < quorum.BatchHolders && b.asked < len(b.replicas); b.asked++ {
-			awaited.Add(b.asked)
-			b.c.env.Peers.Apply(b.replicas[b.asked], &b.wire, deadline, responses, uint32(b.asked))
+		for next := len(b.asked); (synced|awaited).Len() < quorum.BatchHolders && next < len(b.replicas); next++ {
+			awaited.Add(next)
+			b.asked = append(b.asked, ReplicaReceipt{Node: b.replicas[next], Outcome: quorum.Pending})
+			b.c.env.Peers.Apply(b.replicas[next], &b.wire, deadline, responses, uint32(next))
 		}
 		if synced.Len() >= quorum.BatchHolders || (synced != 0 && awaited == 0) {
 			return nil
@@ -131,6 +137,7 @@ func (b *batch) store(ctx context.Context, deadline time.Time) error {
 		select {
 		case r := <-responses:
 			awaited.Remove(r.position)
+			b.asked[r.position] = responseOf(b.replicas[r.position], r.Code, time.Since(b.start))
 			if r.Code == wire.OK {
 				synced.Add(r.position)
 				continue
@@ -173,7 +180,7 @@ func logError(detail string) *LogError {
 func (b *batch) forget() {
 	b.wire.Count, b.wire.Entries = 0, nil
 	deadline := time.Now().Add(Patience)
-	for _, id := range b.replicas[:b.asked] {
+	for _, id := range b.replicas[:len(b.asked)] {
 		b.c.env.Peers.Apply(id, &b.wire, deadline, unheard{}, 0)
 	}
 }

@@ -135,6 +135,7 @@ func isFailure(err error) bool { return err != nil && outcomeOf(err) == "failed"
 
 // observe records a write that was sent, and the errors of its mutation batches.
 func (w *Write) observe() {
+	noteFailure(w.tracer, w.result.Err())
 	m := w.c.metrics
 	if w.task != "" {
 		m.outcomes.countTask(w.task, w.result.Err())

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/process/conc"
@@ -28,8 +29,9 @@ type update struct {
 	local    bool
 	decide   func(*ReadResult, *Write) (any, error) // nil: it only reads
 	options  WriteOptions
-	recommit bool // its level is not implied by the voters' quorum
-	need     int  // voters, for errors
+	recommit bool   // its level is not implied by the voters' quorum
+	need     int    // voters, for errors
+	tracer   Tracer // may be nil
 	deadline time.Time
 	done     chan struct{} // closed when it has ended; out and err are set then
 
@@ -95,7 +97,7 @@ func (u *update) explain(err error) error {
 	if retry, ok := errors.AsType[*retryError](err); ok {
 		err = retry.error
 	}
-	timeout := quorum.TimeoutError{Need: u.need}
+	timeout := quorum.TimeoutError{Need: u.need, Receipt: quorum.ReceiptOf(err)}
 	cause, timedOut := errors.AsType[*quorum.TimeoutError](err)
 	if timedOut {
 		timeout = *cause
@@ -130,6 +132,7 @@ type proposer struct {
 	c       *Coordinator
 	name    partitionName
 	waiting []*update
+	round   atomic.Pointer[Receipt] // of its latest round, for the updates that time out
 
 	active   []*update
 	refused  hlc.Timestamp // the highest ballot that an acceptor has named
@@ -156,13 +159,16 @@ func (c *Coordinator) enqueue(u *update) (p *proposer, running bool) {
 
 // propose queues an update, and waits until it has ended.
 func (c *Coordinator) propose(ctx context.Context, u *update) (effect, error) {
-	if p, running := c.enqueue(u); !running {
+	p, running := c.enqueue(u)
+	if !running {
 		c.admission.BeginTask()
 		c.workers.Go(p.run)
 	}
 
 	_ = conc.SleepOrWake(ctx, time.Until(u.deadline), u.done) // either way, an open update times out
-	u.end(effect{}, &quorum.TimeoutError{Need: u.need})
+	if !u.hasEnded() {
+		u.end(effect{}, &quorum.TimeoutError{Need: u.need, Receipt: p.roundReceipt()})
+	}
 	return u.out, u.err
 }
 

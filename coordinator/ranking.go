@@ -125,6 +125,7 @@ func (e *execution) replicaSets(t *target) ([]fanout.Set, error) {
 			}
 		}
 		if err := needed.Unavailable(reachable); err != nil {
+			err.Receipt = e.addOthers(e.newReceipt(at.Range, t.level))
 			return nil, e.blameSick(err, writers)
 		}
 		slices.SortFunc(order, func(i, j int) int { return cmp.Compare(distances[writers[i]], distances[writers[j]]) })

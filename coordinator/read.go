@@ -117,7 +117,7 @@ func (r *reader) result(withReceipt bool) *ReadResult {
 	result.Rows, result.More = r.page.Rows()
 	result.Clock = r.c.SessionAfter(hlc.Timestamp(r.page.Newest()))
 	if withReceipt {
-		result.Receipt = r.receipt()
+		result.Receipt = r.receipt(&r.machine.Sets()[0])
 		result.Receipt.Repaired = r.repaired
 	}
 	return result

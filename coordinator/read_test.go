@@ -198,7 +198,7 @@ func TestReadTimesOut(t *testing.T) {
 		start := time.Now()
 		_, err := cl.nodes[0].read(t, quorum.Quorum, "p")
 		var timeout *quorum.TimeoutError
-		if !errors.As(err, &timeout) || *timeout != (quorum.TimeoutError{Need: 2, Got: 1}) {
+		if !errors.As(err, &timeout) || *timeout != (quorum.TimeoutError{Need: 2, Got: 1, Receipt: timeout.Receipt}) {
 			t.Errorf("error %v, want a timeout: need 2, got 1", err)
 		}
 		if took := time.Since(start); took != DefaultConfig().ReadTimeout {

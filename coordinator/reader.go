@@ -121,7 +121,11 @@ func (r *reader) run() (err error) {
 	if r.quorum.Single() || r.table.ReadRepair == schema.RepairOff {
 		return nil
 	}
-	r.repaired, err = r.planRepair().run(r.ctx)
+	p := r.planRepair()
+	r.repaired, err = p.run(r.ctx)
+	if p.awaited {
+		r.tracer = nil // it has the repair's receipt, which says more than that of the read
+	}
 	return err
 }
 
@@ -224,6 +228,7 @@ func (r *reader) take(c *readCall) {
 func (r *reader) planRepair() *repair {
 	replicas := r.machine.Sets()[0].Replicas
 	p := newRepair(r.execution, r.request.Version, r.born, r.machine.Sets())
+	p.readReceipt = r.receipt
 	shape, partition := &r.table.Shape, r.request.Partition
 	for i, replica := range replicas {
 		to := repairTarget{node: r.nodeID(replica.Node), position: i}

@@ -31,15 +31,18 @@ type repair struct {
 	execution
 	version uint64
 	// born is when the read began, so that a late repair cannot bring back what was purged meanwhile.
-	born     hlc.Timestamp
-	groups   []repairGroup
-	sets     []fanout.Set // of the read, by repairTarget.set
-	deadline time.Time
+	born   hlc.Timestamp
+	groups []repairGroup
+	sets   []fanout.Set // of the read, by repairTarget.set
+	// readReceipt is driver.receipt of the read.
+	readReceipt func(*fanout.Set) *Receipt
+	deadline    time.Time
 	// retryUntil is the last moment at which the read gives up a slow replica for another attempt.
 	retryUntil time.Time
+	awaited    bool          // the read has waited for it
 	decided    chan struct{} // closed when further responses change nothing
 
-	mu       sync.Mutex // guards the fields below and repairGroup.heard, from stage 2 on
+	mu       sync.Mutex // guards the fields below and the responses in groups, from stage 2 on
 	equals   quorum.Equals
 	stale    staleCatalog
 	lost     bool // a replica could not be reached
@@ -68,8 +71,13 @@ type repairGroup struct {
 
 	wire    wire.Group
 	chained bool // it is sent when the group before it has its response
+
 	heard   bool // its replica has responded
+	code    wire.Code
+	latency time.Duration // from the start of the read
 }
+
+func (g *repairGroup) stored() bool { return g.heard && g.code == wire.OK }
 
 type repairEntry struct{ key, fragment []byte }
 
@@ -151,6 +159,7 @@ func (p *repair) run(ctx context.Context) (repaired bool, err error) {
 	if !needed {
 		return true, nil
 	}
+	p.awaited = true
 	return true, p.await(ctx, size)
 }
 

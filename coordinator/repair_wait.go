@@ -17,6 +17,7 @@ const repairPatience = 250 * time.Millisecond
 // await waits until a quorum is equal, or until another attempt has better prospects. size is that of
 // all groups. sick.go has the rules.
 func (p *repair) await(ctx context.Context, size int) error {
+	defer p.trace()
 	ticker := time.NewTicker(p.patience(size))
 	defer ticker.Stop()
 	for {
@@ -99,7 +100,7 @@ func (p *repair) canSpare(silent []repairTarget) bool {
 func (p *repair) hear(g *repairGroup, v wire.Verdict) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	g.heard = true
+	g.heard, g.code, g.latency = true, v.Code, time.Since(p.start)
 	switch v.Code {
 	case wire.OK, wire.Timeout, wire.Expired: // the last two come at the deadline
 	case wire.StaleCatalog:
@@ -121,11 +122,12 @@ func (p *repair) hear(g *repairGroup, v wire.Verdict) {
 func (p *repair) err(impatient bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	switch {
-	case p.equals.Enough():
+	if p.equals.Enough() {
 		return nil
-	case impatient || p.lost || p.stale.version > 0 || len(p.refusals) > 0:
-		return &retryError{error: p.equals.Err(), stale: p.stale, sick: p.refusals, impatient: impatient}
 	}
-	return p.equals.Err()
+	err := quorum.WithReceipt(p.equals.Err(), p.receipt())
+	if impatient || p.lost || p.stale.version > 0 || len(p.refusals) > 0 {
+		return &retryError{error: err, stale: p.stale, sick: p.refusals, impatient: impatient}
+	}
+	return err
 }

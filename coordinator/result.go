@@ -1,31 +1,6 @@
 package coordinator
 
-import (
-	"time"
-
-	"github.com/dunlindb/dunlin/internal/process/hlc"
-	"github.com/dunlindb/dunlin/ring"
-)
-
-// Receipt says what happened to a request.
-type Receipt struct {
-	Version   uint64        // the catalog version by which it was routed
-	Timestamp hlc.Timestamp // write timestamp; 0 for reads
-	Latency   time.Duration // up to the response
-	Replicas  []ReplicaReceipt
-	Repaired  bool // replicas that were stale have been repaired
-	Hinted    bool // a hint was counted as an acknowledgement
-}
-
-// ReplicaReceipt is one replica's part in a request, at the time of the client's response.
-type ReplicaReceipt struct {
-	Node ring.NodeID
-	// Outcome is a transport code's name, "pending" (no response yet), or "dead"
-	// (not asked because it was not alive).
-	Outcome string
-	// Latency is the time from the start of the request to the replica's last response; 0: there was none.
-	Latency time.Duration
-}
+import "github.com/dunlindb/dunlin/internal/process/hlc"
 
 // GroupResult is what became of the rows of one group.
 type GroupResult struct {
@@ -34,7 +9,7 @@ type GroupResult struct {
 	Err error
 	// Acks is how many of Replicas had acknowledged when Commit returned.
 	Acks, Replicas int
-	// Receipt is there if it was asked for.
+	// Receipt is there if it was asked for. An error of too few replicas has its own: see quorum.ReceiptOf.
 	Receipt *Receipt
 
 	fenced    bool          // it has failed, and a replica will never take it

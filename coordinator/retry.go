@@ -102,7 +102,7 @@ func (w *Write) another(view *schema.View) *Write {
 	again.terms = w.terms
 	again.terms.view, again.terms.retried = view, true
 	again.receipt, again.maxBytes = w.receipt, w.maxBytes
-	again.task, again.session = w.task, w.session
+	again.task, again.tracer, again.session = w.task, w.tracer, w.session
 	again.timestamp, again.born = w.timestamp, w.born
 	again.place, again.ttlStart = w.place, w.ttlStart
 	again.start, again.deadline = w.start, w.deadline

@@ -142,12 +142,13 @@ func (s *scanner) round(ctx context.Context) error {
 	var p *repair
 	if raw {
 		p = newRepair(s.execution, r.request.Version, born, r.machine.Sets())
+		p.readReceipt = r.receipt
 	}
 	cost, err := s.take(ctx, r, func(f *findings, i int, key, fragment []byte) {
 		p.add(repairTarget{node: f.from[i], set: f.set, position: standIn}, key, fragment)
 	})
 	if err != nil && ctx.Err() != nil {
-		return set.Quorum.Timeout(responders, false)
+		return quorum.WithReceipt(set.Quorum.Timeout(responders, false), r.receipt(set))
 	}
 	if err != nil {
 		return fmt.Errorf("coordinator: scan %s: cannot decode a replica's response: %w", s.table.FullName(), err)

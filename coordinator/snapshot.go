@@ -302,24 +302,28 @@ func (s *snapshot) expiresSoon(row *record.Row) bool {
 // readSettled is a serial read in one round, which writes nothing. It returns nil unless a quorum
 // agrees on the rows and on a finished proposal, and has promised no ballot above that: an attempt
 // that has such a promise may still take effect, and a read that has missed it must rule that out.
-func (c *Coordinator) readSettled(ctx context.Context, u *update, v *voters) *ReadResult {
+// The error is a timeout that has left no time for an attempt.
+func (c *Coordinator) readSettled(ctx context.Context, u *update, v *voters) (*ReadResult, error) {
 	if c.unfit() != nil {
-		return nil // its clock cannot judge what is expired
+		return nil, nil // its clock cannot judge what is expired
 	}
 	s := c.newSnapshot(v, []*update{u}, c.env.Clock.WithoutLead(c.env.Clock.Last()).Seconds())
-	votes, err := c.poll(ctx, v, s.request(cas.Inspect, 0))
+	votes, err := c.poll(ctx, u.tracer, v, s.request(cas.Inspect, 0))
+	if isTimeout(err) && ctx.Err() != nil {
+		return nil, u.explain(err)
+	}
 	if err != nil {
-		return nil // the attempt meets it again, and knows what to do about it
+		return nil, nil // the attempt meets it again, and knows what to do about it
 	}
 	highest, unanimous := highestProposal(votes)
 	s.now = max(s.now, c.env.Clock.WithoutLead(highest.Ballot).Seconds()) // what an attempt has found expired stays so
 	unsettled := slices.ContainsFunc(votes, func(v vote) bool { return v.Changed || !v.state.Settled() })
 	if unsettled || !unanimous || s.add(votes) != nil || s.differs {
-		return nil
+		return nil, nil
 	}
 	rows, err := s.visible(&u.read)
 	if err != nil || rows.expires || rows.short && rows.End == nil {
-		return nil
+		return nil, nil
 	}
-	return rows.ReadResult
+	return rows.ReadResult, nil
 }

@@ -119,7 +119,7 @@ func (c *Coordinator) update(ctx context.Context, req *UpdateRequest) (effect, e
 	if err != nil {
 		return effect{}, err
 	}
-	u.decide, u.options = req.Decide, req.Write
+	u.decide, u.options, u.tracer = req.Decide, req.Write, tracerOf(ctx)
 	u.read.MaxBytes = 0
 	covered, err := c.checkCommitLevel(voters, req.Write.Level)
 	if err != nil {
@@ -173,6 +173,7 @@ func (c *Coordinator) checkCommitLevel(v *voters, level quorum.Level) (covered b
 	}
 	if err := sets.Unavailable(v.among(c.alive)); err != nil {
 		c.blameHanging(err, v.view.Ring, v.writers())
+		err.Receipt = unaskedReceipt(v.view, v.table, &v.place, level, c.alive)
 		return false, err
 	}
 	for _, wanted := range sets {
@@ -231,15 +232,15 @@ func (c *Coordinator) commitAtOwnLevel(ctx context.Context, u *update, out *effe
 	}
 	timeout, ok := errors.AsType[*quorum.TimeoutError](err)
 	if !ok {
-		timeout = &quorum.TimeoutError{Need: max(u.need, out.commit.Acks+1), Got: out.commit.Acks, Write: true}
+		timeout = &quorum.TimeoutError{Need: max(u.need, out.commit.Acks+1), Got: out.commit.Acks, Write: true, Receipt: quorum.ReceiptOf(err)}
 	}
 	return &SerialError{Err: timeout, Proposed: true, Decided: true}
 }
 
 // readSerial is Read with ReadOptions.Serial.
 func (c *Coordinator) readSerial(ctx context.Context, req *ReadRequest) (result *ReadResult, err error) {
-	err = c.serveRead(ctx, opRead, req.Table, req.Options, func(ctx context.Context, _ execution) (int, error) {
-		if result, err = c.readPageSerially(ctx, req); err != nil {
+	err = c.serveRead(ctx, opRead, req.Table, req.Options, func(ctx context.Context, e execution) (int, error) {
+		if result, err = c.readPageSerially(ctx, req, e.tracer); err != nil {
 			return 0, err
 		}
 		return len(result.Rows), nil
@@ -247,7 +248,7 @@ func (c *Coordinator) readSerial(ctx context.Context, req *ReadRequest) (result 
 	return result, err
 }
 
-func (c *Coordinator) readPageSerially(ctx context.Context, req *ReadRequest) (*ReadResult, error) {
+func (c *Coordinator) readPageSerially(ctx context.Context, req *ReadRequest, tracer Tracer) (*ReadResult, error) {
 	level := req.Options.Level
 	if level != quorum.Quorum && level != quorum.LocalQuorum {
 		return nil, &quorum.LevelError{Level: level.String(), Reason: "cannot be serial: use quorum or local_quorum"}
@@ -257,9 +258,14 @@ func (c *Coordinator) readPageSerially(ctx context.Context, req *ReadRequest) (*
 	if err != nil {
 		return nil, err
 	}
+	u.tracer = tracer
 	u.read.MaxRows = wire.AtMost(req.MaxRows, c.cfg.PageRows)
 	u.read.MaxBytes = wire.AtMost(req.MaxBytes, c.cfg.PageBytes)
-	if result := c.readSettled(ctx, u, voters); result != nil {
+	result, err := c.readSettled(ctx, u, voters)
+	if err != nil {
+		return nil, err
+	}
+	if result != nil {
 		c.metrics.paxos.settledReads.Inc()
 		return result, nil
 	}

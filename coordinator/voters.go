@@ -56,6 +56,7 @@ func (c *Coordinator) votersOf(u *update) (*voters, error) {
 		}
 	}
 	if err := v.sets.Unavailable(v.among(c.reachable)); err != nil {
+		err.Receipt = unaskedReceipt(view, v.table, &v.place, v.level, c.reachable)
 		return nil, err
 	}
 	return v, nil
@@ -106,14 +107,17 @@ type vote struct {
 
 // poll returns the votes of a quorum. It gives up at the first refusal: the higher ballot is on its
 // way to the other acceptors too.
-func (c *Coordinator) poll(ctx context.Context, v *voters, q *cas.Request) ([]vote, error) {
+func (c *Coordinator) poll(ctx context.Context, tracer Tracer, v *voters, q *cas.Request) ([]vote, error) {
 	// What changes the state goes to all, so that they stay equal. An inspection waits behind syncs,
 	// so its latency must not count as that of reads.
-	d, err := newDriver(ctx, v.execution(c), target{level: v.level, ranges: rangeOf(v.token), write: true}, fanoutSpec[cas.Request, cas.Response]{
-		Config:     fanout.Config{Broadcast: q.Phase != cas.Inspect},
-		build:      func(fanout.Request) cas.Request { return *q },
-		send:       c.env.Vote,
-		hedgeDelay: c.cfg.HedgeDelay,
+	e := v.execution(c)
+	e.tracer = tracer
+	d, err := newDriver(ctx, e, target{level: v.level, ranges: rangeOf(v.token), write: true}, fanoutSpec[cas.Request, cas.Response]{
+		Config:         fanout.Config{Broadcast: q.Phase != cas.Inspect},
+		build:          func(fanout.Request) cas.Request { return *q },
+		send:           c.env.Vote,
+		hedgeDelay:     c.cfg.HedgeDelay,
+		tracesProgress: true,
 	})
 	if err != nil {
 		return nil, err

@@ -81,6 +81,7 @@ type Write struct {
 	queued          bool            // it waited for admission
 	internal        bool            // it is part of another write, which counts in the metrics
 	task            string          // see conc.Task
+	tracer          Tracer          // may be nil
 	start, deadline time.Time
 	waited          time.Duration // before start, for an earlier write (Follow)
 
@@ -186,7 +187,7 @@ func (c *Coordinator) newWrite(ctx context.Context, opts WriteOptions) (*Write, 
 	w.receipt = opts.Receipt
 	w.ordered = opts.Ordered
 	w.clientStamped, w.callerGone = opts.Timestamp != 0, opts.CallerGone
-	w.task = conc.Task(ctx)
+	w.task, w.tracer = conc.Task(ctx), tracerOf(ctx)
 	w.timestamp, w.place = timestamp, place
 	w.session = opts.Session
 	w.born = min(place, c.env.Clock.Begun())
@@ -210,7 +211,7 @@ func (c *Coordinator) takeWrite() *Write {
 	w.queued, w.internal = false, false
 	w.ordered, w.clientStamped = false, false
 	w.logged, w.callerGone = false, nil
-	w.task = ""
+	w.task, w.tracer = "", nil
 	w.waited = 0
 	w.keepsPlace, w.resent = false, false
 	return w
@@ -439,6 +440,6 @@ func (w *Write) recycle() {
 	w.terms, w.session = terms{}, 0
 	w.tries = 0
 	w.sizes = nil
-	w.packed = nil
+	w.packed, w.tracer = nil, nil
 	w.c.writes.Put(w)
 }

@@ -129,7 +129,7 @@ func TestWriteTimesOut(t *testing.T) {
 			t.Fatal(err)
 		}
 		var timeout *quorum.TimeoutError
-		if !errors.As(res.Err(), &timeout) || *timeout != (quorum.TimeoutError{Need: 2, Got: 1, Write: true}) {
+		if !errors.As(res.Err(), &timeout) || *timeout != (quorum.TimeoutError{Need: 2, Got: 1, Write: true, Receipt: timeout.Receipt}) {
 			t.Fatalf("error %v, want a write timeout: need 2, got 1", res.Err())
 		}
 		if took := time.Since(start); took != time.Second {

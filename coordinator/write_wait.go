@@ -3,6 +3,8 @@ package coordinator
 import (
 	"context"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // wait returns when every group is decided or better retried, at the deadline, or when ctx ends; but
@@ -27,6 +29,7 @@ func (w *Write) wait(ctx context.Context) {
 		if check == 0 {
 			<-w.sent
 		}
+		w.trace() // a conditional write may time out while its commit waits here
 		if w.betterRetried() {
 			return
 		}
@@ -62,10 +65,14 @@ func (w *Write) decide() {
 // report fills in the result from the groups as they are now. It returns those for which a
 // newer catalog may decide otherwise.
 func (w *Write) report() (stale staleGroups) {
+	w.trace()
 	for i, g := range w.groups {
 		r := g.result()
 		if w.receipt {
 			r.Receipt = w.makeReceipt(g)
+		}
+		if r.Err != nil && g.err == nil { // g.err is shared with other writes, and has its receipt
+			r.Err = quorum.WithReceipt(r.Err, w.makeReceipt(g))
 		}
 		w.result.groups = append(w.result.groups, r)
 		if r.Err != nil {
@@ -73,10 +80,4 @@ func (w *Write) report() (stale staleGroups) {
 		}
 	}
 	return stale
-}
-
-func (w *Write) makeReceipt(g *group) *Receipt {
-	r := &Receipt{Version: w.terms.view.Version.Number, Timestamp: w.timestamp, Latency: time.Since(w.start)}
-	r.Replicas, r.Hinted = g.outcomes(w.start)
-	return r
 }

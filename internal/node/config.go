@@ -34,6 +34,7 @@ type Config struct {
 	InsecureInDoubt   bool          // Insecure comes from a variable that may be meant for clients
 	StopTimeout       time.Duration // how long a graceful stop may drain
 	ShutdownDelay     time.Duration // how long a graceful stop serves on, not ready, before that
+	SlowRequest       time.Duration // a request that takes longer is logged; 0: none is
 
 	Listen      Listen
 	Advertise   Advertise
@@ -172,6 +173,7 @@ func DefaultConfig() Config {
 		ConsoleData:       true,
 		UndoWindow:        24 * time.Hour,
 		StopTimeout:       15 * time.Second,
+		SlowRequest:       time.Second,
 		Listen: Listen{
 			Host: "127.0.0.1", HTTPPort: 7480, InternodePort: 7481, GossipPort: 7482, AdminPort: 7483, CQLPort: 9042,
 		},
@@ -253,6 +255,9 @@ func (c Config) Validate() error {
 	}
 	if d := c.ShutdownDelay; d < 0 || d > 10*time.Minute {
 		bad("shutdown.delay", "is %s: give 0s to 10m", units.FormatDuration(d))
+	}
+	if d := c.SlowRequest; d < 0 || d > time.Hour {
+		bad("log.slow_request", "is %s: give 0s to 1h", units.FormatDuration(d))
 	}
 	if c.MetricsMaxTables < 0 {
 		bad("metrics.max_tables", "is %d: give 0 or more", c.MetricsMaxTables)

@@ -65,6 +65,7 @@ func (n *Node) openExecutor(tables *system.Tables) (*exec.Executor, error) {
 		Limits: rows.Limits{EventBytes: limits.EventBytes, KeyBytes: limits.KeyBytes, MaxFuture: limits.EventsMaxFuture},
 		Self:   n.Self(), Coordinator: n.coordinator, Catalog: n.catalog, System: tables, Roles: roles.New(n.catalog),
 		Clock: n.clock, IDs: n.ids, Logger: n.log, Registerer: n.env.Registry, Undo: n.Undo, Untold: n.catalog, Panics: n.panics,
+		RequestLog: n.requestLog,
 	}
 	if _, err := io.ReadFull(n.env.Entropy, env.Seed[:]); err != nil {
 		return nil, fmt.Errorf("node: generate a seed for UUIDs: %w", err)

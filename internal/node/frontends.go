@@ -103,6 +103,7 @@ func (n *Node) openHTTP(cfg httpapi.Config) (*httpapi.API, error) {
 		SortSpace:   n.sortSpace,
 		Matches:     n.survey,
 		Finisher:    n.erasures,
+		RequestLog:  n.requestLog,
 		Coordinator: n.coordinator, Changes: n.coordinator, Self: n.Self(), Erasure: n.survey, Prefixes: n.survey, View: n.catalog.View, Physical: n.wall.Now,
 		Logins: n.logins, IDs: n.ids, Logger: n.log, Registerer: n.env.Registry, Panics: n.panics,
 		Queries: &query.Engine{

@@ -24,6 +24,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/diagnose/traffic"
 	"github.com/dunlindb/dunlin/internal/erasures"
 	"github.com/dunlindb/dunlin/internal/frontend/login"
+	"github.com/dunlindb/dunlin/internal/frontend/requestlog"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/node/credentials"
 	"github.com/dunlindb/dunlin/internal/node/custody"
@@ -102,6 +103,7 @@ type Node struct {
 	backupSource *backupSource
 	rebalance    *rebalance.Driver // nil: anti-entropy is switched off
 	logins       *login.Logins
+	requestLog   *requestlog.Log
 	ids          *event.IDs // of all frontends
 	frontends    *frontends
 	cql          *cqlFrontend
@@ -129,6 +131,7 @@ func Open(cfg Config, env Env) (*Node, error) {
 	n.wakeLate = make(chan struct{}, 1)
 	n.space = nospace.New(env.FS, cfg.DataDir, env.Logger)
 	n.log = slog.New(n.space.Quiet(limitRepeats(env.Logger.Handler())))
+	n.requestLog = requestlog.New(env.Logger, cfg.SlowRequest)
 	n.republish = make(chan struct{}, 1)
 	n.panics = panics.New(n.log)
 	n.resolver = resolver.New(env.Lookup)

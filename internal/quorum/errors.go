@@ -21,8 +21,9 @@ type UnavailableError struct {
 	Datacenter  string // where they are too few, if the level counts by datacenter
 	Next        bool   // those are too few that the range is being moved to
 	Sent        bool
-	Detail      string // the last replica's reason, if one was heard
-	DiskFull    bool   // a replica has refused the write because its disk is full; Detail is its reason
+	Detail      string   // the last replica's reason, if one was heard
+	DiskFull    bool     // a replica has refused the write because its disk is full; Detail is its reason
+	Receipt     *Receipt // nil if no replica set is known
 }
 
 // Error describes the error for people.
@@ -53,6 +54,7 @@ type TimeoutError struct {
 	Need, Got  int
 	Datacenter string // where they were too few, if the level counts by datacenter
 	Write      bool
+	Receipt    *Receipt // nil if no replica set is known
 }
 
 // Error describes the error for people.
@@ -70,6 +72,7 @@ type OverloadedError struct {
 	Local      bool
 	Detail     string
 	RetryAfter time.Duration
+	Receipt    *Receipt // nil if Local
 }
 
 // Error describes the error for people.

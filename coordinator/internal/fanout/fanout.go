@@ -77,6 +77,7 @@ type Machine struct {
 	cfg      Config
 	sets     []Set
 	requests []Request
+	last     int        // the set that was the last to reach its quorum
 	reason   Reason     // of what is planned next
 	inline   [2]Request // spares a quorum read of three replicas an allocation
 }
@@ -181,7 +182,11 @@ func (m *Machine) Ack(id int) (counts bool) {
 		s := &m.sets[i]
 		if position, ok := s.find(id); ok {
 			s.slow.Remove(position)
+			wasOpen := s.outcome == quorum.Open
 			s.outcome = s.tracker.Add(position, wire.OK)
+			if wasOpen && s.Reached() {
+				m.last = i
+			}
 			counts = true
 		}
 	}
@@ -250,15 +255,28 @@ func (m *Machine) Done() bool {
 // Err says why a set cannot reach its quorum, or is nil. With timedOut, no further response is
 // awaited. write and table are for the error.
 func (m *Machine) Err(timedOut, write bool, table uint32) error {
-	failed, open := m.unreached()
+	s, hasFailed := m.blame()
 	switch {
-	case failed != nil && (open == nil || !m.cfg.Exhaustive):
-		return failed.tracker.Err(write, table, failed.detail)
+	case hasFailed:
+		return s.tracker.Err(write, table, s.detail)
 	case !timedOut:
 		return nil
 	}
-	s := cmp.Or(open, &m.sets[0])
 	return s.Quorum.Timeout(s.tracker.Acks, write)
+}
+
+// Slowest returns the set that Err is about. If all have their quorum, it is the last one that reached it.
+func (m *Machine) Slowest() *Set {
+	s, _ := m.blame()
+	return s
+}
+
+func (m *Machine) blame() (_ *Set, hasFailed bool) {
+	failed, open := m.unreached()
+	if failed != nil && (open == nil || !m.cfg.Exhaustive) {
+		return failed, true
+	}
+	return cmp.Or(open, &m.sets[m.last]), false
 }
 
 // unreached returns the first set that cannot reach its quorum, and the first that still may.
@@ -312,6 +330,9 @@ func (s *Set) Responders() (all quorum.Replicas, withData int) {
 
 // Asked returns the replicas that have a request.
 func (s *Set) Asked() quorum.Replicas { return s.asked }
+
+// Failed returns the replicas that have failed for the set's ranges.
+func (s *Set) Failed() quorum.Replicas { return s.tracker.Failed & quorum.First(len(s.Replicas)) }
 
 // Request returns the ID of the last request to a replica that was asked.
 func (s *Set) Request(position int) int { return s.Replicas[position].request }

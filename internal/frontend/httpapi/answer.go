@@ -14,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/frontend/login"
+	"github.com/dunlindb/dunlin/internal/frontend/requestlog"
 	"github.com/dunlindb/dunlin/internal/frontend/usage"
 	"github.com/dunlindb/dunlin/internal/process/bounds"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
@@ -36,6 +37,11 @@ type answer struct {
 
 	pattern string // of the route that has taken the request; empty: none has
 	failure string // why the whole request has failed
+
+	trace        requestlog.Trace
+	traced       http.Request // the request, with trace as its context
+	hasItems     bool         // which fail by themselves
+	ownShortfall error        // of replicas, if that has failed the whole request
 
 	caller login.Caller
 	grant  access.Grant // that the request needs
@@ -146,7 +152,7 @@ func (w *answer) WriteHeader(status int) {
 		if clock := w.session(); clock > 0 {
 			w.Header().Set(headerClock, clockText(clock))
 		}
-		if w.api.draining.Load() {
+		if w.api.draining.Load() || w.lacksQuorum(status) {
 			w.Header().Set("Connection", "close") // HTTP/2 sends GOAWAY for it
 		}
 	}
@@ -301,6 +307,9 @@ func (a *API) fail(out *answer, r *http.Request, err error) {
 	}
 	if p.Type == problem.TypePrefix+"internal" && !out.gone {
 		a.env.Logger.Error("request failed", "route", r.Pattern, "error", err)
+	}
+	if out.trace.IsShortfall(err) {
+		out.ownShortfall = err
 	}
 	if out.status != 0 {
 		panic(http.ErrAbortHandler) // the client must not take what it has for the whole answer

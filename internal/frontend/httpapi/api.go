@@ -20,6 +20,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/tail"
 	"github.com/dunlindb/dunlin/internal/frontend/login"
+	"github.com/dunlindb/dunlin/internal/frontend/requestlog"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/bounds"
 	"github.com/dunlindb/dunlin/internal/process/extsort"
@@ -31,7 +32,7 @@ import (
 )
 
 // Env is what the frontend uses of the node around it. Every field but Prefixes, Matches, Finisher, Queries, Running, Groups, Rejects,
-// Rejections, SortSpace, Unready and Panics is needed.
+// Rejections, SortSpace, Unready, RequestLog and Panics is needed.
 type Env struct {
 	Coordinator rows.Coordinator
 	Changes     tail.Source
@@ -69,6 +70,8 @@ type Env struct {
 	IDs        *event.IDs
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
+	// RequestLog has the requests that are slow, or fail for lack of replicas. Nil: they are not logged.
+	RequestLog *requestlog.Log
 	// Panics recovers the panics of requests. Nil: they are not recovered.
 	Panics *panics.Guard
 }
@@ -180,10 +183,11 @@ func (a *API) makeHandlers() {
 
 // ServeHTTP answers one request.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	out := a.newAnswer(w, r)
+	out, began := a.newAnswer(w, r), time.Now()
+	r = out.beginTrace(r, began)
 	defer out.holder.Close()
 	defer out.usage.Close()
-	defer a.observe(out, r, time.Now())
+	defer a.observe(out, r, began)
 	if err := a.env.Panics.Run(panics.HTTP, func() { a.dispatch(out, r) }); err != nil {
 		a.fail(out, r, err)
 	}

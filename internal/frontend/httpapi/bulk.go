@@ -117,6 +117,7 @@ func (a *API) prepareBulk(w *answer, r *http.Request, q *request, bulk *ingest.R
 // serveBulk stores what a body holds, or the request's records.
 func (a *API) serveBulk(w *answer, r *http.Request, body io.ReadCloser, bulk ingest.Request) error {
 	bulk.LikelyBytes = max(bulk.LikelyBytes, a.input.likelySize(r))
+	w.traceStream(r)
 	err := a.bulk.Serve(w, r, body, bulk)
 	if clock := w.session(); err == nil && bulk.Form != ingest.Summary && clock > 0 {
 		w.Header().Set(http.TrailerPrefix+headerClock, clockText(clock)) // the header went out before anything was written

@@ -49,7 +49,9 @@ func (a *API) observe(w *answer, r *http.Request, began time.Time) {
 	if pattern == "" {
 		pattern = a.intendedPattern(r)
 	}
-	a.metrics.routes[pattern].observe(w.status, time.Since(began))
+	took := time.Since(began)
+	a.metrics.routes[pattern].observe(w.status, took)
+	w.logRequest(r, took)
 	a.recordDroppedRequest(w, r)
 }
 

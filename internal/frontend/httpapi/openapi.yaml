@@ -2322,7 +2322,7 @@ components:
             type: object
             properties:
               node: {type: string, format: uuid}
-              outcome: {type: string}
+              outcome: {type: string, description: "`ok`, `pending`, `dead`, `not asked`, `hinted`, or why the replica has failed. Later releases may add values"}
               latency_ms: {type: number, description: "when the replica responded, from the start of the request; absent if it has not"}
         repaired: {type: boolean}
         hinted: {type: boolean}
@@ -2369,6 +2369,7 @@ components:
         disk_full: {type: boolean, description: "with `unavailable`: a replica has refused the write because its disk is full"}
         retry_after: {type: integer, description: seconds}
         version: {type: string, description: "with `condition-failed`: the current version, without quotes; absent if nothing is stored"}
+        receipt: {$ref: "#/components/schemas/Receipt", description: "if too few replicas have served the request: which of them responded, and when"}
     Summary:
       type: object
       required: [accepted, failed, errors]

@@ -129,10 +129,13 @@ func (a *API) register(routes []route) {
 
 // serve makes a route's handler: it admits the request, and turns errors to problems.
 func (a *API) serve(rt route) http.Handler {
-	hasBody := readsBody(rt.pattern)
+	hasBody, isLong := readsBody(rt.pattern), rt.isLong()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		out := w.(*answer) // of ServeHTTP
-		out.pattern = rt.pattern
+		out.pattern, out.hasItems = rt.pattern, rt.need.on == eachItem
+		if isLong {
+			out.trace.Long()
+		}
 		err := a.admit(out, r, rt.need)
 		if err == nil && rt.pattern != "" { // a wrong path or method is the error to report
 			err = out.checkWhole(r, hasBody)

@@ -113,6 +113,12 @@ func (h *Holder) Wait() {
 	}
 }
 
+// Waited returns how long a request has waited for its client, in the waits that have ended.
+func (h *Holder) Waited() time.Duration {
+	_, before, _ := h.waits()
+	return before
+}
+
 // waits tells since when the holder has waited for its client, if it does, and how long a
 // request had waited before.
 func (h *Holder) waits() (since time.Time, before time.Duration, ok bool) {

@@ -4,6 +4,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -201,6 +203,22 @@ func showChange(c *wire.SchemaChange) string {
 	return strings.ToLower(c.Change+" "+c.Target+" ") + strings.TrimSuffix(c.Keyspace+"."+c.Name, ".") + "\n"
 }
 
+// namedReplicas is the list of replicas in a message, and replicaID the id of one.
+var (
+	namedReplicas = regexp.MustCompile(`; replicas: [^)]*`)
+	replicaID     = regexp.MustCompile(`[0-9a-f-]{36} `)
+)
+
+// withoutNodes leaves only the outcomes of a message's replicas, sorted: their ids and order depend on the cluster.
+func withoutNodes(message string) string {
+	return namedReplicas.ReplaceAllStringFunc(message, func(list string) string {
+		const label = "; replicas: "
+		outcomes := strings.Split(replicaID.ReplaceAllString(list[len(label):], "NODE "), ", ")
+		slices.Sort(outcomes)
+		return label + strings.Join(outcomes, ", ")
+	})
+}
+
 func showError(err error) string {
 	e, refused := errors.AsType[*wire.Error](err)
 	switch {
@@ -209,7 +227,7 @@ func showError(err error) string {
 	case !refused:
 		return "error: no connection\n"
 	case e.Code == wire.CodeUnavailable:
-		return fmt.Sprintf("error %s: %s (%s: %d required, %d alive)\n", e.Code, e.Message, e.Consistency, e.Required, e.Alive)
+		return fmt.Sprintf("error %s: %s (%s: %d required, %d alive)\n", e.Code, withoutNodes(e.Message), e.Consistency, e.Required, e.Alive)
 	}
 	return fmt.Sprintf("error %s: %s\n", e.Code, e.Message)
 }

@@ -38,4 +38,5 @@ timeouts.cql: {least: 1ns, most: 10m, default: 1.8s}
 timeouts.cql_statement: {least: 0s, most: 1h}
 shutdown.delay: {least: 0s, most: 10m}
 stop_timeout: {least: 1ns, most: 10m}
+log.slow_request: {least: 0s, most: 1h}
 metrics.max_tables: {least: 0}

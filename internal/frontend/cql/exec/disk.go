@@ -29,6 +29,9 @@ func (c *call) tellOfFullDisk(told *wire.Error, err error) bool {
 		return false
 	}
 	told.Message = "A replica's disk is full, so the write was not acknowledged; it may be stored on others (" + detail + ")"
+	if receipt := quorum.ReceiptOf(err); receipt != nil {
+		told.Message += "; replicas: " + receipt.Outcomes()
+	}
 	told.Code = wire.CodeOverloaded
 	if c.unrepeatable {
 		told.Code = wire.CodeWriteFailure

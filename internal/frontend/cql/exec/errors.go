@@ -37,11 +37,12 @@ func (c *call) tell(err error) *wire.Error {
 	if errors.Is(err, panics.ErrRecovered) {
 		return ErrBug
 	}
-	told := &wire.Error{Message: err.Error(), Consistency: c.request.Consistency, WriteType: c.writing}
+	told := &wire.Error{Message: quorum.Explain(err), Consistency: c.request.Consistency, WriteType: c.writing}
 	if is[*coordinator.LogError](err) {
 		told.WriteType = wire.WriteBatchLog
 	}
 	c.describeSerial(told, err)
+	defer c.logTimeout(told, err)
 	switch {
 	case c.tellOfFullDisk(told, err):
 	case c.tellOfReplicas(told, err):
@@ -123,9 +124,18 @@ func unavailable(told *wire.Error, need, alive int) {
 func (c *call) timedOut(told *wire.Error, need, got int) {
 	told.Code, told.Required, told.Received, told.DataPresent = wire.CodeReadTimeout, need, got, got > 0
 	told.Message = fmt.Sprintf("Operation timed out - received only %d responses. (%s) To wait longer, raise the driver's timeout together with timeouts.cql_statement (%s for this client) or, for each replica response, timeouts.cql (%s)", got, told.Message, c.session.Timeout, c.env.Timeout)
-	// The Java and Node drivers put words of their own in the place of ours.
-	c.env.Logger.Warn("statement timed out", "kind", kindNames[c.kind], "from", c.session.Caller.From, "error", told.Message)
 	if c.writing != "" || c.kind == kindDefinition || c.kind == kindRole {
 		told.Code, told.WriteType = wire.CodeWriteTimeout, cmp.Or(told.WriteType, wire.WriteSimple)
 	}
+}
+
+// logTimeout logs the message of a timeout, since the Java and Node drivers put words of their own in
+// its place. The request log has the timeouts of replicas.
+func (c *call) logTimeout(told *wire.Error, err error) {
+	isTimeout := told.Code == wire.CodeReadTimeout || told.Code == wire.CodeWriteTimeout
+	if !isTimeout || quorum.ReceiptOf(err) != nil {
+		return
+	}
+	c.timeoutLogged = true
+	c.env.Logger.Warn("statement timed out", "kind", kindNames[c.kind], "from", c.session.Caller.From, "error", told.Message)
 }

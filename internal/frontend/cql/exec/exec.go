@@ -25,6 +25,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/cql/system"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
 	"github.com/dunlindb/dunlin/internal/frontend/login"
+	"github.com/dunlindb/dunlin/internal/frontend/requestlog"
 	"github.com/dunlindb/dunlin/internal/frontend/usage"
 	"github.com/dunlindb/dunlin/internal/model/bulk"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -51,7 +52,7 @@ type Catalog interface {
 	Refresh(context.Context) error
 }
 
-// Env is what an Executor uses of the node around it. Every field but MutationBytes, Undo, Untold and Panics is needed.
+// Env is what an Executor uses of the node around it. Every field but MutationBytes, Undo, Untold, RequestLog and Panics is needed.
 type Env struct {
 	// Timeout is how long replicas are waited for, each time that they are asked.
 	Timeout time.Duration
@@ -76,6 +77,8 @@ type Env struct {
 	Undo UndoPolicy
 	// Untold finds the nodes that go on serving such tables. Nil: clients are not warned of them.
 	Untold UntoldFinder
+	// RequestLog has the statements that are slow, or fail for lack of replicas. Nil: they are not logged.
+	RequestLog *requestlog.Log
 	// Panics recovers the panics of statements. Nil: they are recovered, and logged to Logger.
 	Panics *panics.Guard
 }
@@ -179,14 +182,20 @@ type call struct {
 	lease        *bounds.Holder // holds its permits; nil while it is small
 	usage        usage.Write
 	admitted     bool // admitWrite has run
+
+	trace         *requestlog.Trace // nil: it is not logged
+	timeoutLogged bool
 }
 
 // Do runs a request. The answer may alias it, and is empty if Session.Standby has taken over.
 func (e *Executor) Do(ctx context.Context, s *Session, r *wire.Request) (a Answer) {
 	limited := conc.WithLazyDeadline(ctx, s.Deadline())
 	defer limited.Cancel()
-	ctx = limited
-	c, began := call{Executor: e, ctx: ctx, session: s, request: r}, time.Now()
+	traced := new(tracedCall)
+	traced.own.Begin(limited, e.env.RequestLog, s.Arrived)
+	ctx = &traced.own
+	traced.call = call{Executor: e, ctx: ctx, session: s, request: r, trace: &traced.own}
+	c, began := &traced.call, time.Now()
 	c.input = inputBytes(r)
 	c.bulk = c.input > bulk.Threshold
 	defer c.usage.Close()
@@ -209,12 +218,13 @@ func (e *Executor) Do(ctx context.Context, s *Session, r *wire.Request) (a Answe
 	if err == watchdog.ErrTakenOver { // the standby has sent and recorded the answer
 		return Answer{}
 	}
-	return c.answer(result, err, time.Since(began))
+	return c.answer(result, err, began, time.Since(began))
 }
 
 func gone(err error) bool { return is[*quorum.UnknownTableError](err) }
 
-func (c *call) answer(result wire.Result, err error, took time.Duration) Answer {
+func (c *call) answer(result wire.Result, err error, began time.Time, took time.Duration) Answer {
+	defer c.logRequest(began.Add(took), err) // after tell
 	c.auditDeletes(err)
 	if c.metrics.seconds[c.kind].Observe(took.Seconds()); err == nil {
 		return Answer{Result: result, Warnings: c.warnings}

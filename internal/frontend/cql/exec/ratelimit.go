@@ -49,7 +49,7 @@ func (e *Executor) admitAll(ctx context.Context, s *Session, used *usage.Write, 
 		if prepared := e.prepared.get(r.ID); prepared != nil {
 			refused.kind = prepared.kind
 		}
-		answers[i] = refused.answer(nil, err, time.Since(s.Arrived))
+		answers[i] = refused.answer(nil, err, s.Arrived, time.Since(s.Arrived))
 	}
 	return false
 }

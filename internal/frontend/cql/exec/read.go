@@ -131,6 +131,7 @@ func (r *reading) fill(b *bound) (err error) {
 	defer r.endRead()
 	if b.Select.Scans() || r.page.ByIndex() && !r.options.Serial {
 		r.dropSerial(b)
+		r.trace.Long()
 		return r.scan()
 	}
 	for _, key := range r.page.Partitions {

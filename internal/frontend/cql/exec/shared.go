@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
+	"github.com/dunlindb/dunlin/internal/frontend/requestlog"
 	"github.com/dunlindb/dunlin/internal/frontend/usage"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/panics"
@@ -65,13 +66,15 @@ func (e *Executor) DoAll(ctx context.Context, s *Session, requests []*wire.Reque
 }
 
 func (e *Executor) doAll(ctx context.Context, s *Session, used *usage.Write, requests []*wire.Request, answers []Answer) {
+	trace := new(requestlog.Trace)
+	trace.Begin(ctx, e.env.RequestLog, s.Arrived)
 	shares := make([]share, len(requests))
 	for i, r := range requests {
-		shares[i] = share{call: call{Executor: e, ctx: ctx, session: s, request: r, writing: wire.WriteSimple}, answer: &answers[i]}
+		shares[i] = share{call: call{Executor: e, ctx: trace, session: s, request: r, writing: wire.WriteSimple, trace: trace}, answer: &answers[i]}
 	}
 	slices.SortStableFunc(shares, func(a, b share) int { return cmp.Compare(a.request.Consistency, b.request.Consistency) })
 	began := time.Now()
-	e.writeShares(ctx, used, shares)
+	e.writeShares(trace, used, shares)
 	took := time.Since(began)
 	var alone errgroup.Group
 	alone.SetLimit(readsAtOnce)
@@ -82,7 +85,7 @@ func (e *Executor) doAll(ctx context.Context, s *Session, used *usage.Write, req
 			own.admitted = true
 			alone.Go(func() error { *sh.answer = e.Do(ctx, &own, sh.request); return nil })
 		} else {
-			*sh.answer = sh.call.answer(nil, sh.err, took)
+			*sh.answer = sh.call.answer(nil, sh.err, began, took)
 		}
 	}
 }

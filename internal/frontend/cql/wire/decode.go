@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"unicode/utf8"
@@ -30,15 +31,21 @@ type decoder struct {
 	rest    []byte
 	err     error
 	version int
+
+	traceparent, requestID []byte // of the custom payload
 }
 
-// newDecoder begins after the custom payload, which is for plug-ins of other servers.
+// newDecoder begins after the custom payload. Apart from a request's id, that is for plug-ins of other servers.
 func newDecoder(h Header, body []byte) decoder {
 	d := decoder{rest: body, version: h.Version}
 	if h.Flags&FlagPayload != 0 {
 		for range d.count(6) {
-			d.shortBytes()
-			d.bytes()
+			switch key, value := d.shortBytes(), d.bytes(); {
+			case bytes.EqualFold(key, []byte("traceparent")):
+				d.traceparent = value
+			case bytes.EqualFold(key, []byte("x-request-id")):
+				d.requestID = value
+			}
 		}
 	}
 	return d
@@ -141,6 +148,7 @@ func (d *decoder) consistency() Consistency {
 func (r *Request) Decode(h Header, body []byte) error {
 	*r = Request{Op: h.Op, Serial: Serial, Names: r.Names[:0], Batch: r.Batch[:0], values: r.values[:0]}
 	d := newDecoder(h, body)
+	r.Traceparent, r.RequestID = d.traceparent, d.requestID
 	switch h.Op {
 	case OpQuery:
 		r.Text = d.text(d.int())

@@ -68,5 +68,8 @@ type Request struct {
 	HasNow       bool
 	Now          int32 // version 5: the second that the client wants taken for the present
 
+	// Traceparent and RequestID are the entries of the custom payload that can name the request in a log.
+	Traceparent, RequestID []byte
+
 	values []Value // of all statements
 }

@@ -124,6 +124,15 @@ func TestARequestWithEverything(t *testing.T) {
 	}
 }
 
+func TestThePayloadNamesARequest(t *testing.T) {
+	body := spelled("0003 'traceparent' 0000000161 'plug-in' 0000000162 'X-Request-Id' 0000000163 000101 0001 00")
+	var got Request
+	err := got.Decode(Header{Version: V4, Flags: FlagPayload, Op: OpExecute}, body)
+	if err != nil || string(got.Traceparent) != "a" || string(got.RequestID) != "c" {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
 func drawRequest(t *rapid.T) *Request {
 	some := rapid.SliceOfN(rapid.Byte(), 1, 8)
 	statement := func(prepared bool) (s Statement) {

@@ -165,7 +165,7 @@ func clusterProblem(err error) (client.Problem, bool) {
 		unknown     *quorum.UnknownTableError
 	)
 	later := func(kind string, status int, pause time.Duration) (client.Problem, bool) {
-		p := New(kind, status, err.Error())
+		p := explained(kind, status, err)
 		p.RetryAfter = max(1, int(math.Ceil(pause.Seconds())))
 		return p, true
 	}
@@ -179,7 +179,7 @@ func clusterProblem(err error) (client.Problem, bool) {
 	case errors.As(err, &overloaded):
 		return later("overloaded", http.StatusServiceUnavailable, overloaded.RetryAfter)
 	case errors.As(err, &unavailable):
-		p := New("unavailable", http.StatusServiceUnavailable, err.Error())
+		p := explained("unavailable", http.StatusServiceUnavailable, err)
 		if unavailable.DiskFull { // the type stays the one that programs already retry on
 			p.Title = "A replica's disk is full"
 			p.DiskFull = true
@@ -189,7 +189,7 @@ func clusterProblem(err error) (client.Problem, bool) {
 	case errors.As(err, new(*survey.UnaskedError)), errors.As(err, new(*survey.UnsearchedError)), errors.As(err, new(*UnavailableError)):
 		return New("unavailable", http.StatusServiceUnavailable, err.Error()), true
 	case errors.As(err, &timeout):
-		p := New("timeout", http.StatusGatewayTimeout, err.Error())
+		p := explained("timeout", http.StatusGatewayTimeout, err)
 		p.Need, p.Got, p.Datacenter, p.MayHaveApplied = &timeout.Need, &timeout.Got, timeout.Datacenter, timeout.Write
 		return p, true
 	case errors.As(err, &skew):

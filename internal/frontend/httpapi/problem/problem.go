@@ -71,6 +71,7 @@ func Shortened(p client.Problem) client.Problem {
 	const detailBytes, fieldBytes = 1000, 200
 	p.Detail = shortened(p.Detail, detailBytes)
 	p.Field = shortened(p.Field, fieldBytes)
+	p.Receipt = nil // the detail names the replicas
 	return p
 }
 

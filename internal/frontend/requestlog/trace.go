@@ -1,0 +1,152 @@
+package requestlog
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/internal/quorum"
+)
+
+// Trace is the context of one request, and its coordinator.Tracer. It keeps the receipt of the longest
+// wait for replicas, and the first failure. Frontends embed it in what they allocate for a request.
+//
+// Begin, Long and Stream must precede the request's reads and writes.
+type Trace struct {
+	context.Context
+	log    *Log
+	long   bool
+	stream *Request // nil unless the body is a stream
+
+	mu      sync.Mutex // guards the fields below
+	began   time.Time  // of the request, or of the part of its stream since its last line
+	slowest *quorum.Receipt
+	failure error
+}
+
+// Begin makes the trace a child of a context.
+func (t *Trace) Begin(ctx context.Context, log *Log, began time.Time) {
+	t.Context, t.log, t.began = ctx, log, began
+}
+
+// Long says that the request is long by nature, like a tail or a query, and so is never slow.
+func (t *Trace) Long() { t.long = true }
+
+// streamInterval is the least time between two lines of one stream.
+const streamInterval = time.Minute
+
+// Stream says that the request's body may last for days. The request is then slow only if one of its
+// writes is, and its line does not wait for its end.
+func (t *Trace) Stream(r Request) { t.stream = &r }
+
+// Value implements context.Context.
+func (t *Trace) Value(key any) any {
+	if key == (coordinator.TracerKey{}) {
+		return t
+	}
+	return t.Context.Value(key)
+}
+
+// notableShare is the part of the threshold from which a wait is noted: a few such waits make a request slow.
+const notableShare = 4
+
+// Wants implements coordinator.Tracer.
+func (t *Trace) Wants(start time.Time, took time.Duration) bool {
+	switch {
+	case t.long:
+		return false
+	case t.stream != nil:
+		return t.log.isSlow(took)
+	}
+	// Only a stream changes began, so it needs no lock here.
+	return t.log.isSlow(notableShare*took) || t.log.isSlow(start.Sub(t.began)+took)
+}
+
+// Note implements coordinator.Tracer.
+func (t *Trace) Note(r *quorum.Receipt) {
+	t.mu.Lock()
+	if t.slowest == nil || r.Latency >= t.slowest.Latency {
+		t.slowest = r
+	}
+	t.mu.Unlock()
+	t.flushStream()
+}
+
+// NoteFailure implements coordinator.Tracer.
+func (t *Trace) NoteFailure(err error) {
+	if !t.IsShortfall(err) {
+		return
+	}
+	t.mu.Lock()
+	if t.failure == nil {
+		t.failure = err
+	}
+	t.mu.Unlock()
+	t.flushStream()
+}
+
+// IsShortfall reports whether too few replicas have served the request. The wait for them also ends as
+// a timeout when the client leaves, which says nothing about them.
+func (t *Trace) IsShortfall(err error) bool {
+	return err != nil && quorum.Shortfall(err) != "" && !errors.Is(t.Err(), context.Canceled)
+}
+
+// Failure returns the first shortfall of any read or write. It may concern one item of the request, or
+// a lookup that the request can do without.
+func (t *Trace) Failure() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.failure
+}
+
+// flushStream writes the line of a stream that has lasted for a while, and begins its next part.
+func (t *Trace) flushStream() {
+	if t.stream == nil {
+		return
+	}
+	t.mu.Lock()
+	slowest, failure := t.slowest, t.failure
+	isDue := time.Since(t.began) >= streamInterval && (slowest != nil || failure != nil)
+	if isDue {
+		t.began, t.slowest, t.failure = time.Now(), nil, nil
+	}
+	t.mu.Unlock()
+	if isDue {
+		t.writeLine(*t.stream, 0, slowest, failure)
+	}
+}
+
+// IsSlow reports whether a request that has taken so long gets a line.
+func (t *Trace) IsSlow(took time.Duration) bool {
+	if t.stream == nil {
+		return !t.long && t.log.isSlow(took)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.slowest != nil
+}
+
+// Write logs a request that is slow, or has a failure which is a shortfall. Requests that have shared
+// a write may share its trace.
+func (t *Trace) Write(r Request, took time.Duration, failure error) {
+	t.mu.Lock()
+	slowest := t.slowest
+	t.mu.Unlock()
+	t.writeLine(r, took, slowest, failure)
+}
+
+func (t *Trace) writeLine(r Request, took time.Duration, slowest *quorum.Receipt, failure error) {
+	if t.log == nil {
+		return
+	}
+	x := line{Request: r, took: took, receipt: slowest}
+	if failure != nil {
+		x.shortfall, x.receipt = quorum.Shortfall(failure), quorum.ReceiptOf(failure)
+	}
+	if t.stream != nil && x.receipt != nil {
+		x.took = x.receipt.Latency
+	}
+	t.log.write(x)
+}
