@@ -208,11 +208,11 @@ func (w *answer) planEventRead(read *pointRead, wanted *wantedRow) error {
 }
 
 func (w *answer) planValueRead(read *pointRead, wanted *wantedRow) (err error) {
-	if err := w.allowedOnBucket(access.Read, wanted.Bucket); err != nil {
-		return err
-	}
 	q := &read.Request
 	if q.Partition, err = w.api.input.keyOf([]byte(wanted.Bucket), []byte(wanted.Key)); err != nil {
+		return err
+	}
+	if err := w.allowedOnBucket(access.Read, wanted.Bucket); err != nil { // a refusal quotes the name, so its length is checked first
 		return err
 	}
 	read.Encode = func(found []coordinator.Row) ([]byte, error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/dunlindb/dunlin/access"
@@ -13,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/ingest"
 	"github.com/dunlindb/dunlin/internal/frontend/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // This file serves many puts and deletes of values in one request (ADR 63). They are the rows of one
@@ -112,6 +114,9 @@ func (w *answer) itemResults(results []itemResult) (err error) {
 	if superseded > 0 {
 		w.Header().Set(ingest.HeaderSuperseded, clockText(superseded))
 	}
+	if slices.ContainsFunc(results, lacksReplicas) { // as after a lone 503, a retry may then reach another node
+		w.Header().Set("Connection", "close")
+	}
 	room := w.api.room()
 	defer w.api.keepRoom(room)
 	buf := append(*room, `{"results":[`...)
@@ -129,6 +134,10 @@ func (w *answer) itemResults(results []itemResult) (err error) {
 		}
 	}
 	return w.end(append(buf, "]}\n"...))
+}
+
+func lacksReplicas(r itemResult) bool {
+	return r.err != nil && quorum.Shortfall(r.err) == quorum.KindUnavailable
 }
 
 // problemOfWrite is the problem of one item.

@@ -185,6 +185,36 @@ func TestAWriteThatLacksReplicasIsInDoubt(t *testing.T) {
 	}
 }
 
+func TestWritesWithoutAQuorumCloseTheirConnection(t *testing.T) {
+	for _, c := range []struct {
+		failure error
+		closes  bool
+	}{
+		{nil, false},
+		{&quorum.OverloadedError{}, false},
+		{&quorum.UnavailableError{Need: 2, Alive: 1}, true},
+	} {
+		store := newFakeStore(t)
+		store.rowError = func(int) error { return c.failure }
+		f := start(t, store, nil)
+		r := f.do("POST /v1/write", writesOf(putItem("", "v"), putItem("k", "v")), jsonType)
+		if r.StatusCode != 200 || r.Close != c.closes {
+			t.Errorf("after %v: status %d, closed: %t", c.failure, r.StatusCode, r.Close)
+		}
+	}
+}
+
+func TestARefusalOfAnItemDoesNotQuoteAnOverlongBucket(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	login := f.users.Add("u", "read bucket:b", "write bucket:b")
+	item := `{"bucket":"` + strings.Repeat("<", 100_000) + `","key":"k"}`
+	for route, body := range map[string]string{readManyRoute: readsOf(item), writeManyRoute: writesOf(item)} {
+		if r := f.do(route, body, jsonType, login); !strings.Contains(r.body, `"status":413`) || len(r.body) > 1000 {
+			t.Errorf("%s: %d bytes: %.200s", route, len(r.body), r.body)
+		}
+	}
+}
+
 func TestASupersededWriteIsNamedAlone(t *testing.T) {
 	f := start(t, newFakeStore(t), nil)
 	items := []string{putItem("replaced", "first"), putItem("deleted", "first"), putItem("kept", "first")}
