@@ -29,6 +29,14 @@ plant "rewrites: node's retry of an event undoes a delete" \
   --vectors \
   --edit sdk/node/src/write/sender.ts 's/^      if (pending.inDoubt) {/      if (pending.inFlight) {/'
 
+plant "python: a batch's retry undoes the delete of a value" \
+  --clients values \
+  --edit sdk/python/src/dunlindb/_values.py 's/request.may_be_stored = write.in_doubt/request.may_be_stored = False/'
+
+plant "node: a batch's retry undoes the delete of a value" \
+  --clients values \
+  --edit sdk/node/src/write/values.ts 's/mayBeStored: pending.inDoubt,/mayBeStored: false,/'
+
 plant 'python: each attempt gives an event a new id' \
   --clients appends \
   --edit sdk/python/src/dunlindb/_writer.py 's/^        self._undecided.append(event)$/&; old = _codec.to_new_event(event.line); event.line = _codec.encode(old.stream, old.data, old.type, None, None)/'

@@ -20,10 +20,10 @@ import (
 // an empty node of its own, as a reader has.
 func (s *scenario) runFirstExamples() {
 	host := loopback.Host(s.t)
-	for _, c := range []struct{ language, installation, fence string }{
-		{"python", "python", "python"},
-		{"python", "python-git", "python"},
-		{"node", "node", "js"},
+	for _, c := range []struct{ language, installation, fence, withClient string }{
+		{"python", "python", "python", "\ndb = dunlindb.connect()\n%s\ndb.close()"},
+		{"python", "python-git", "python", ""},
+		{"node", "node", "js", "\n{\nconst db = connect();\n%s\nawait db.close();\n}"},
 	} {
 		if !slices.Contains(clientNames(), c.language) {
 			continue
@@ -33,12 +33,16 @@ func (s *scenario) runFirstExamples() {
 		if block == nil {
 			s.t.Fatalf("%s has no example", page)
 		}
+		source := block[1]
+		if c.withClient != "" {
+			source += fmt.Sprintf(c.withClient, s.exampleBelow(page, "Keys and values")+"\n"+s.exampleBelow(page, "Receipts"))
+		}
 		n := &node{t: s.t, host: host, args: []string{"serve", "--listen-host", host, "--data-dir", s.t.TempDir(), "--bootstrap", "--insecure", "--replication-factor", "1"}}
 		n.start()
 		n.awaitReady()
 		awaitNewestFeatures(s.t, []*node{n})
 		ctx, cancel := context.WithTimeout(s.t.Context(), clientPatience)
-		args := s.interpreted(c.installation, block[1])
+		args := s.interpreted(c.installation, source)
 		cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 		cmd.Dir, cmd.Env = s.t.TempDir(), append(os.Environ(), "DUNLIN_NODE="+host)
 		out := prints(s.t, cmd)
@@ -48,6 +52,15 @@ func (s *scenario) runFirstExamples() {
 			s.t.Error("the example has printed nothing")
 		}
 	}
+}
+
+// exampleBelow returns the first block of code after a heading of a page.
+func (s *scenario) exampleBelow(page, heading string) string {
+	block := regexp.MustCompile("(?s)# " + heading + "\n.*?\n```\\w+\n(.*?)\n```").FindStringSubmatch(contents("../../../" + page))
+	if block == nil {
+		s.t.Fatalf("%s has no example below %q", page, heading)
+	}
+	return block[1]
 }
 
 // runExampleWorkers has the workers of examples/ share a group with the command, and hand over to

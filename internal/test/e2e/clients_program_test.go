@@ -28,6 +28,7 @@ type clientError struct {
 	Kind         string
 	MayBeApplied bool `json:"may_be_applied"`
 	Message      string
+	Replicas     []clientReplica
 }
 
 // clientOptions say how a program connects. The zero value reaches the nodes directly, with the

@@ -38,6 +38,7 @@ func TestClients(t *testing.T) {
 		{"data", (*scenario).keepData},
 		{"pages", (*scenario).readPages},
 		{"keys", (*scenario).useKeys},
+		{"values", (*scenario).useValues},
 		{"streams", (*scenario).manageStreams},
 		{"refusals", (*scenario).meetRefusals},
 		{"neighbours", (*scenario).refuseOneOfMany},
@@ -50,6 +51,7 @@ func TestClients(t *testing.T) {
 		{"tail", (*scenario).tailAcrossKills},
 		{"group", (*scenario).shareGroup},
 		{"letters", (*scenario).surviveTrouble},
+		{"receipts", (*scenario).explainRequests},
 		{"quorum", (*scenario).loseQuorum},
 	} {
 		t.Run(s.name, func(t *testing.T) { s.run(cluster.newScenario(t)) })

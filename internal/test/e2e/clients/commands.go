@@ -44,12 +44,20 @@ func (p *program) run(ctx context.Context, c *command) (any, error) {
 		return p.erase(ctx, c)
 	case "put", "delete":
 		return nil, p.write(ctx, c)
+	case "put_many":
+		return p.putMany(ctx, c)
+	case "update":
+		return nil, p.update(ctx, c)
+	case "list_keys":
+		return p.listKeys(ctx, c)
+	case "receipts":
+		return p.receipts(ctx, c)
 	case "get":
 		v, err := p.db.Get(ctx, c.Bucket, c.Key, c.R)
 		if problem, ok := errors.AsType[*client.Problem](err); ok && problem.Status == http.StatusNotFound {
 			return nil, nil
 		}
-		return object{"value": v.Data, "version": v.Version}, err
+		return object{"value": v.Data, "version": v.Version, "expires": v.Expires}, err
 	case "tail":
 		return nil, p.tail(ctx, c)
 	case "consume":

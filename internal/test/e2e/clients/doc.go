@@ -19,9 +19,13 @@
 //	list_streams    prefix, after, limit, r (always with details)  [{name, events}]
 //	delete_stream   stream
 //	erase           stream or prefix                               the erasures with its at: [{at, stream, prefix}]
-//	put             bucket, key, value, if_match, if_absent, ttl
-//	get             bucket, key, r                                 {value, version}, or null
+//	put             bucket, key, value, if_match, if_absent, ttl, w
+//	put_many        writes: [{bucket, key, value, ttl, delete}], w the kind of each write's error, or ""
+//	update          bucket, key, value (keeps the expiry)
+//	get             bucket, key, r                                 {value, version, expires}, or null
 //	delete          bucket, key, if_match
+//	list_keys       bucket, prefix, r                              the keys' names
+//	receipts        stream, data, bucket, key                      the replicas of an append, read, put and get
 //	tail            stream or prefix, after, limit (of events)     events, and watermarks as {after}
 //	consume         group, batch_size, attempts, dead_letter       {call, events}
 //	return          call, fail (ends that call of a handler)
@@ -30,6 +34,7 @@
 //	flood           stream, data, callers, seconds                 the number of appends
 //
 // Values are in base64, times in RFC 3339, and ttl in seconds. An error has a "message",
-// "may_be_applied", and a "kind" that the program takes from the error's type and status: login,
-// right, condition, unavailable, invalid, other, or foreign if the error is not one of the package's.
+// "may_be_applied", its receipt's "replicas" as [{node, outcome, responded}], and a "kind" that the
+// program takes from the error's type and status: login, right, condition, superseded, unavailable,
+// invalid, too large, other, or foreign if the error is not one of the package's.
 package main

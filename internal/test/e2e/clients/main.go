@@ -32,6 +32,7 @@ type command struct {
 	Data                              json.RawMessage
 	Value                             []byte
 	Events                            []client.Event
+	Writes                            []valueWrite
 }
 
 type object = map[string]any
@@ -102,19 +103,31 @@ func describe(c *command, err error) object {
 	case c.Op == "append_many" || c.Op == "produce":
 		applied = true // the error describes one event, not the others
 	}
-	kind := "other"
+	described := object{"kind": kindOf(err), "may_be_applied": applied, "message": err.Error()}
+	if answered {
+		described["replicas"] = replicasOf(problem.Receipt)
+	}
+	return described
+}
+
+func kindOf(err error) string {
+	problem, answered := errors.AsType[*client.Problem](err)
 	switch {
 	case errors.Is(err, client.ErrConditionFailed):
-		kind = "condition"
+		return "condition"
+	case errors.Is(err, client.ErrSuperseded):
+		return "superseded"
 	case !answered:
 	case problem.Status == http.StatusUnauthorized:
-		kind = "login"
+		return "login"
 	case problem.Status == http.StatusForbidden:
-		kind = "right"
+		return "right"
 	case problem.Status == http.StatusBadRequest:
-		kind = "invalid"
+		return "invalid"
+	case problem.Status == http.StatusRequestEntityTooLarge:
+		return "too large"
 	case problem.Retryable():
-		kind = "unavailable"
+		return "unavailable"
 	}
-	return object{"kind": kind, "may_be_applied": applied, "message": err.Error()}
+	return "other"
 }

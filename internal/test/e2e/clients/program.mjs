@@ -11,12 +11,14 @@ const kinds = [
   [dunlin.PermissionError, "right"],
   [dunlin.ConditionFailedError, "condition"],
   [dunlin.BadRequestError, "invalid"],
+  [dunlin.SupersededError, "superseded"],
   [dunlin.UnavailableError, "unavailable"],
   [dunlin.DunlinError, "other"],
 ];
 
 function kindOf(error) {
   const cause = error instanceof dunlin.IncompleteError ? error.failures[0].error : error;
+  if (cause.status === 413) return "too large";
   return kinds.find(([type]) => cause instanceof type)?.[1] ?? "foreign";
 }
 
@@ -33,6 +35,8 @@ function emit(c, field, value) {
 }
 
 const plain = ({ stream, id, type, data }) => ({ stream, id, type, data });
+const replicasOf = (receipt) => receipt?.replicas.map(({ node, outcome, latencyMs }) => ({ node, outcome, responded: latencyMs !== undefined }));
+const toWrite = (w) => (w.delete ? w : { ...w, value: Buffer.from(w.value, "base64"), ttl: w.ttl && `${w.ttl}s` });
 const ifMatch = (c) => (c.if_match ? { ifMatch: c.if_match } : {});
 const date = (text) => text && new Date(text);
 const range = (c) => ({ since: date(c.since), until: date(c.until), desc: c.desc, limit: c.limit, r: c.r });
@@ -53,15 +57,40 @@ const commands = {
   read: (c) => emitAll(c, db.read(c.stream, range(c))),
   query: (c) => emitAll(c, db.query(c.query, range(c))),
   query_metric: async (c) => (await db.queryMetric(c.query)).map((s) => ({ labels: s.labels, value: s.points[0].value })),
-  put: (c) => db.put(c.bucket, c.key, Buffer.from(c.value, "base64"), { ...ifMatch(c), ifAbsent: c.if_absent, ttl: c.ttl && `${c.ttl}s` }),
+  put: (c) => db.put(c.bucket, c.key, Buffer.from(c.value, "base64"), { ...ifMatch(c), ifAbsent: c.if_absent, ttl: c.ttl && `${c.ttl}s`, w: c.w }),
   delete: (c) => db.delete(c.bucket, c.key, ifMatch(c)),
+  list_keys: ({ bucket, prefix, r }) => Array.fromAsync(db.listKeys({ bucket, prefix, r }), ({ key }) => key),
   delete_stream: (c) => db.deleteStream(c.stream),
   return: (c) => returns.get(c.call)(c.fail),
   stop: (c) => stops.get(c.call).abort(),
 
   async get(c) {
     const value = await db.get(c.bucket, c.key, { r: c.r });
-    return value && { value: value.data.toString("base64"), version: value.version };
+    return value && { value: value.data.toString("base64"), version: value.version, expires: value.expires };
+  },
+
+  async put_many(c) {
+    try {
+      return Array(await db.putMany(c.writes.map(toWrite), { w: c.w })).fill("");
+    } catch (failed) {
+      if (!(failed instanceof dunlin.WritesFailedError)) throw failed;
+      return failed.results.map((error) => (error ? kindOf(error) : ""));
+    }
+  },
+
+  async update(c) {
+    const old = await db.get(c.bucket, c.key);
+    await db.put(c.bucket, c.key, Buffer.from(c.value, "base64"), { expires: old.expires, ifMatch: old.version });
+  },
+
+  async receipts(c) {
+    const found = [];
+    const onReceipt = (receipt) => found.push(replicasOf(receipt));
+    await db.append(c.stream, c.data, { w: "all", onReceipt });
+    await Array.fromAsync(db.read(c.stream, { r: "all", onReceipt }));
+    await db.put(c.bucket, c.key, "", { w: "all", onReceipt });
+    await db.get(c.bucket, c.key, { r: "all", onReceipt });
+    return found;
   },
 
   async list_streams({ prefix, after, limit, r }) {
@@ -124,7 +153,8 @@ async function answer(c) {
     emit(c, "result", await commands[c.op](c));
   } catch (error) {
     const kind = kindOf(error);
-    emit(c, "error", { kind, may_be_applied: error.mayBeApplied, message: kind === "foreign" ? error.stack : error.message });
+    const message = kind === "foreign" ? error.stack : error.message;
+    emit(c, "error", { kind, may_be_applied: error.mayBeApplied, message, replicas: replicasOf(error.receipt) });
   }
 }
 

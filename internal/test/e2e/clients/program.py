@@ -32,6 +32,8 @@ KINDS = [
     (dunlindb.AccessDenied, 403, "right"),
     (dunlindb.ConditionFailed, 412, "condition"),
     (dunlindb.InvalidRequest, 400, "invalid"),
+    (dunlindb.InvalidRequest, 413, "too large"),
+    (dunlindb.Superseded, None, "superseded"),
     (dunlindb.Unavailable, None, "unavailable"),
 ]
 
@@ -133,12 +135,47 @@ async def erase(c: Command) -> object:
 
 async def put(c: Command) -> None:
     value = base64.b64decode(c["value"])
-    await done(db.put(c["bucket"], c["key"], value, **options(c, "if_match", "if_absent", "ttl")))
+    await done(db.put(c["bucket"], c["key"], value, **options(c, "if_match", "if_absent", "ttl", "w")))
+
+
+def to_write(w: Command) -> dunlindb.Put | dunlindb.Delete:
+    if w.get("delete"):
+        return dunlindb.Delete(w["bucket"], w["key"])
+    return dunlindb.Put(w["bucket"], w["key"], base64.b64decode(w["value"]), **options(w, "ttl"))
+
+
+async def put_many(c: Command) -> object:
+    try:
+        return [""] * await done(db.put_many(map(to_write, c["writes"]), **options(c, "w")))
+    except dunlindb.WritesFailed as failed:
+        return [kind_of(error) if error else "" for error in failed.results]
+
+
+async def update(c: Command) -> None:
+    old = await done(db.get(c["bucket"], c["key"]))
+    await done(db.put(c["bucket"], c["key"], base64.b64decode(c["value"]), expires=old.expires, if_match=old.version))
+
+
+async def list_keys(c: Command) -> object:
+    return [key.name async for key in items(db.list_keys(c["bucket"], **options(c, "prefix", "r")))]
+
+
+async def receipts(c: Command) -> object:
+    found: list[dunlindb.Receipt] = []
+    await done(db.append(c["stream"], c["data"], w="all", receipts=found))
+    async for _ in items(db.read(c["stream"], r="all", receipts=found)):
+        pass
+    await done(db.put(c["bucket"], c["key"], b"", w="all", receipts=found))
+    await done(db.get(c["bucket"], c["key"], r="all", receipts=found))
+    return [replicas_of(receipt) for receipt in found]
 
 
 async def get(c: Command) -> object:
     value = await done(db.get(c["bucket"], c["key"], **options(c, "r")))
-    return None if value is None else {"value": base64.b64encode(value.data).decode(), "version": value.version}
+    if value is None:
+        return None
+    expires = value.expires and value.expires.isoformat()
+    return {"value": base64.b64encode(value.data).decode(), "version": value.version, "expires": expires}
 
 
 async def delete(c: Command) -> None:
@@ -209,16 +246,24 @@ COMMANDS: dict[str, Callable[[Command], Coroutine[Any, Any, Any]]] = {
     f.__name__: f
     for f in (append, append_many, produce, append_if, append_many_if, read, query_metric, put, get, delete, tail, consume, stop, log, flood)
 } | {"query": read, "return": end_handler, "list_streams": list_streams, "delete_stream": delete_stream, "erase": erase}
+COMMANDS |= {f.__name__: f for f in (put_many, update, list_keys, receipts)}
+
+
+def kind_of(error: dunlindb.DunlinError) -> str:
+    cause = error.failures[0].error if isinstance(error, dunlindb.EventsFailed) else error
+    return next((kind for cls, status, kind in KINDS if isinstance(cause, cls) and status in (None, cause.status)), "other")
+
+
+def replicas_of(receipt: dunlindb.Receipt | None) -> object:
+    return receipt and [{"node": r.node, "outcome": r.outcome, "responded": r.latency_ms is not None} for r in receipt.replicas]
 
 
 async def answer(c: Command) -> None:
     try:
         emit(c, "result", await COMMANDS[c["op"]](c))
     except dunlindb.DunlinError as error:
-        cause = error.failures[0].error if isinstance(error, dunlindb.EventsFailed) else error
-        kinds = (kind for cls, status, kind in KINDS if isinstance(cause, cls) and status in (None, cause.status))
-        kind = next(kinds, "other")
-        emit(c, "error", {"kind": kind, "may_be_applied": error.may_be_applied, "message": str(error)})
+        described = {"kind": kind_of(error), "may_be_applied": error.may_be_applied, "message": str(error)}
+        emit(c, "error", described | {"replicas": replicas_of(error.receipt)})
     except Exception:  # noqa: BLE001 - the test reports it
         emit(c, "error", {"kind": "foreign", "may_be_applied": True, "message": traceback.format_exc()})
 
