@@ -127,7 +127,7 @@ CONCURRENT := ./internal/frontend/admin ./antientropy/... ./hinted/batchlog ./in
   ./internal/backup ./internal/backup/source ./internal/test/conformance ./internal/frontend/console ./internal/backup/datadir ./internal/backup/create \
   ./internal/backup/archive ./internal/backup/objstore ./internal/backup/remote ./internal/process/panics ./internal/backup/restore ./storage/internal/runs/... ./coordinator/sampling ./internal/test/sim/disk ./internal/test/sim/network \
   ./internal/diagnose/diskwatch ./internal/bench/stalecheck ./internal/bench/headroom ./internal/bench/soak ./coordinator/tablemetrics ./internal/frontend/usage ./internal/frontend/requestlog ./internal/process/conc ./internal/process/resolver ./internal/process/elastic ./internal/process/watchdog ./internal/process/workers ./internal/frontend/login ./internal/cluster/membership ./internal/node/... ./internal/cluster/rebalance/... ./internal/replica/... \
-  ./internal/query ./internal/peer/members ./internal/replica/scrub ./storage ./storage/internal/pebblefs ./internal/query/survey ./internal/peer/transport
+  ./internal/query ./internal/peer/members ./internal/replica/scrub ./storage ./storage/internal/pebblefs ./internal/query/survey ./internal/peer/transport ./internal/process/hotspot
 
 .PHONY: race race-core
 race: RACED = $(CONCURRENT)

@@ -21,6 +21,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/peer/round"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/process/hotspot"
 	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/internal/process/watchdog"
 	"github.com/dunlindb/dunlin/internal/process/workers"
@@ -93,6 +94,8 @@ type Env struct {
 	Registerer prometheus.Registerer
 	// TableMetrics counts requests by table. Nil: they are not counted.
 	TableMetrics *tablemetrics.Set
+	// Reads finds the partitions that clients read most. Nil: reads are not sampled for that.
+	Reads *hotspot.Sampler
 	// Samples receives the timing of some requests. Nil: none are sampled.
 	Samples sampling.Recorder
 	// Increment calls replica.Replica.Increment on a node, this one included. Nil: counters cannot be written.

@@ -118,6 +118,7 @@ func (c *Coordinator) observeUpdate(ctx context.Context, req *UpdateRequest, sta
 	if err != nil {
 		c.metrics.countError(opWrite, err)
 	}
+	c.samplePartition(ctx, &req.Read, nil) // also if the condition does not hold, and no replica sees a write
 	c.env.TableMetrics.Table(req.Read.Table.ID).Record(opWrite, elapsed, rows, isFailure(err))
 }
 

@@ -92,6 +92,14 @@ func (r *ReadResult) Release() {
 // *OverloadedError, *LevelError, *SkewedError, *UnknownTableError, ErrNoCatalog,
 // ErrStopping.
 func (c *Coordinator) Read(ctx context.Context, req *ReadRequest) (*ReadResult, error) {
+	result, err := c.read(ctx, req)
+	if err != watchdog.ErrTakenOver { // the standby's read is counted in its place
+		c.samplePartition(ctx, req, result)
+	}
+	return result, err
+}
+
+func (c *Coordinator) read(ctx context.Context, req *ReadRequest) (*ReadResult, error) {
 	if req.Options.Serial {
 		return c.readSerial(ctx, req)
 	}

@@ -83,13 +83,6 @@ func (c *fakeCluster) Status() (admin.Status, error) {
 	return s, nil
 }
 
-func (c *fakeCluster) HeaviestStreams(_ context.Context, written bool, most int) ([]client.HeavyStream, error) {
-	if written {
-		return []client.HeavyStream{{Name: "harbour/tugs", Events: 1250.4, Bytes: 300 << 10}, {Name: "pilots", Events: .25, Bytes: 40}}, nil
-	}
-	return []client.HeavyStream{{Name: "harbour/tugs", Events: 9e6, Bytes: 3 << 30}}, nil
-}
-
 func (c *fakeCluster) Layout() *admin.Layout {
 	return &admin.Layout{Keyspaces: []admin.KeyspaceLayout{{Keyspace: "dunlin", Strategy: "NetworkTopologyStrategy"}, {Keyspace: "plain", Strategy: "SimpleStrategy"}}}
 }

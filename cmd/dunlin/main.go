@@ -14,6 +14,7 @@
 //
 //	serve       serve, config, dev
 //	health      status, doctor, clock, hints, repair
+//	top         top, stream top
 //	topology    init, layout, node, keyspace, recover
 //	users       user, auth, ca
 //	tables      table, stream retention
@@ -56,6 +57,7 @@ import (
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/shell"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/tables"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/top"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/topology"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/users"
 )
@@ -133,10 +135,10 @@ The exit code is 0 on success, 1 on failure, 2 for a wrong command line, and 3 i
 	root.Example = `  dunlin dev                                  # a cluster on this machine
   dunlin event append sessions < events.ndjson
   dunlin status`
-	root.AddCommand(shell.Command(), newVersionCommand())
+	root.AddCommand(shell.Command(), top.Command(), newVersionCommand())
 	root.AddCommand(slices.Concat(
 		serve.Commands(), health.Commands(), topology.Commands(), users.Commands(), tables.Commands(), backups.Commands(),
-		events.Commands([]*cobra.Command{erase.EventCommand()}, []*cobra.Command{erase.StreamCommand(), tables.RetentionCommand()}),
+		events.Commands([]*cobra.Command{erase.EventCommand()}, []*cobra.Command{erase.StreamCommand(), tables.RetentionCommand(), top.StreamCommand()}),
 		query.Commands(), erase.Commands(), groups.Commands(), kv.Commands(), benchmarks.Commands(),
 	)...)
 	checkArguments(root)

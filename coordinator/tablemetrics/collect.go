@@ -39,6 +39,7 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 func (s *Set) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		rowsWrittenDesc, rowsReadDesc, failuresDesc, discardedDesc, latencyDesc, diskBytesDesc, unlabeledDesc, offlineTablesDesc, offlineBytesDesc,
+		hottestShareDesc, hottestRateDesc,
 	} {
 		to <- d
 	}
@@ -63,6 +64,8 @@ func (s *Set) Collect(to chan<- prometheus.Metric) {
 		t.collect(to, n)
 	}
 	s.collectSizes(to, x, exported)
+	collectHottest(to, x, exported, Read, s.Reads)
+	collectHottest(to, x, exported, Write, s.Writes)
 }
 
 func (t *Table) collect(to chan<- prometheus.Metric, n name) {

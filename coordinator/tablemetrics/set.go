@@ -7,10 +7,15 @@ import (
 	"sync/atomic"
 
 	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/process/hotspot"
 )
 
 // Set holds the metrics of all tables of a node. It is a prometheus.Collector.
 type Set struct {
+	// Reads and Writes give the hottest partition of each table, unless they are nil. Set them before
+	// the Set is registered.
+	Reads, Writes *hotspot.Sampler
+
 	limit     int
 	view      func() *schema.View
 	diskBytes DiskBytes

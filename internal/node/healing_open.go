@@ -7,7 +7,6 @@ import (
 
 	"github.com/dunlindb/dunlin/antientropy"
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/coordinator/rows"
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/node/custody"
@@ -65,7 +64,8 @@ func (n *Node) openScrub() {
 func (n *Node) openSurvey() (err error) {
 	n.survey, err = survey.New(survey.Env{
 		Panics:  n.panics,
-		Cluster: n.cluster, Store: n.replica.Eraser, Names: n.replica.Eraser, Heaviest: n.replica.Heaviest,
+		Cluster: n.cluster, Store: n.replica.Eraser, Names: n.replica.Eraser,
+		Writes: n.replica.Writes, Reads: n.metrics.reads, Largest: n.replica.Largest,
 		Wipe: wipeOf(n.engine, n.sortSpace), Horizon: n.Healing.Horizon, Blocked: n.purgeBlocked,
 		WindowSizes: n.engine.Estimator.WindowSizes, Disk: n.disk, Synopses: n.engine.Sealed.BackfillSynopses, Undelivered: n.custody.UndeliveredUntil,
 		Events: n.replica.Eraser,
@@ -95,18 +95,9 @@ func (n *Node) purgeBlocked() (all []survey.Waiting) {
 	return all
 }
 
-// HeaviestStreams lists streams that are written most, or of which most is stored, first.
-func (n *Node) HeaviestStreams(ctx context.Context, written bool, most int) ([]client.HeavyStream, error) {
-	t, err := rows.Table(n.View(), schema.EventsTable)
-	if err != nil {
-		return nil, err
-	}
-	found, err := n.survey.Heaviest(ctx, survey.Heavy{Table: t.ID, Written: written, Most: most})
-	all := make([]client.HeavyStream, len(found))
-	for i, w := range found {
-		all[i] = client.HeavyStream{Name: string(w.Partition), Events: w.Rows, Bytes: w.Bytes}
-	}
-	return all, err
+// Top lists the heaviest partitions of a table, or of all tables if its name is empty.
+func (n *Node) Top(ctx context.Context, table string, by survey.Measure, most int) (client.Top, error) {
+	return n.survey.Top(ctx, table, by, most)
 }
 
 // openHints finds what is kept for replicas that missed writes.

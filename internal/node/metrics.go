@@ -9,6 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore"
 	"github.com/dunlindb/dunlin/internal/diagnose/traffic"
 	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/process/hotspot"
 	"github.com/dunlindb/dunlin/internal/process/machine"
 	"github.com/dunlindb/dunlin/internal/process/metric"
 	"github.com/dunlindb/dunlin/storage"
@@ -21,11 +22,16 @@ type metrics struct {
 	info        *prometheus.GaugeVec
 	tables      *tablemetrics.Set
 	traffic     *traffic.Meter
+	reads       *hotspot.Sampler // of the partitions that clients read through this node
 }
+
+// readShards is how many locks the sampled reads are spread over.
+const readShards = 8
 
 func newMetrics(reg prometheus.Registerer) *metrics {
 	set := metric.MustSet(reg, "dunlin_node_")
 	return &metrics{
+		reads:       hotspot.New(readShards),
 		jobSteps:    set.Counters("job_steps_total", "Successful runs of background jobs, by job.", "job"),
 		jobFailures: set.Counters("job_failures_total", "Failed runs of background jobs, by job.", "job"),
 		info:        set.Gauges("info", "Always 1. The labels give the node's id, its cluster and its version.", "node", "cluster", "version"),
@@ -73,6 +79,7 @@ func (n *Node) newTableMetrics() *tablemetrics.Set {
 		}
 		return sizes, nil
 	})
+	set.Reads, set.Writes = n.metrics.reads, n.replica.Writes
 	n.env.Registry.MustRegister(set)
 	return set
 }

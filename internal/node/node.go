@@ -240,6 +240,7 @@ func (n *Node) openCoordinator() (err error) {
 		Self: n.catalog.Self(), View: n.catalog.View, Peers: n.transport, Liveness: n.peers, Clock: n.clock,
 		CatchUp: n.catalog.Learner.CatchUp, Unfit: n.Readiness.unfit, Stalled: n.Readiness.stalled, StalledReads: n.Readiness.stalledReads, Rand: n.env.random(2),
 		Logger: n.log, Registerer: n.metrics.traffic, TableMetrics: n.metrics.tables, Samples: n.staleness, Panics: n.panics,
+		Reads:        n.metrics.reads,
 		Increment:    n.registerIncrement(),
 		Query:        transport.Register(n.transport, queryMethod, n.replica.Query),
 		IndexEntries: n.replica.IndexEntries,

@@ -170,7 +170,7 @@ func (s *staging) noteBlock(block *plannedBlock) {
 	}
 	c.leaves.writeBlock(s.batch, &block.Block)
 	s.stageName(block.First)
-	c.hot.Rows(block.First, block.Rows, block.Size)
+	s.countBlock(block.First, block.Rows, block.Size)
 	s.rows += block.Rows
 	s.bytes += block.Size
 	s.blockRows += block.Rows

@@ -144,9 +144,7 @@ func (f *fixture) show(t *testing.T, streams []string) shown {
 		s.Tallies[stream], s.Sums[stream] = readings[0].Sum, sum.Sum
 		s.Expiring[stream] = f.Leaves.MayHaveGarbage(leaf, now+3600)
 	}
-	for i := range f.committers {
-		s.Hot += len(f.committers[i].hot.Top(schema.EventsTable))
-	}
+	s.Hot = len(f.Writes.Loads(schema.EventsTable))
 	return s
 }
 

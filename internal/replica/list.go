@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -98,6 +99,8 @@ type lister struct {
 	most   int       // names
 	left   int       // rows that may be counted for details
 	enough time.Time // when the page ends wherever it is; zero: never
+
+	countBytes int // of a partition, beyond which its size is estimated; 0: no limit
 
 	filter                  *namefilter.Page // nil: all names are wanted
 	firstWindow, lastWindow uint32           // of the request's span
@@ -304,8 +307,9 @@ func (l *lister) provesLive(q *storage.SliceRequest) (live bool) {
 
 // request asks for the last rows of the partition at hand.
 func (l *lister) request(tok token.Token, windows *storage.Windows, most int) *storage.SliceRequest {
+	clustering := l.t.Shape.Clustering
 	return &storage.SliceRequest{
-		Shape: &l.t.Shape, Token: tok, Partition: l.a.Through, Reverse: !l.t.Shape.Clustering[0].Desc,
+		Shape: &l.t.Shape, Token: tok, Partition: l.a.Through, Reverse: len(clustering) > 0 && !clustering[0].Desc,
 		MaxRows: most, MaxBytes: l.r.cfg.MaxBytes, MaxLooked: l.r.cfg.MaxLooked, Now: l.q.Now, Floor: l.t.Floor,
 		Windows: windows, Heads: &l.r.Leaves.ranges[tok.Range()].heads,
 	}
@@ -358,7 +362,7 @@ const countMin, countAll = 200, 5
 // outline counts the rows of the partition at hand, or estimates them from the sizes of files.
 func (l *lister) outline(tok token.Token, windows *storage.Windows) (wire.Outline, error) {
 	o, q := wire.Outline{Last: l.last}, l.request(tok, windows, max(countMin, l.left/2))
-	q.Counts, q.MaxLooked, q.MaxBytes = true, 2*q.MaxRows, math.MaxInt // a window is looked at too
+	q.Counts, q.MaxLooked, q.MaxBytes = true, 2*q.MaxRows, cmp.Or(l.countBytes, math.MaxInt) // a window is looked at too
 	if err := l.read(q); err != nil {
 		return o, err
 	}

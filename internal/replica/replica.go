@@ -19,6 +19,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/conc"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/process/hotspot"
 	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/internal/replica/directory"
 	"github.com/dunlindb/dunlin/internal/replica/index"
@@ -109,6 +110,7 @@ type Replica struct {
 	Quarantine  *quarantine.Set
 	Directory   *directory.Directory
 	Indexes     *index.Store
+	Writes      *hotspot.Sampler // finds the partitions that are written most
 	Abstentions Abstentions
 	Proposals   pending.Set
 
@@ -150,7 +152,7 @@ type committer struct {
 	bounds  *order.Bounds
 	names   *names.Writer
 	indexes index.Writer
-	hot     *hotSampler
+	hot     *hotspot.Shard // its part of Replica.Writes
 }
 
 // New makes a replica and adopts Env.View's view, if there is one.
@@ -165,6 +167,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 	}
 	r.discardChecks.Burst = discardChecksBurst
 	r.Leaves = newLeaves(r.engine, &r.views)
+	r.Writes = hotspot.New(len(r.committers))
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	var err error
 	if r.metrics, err = newMetrics(env.Registerer, r.Proposals.Oldest, r.queries.collector()); err != nil {
@@ -174,7 +177,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 		return nil, fmt.Errorf("replica: register metrics: %w", err)
 	}
 	for i := range r.committers {
-		r.committers[i].hot = newHotSampler(len(r.committers), hotMost)
+		r.committers[i].hot = r.Writes.Shard(i)
 		r.committers[i].names = names.NewWriter(cfg.NameSlots / len(r.committers))
 		if cfg.NameSlotsGrow {
 			r.committers[i].names.BorrowFrom(env.Engine.Allowance)

@@ -70,7 +70,8 @@ func (s *staging) stageRow(row plannedRow) {
 	r, c := s.a.r, s.state
 	b := s.batch
 	key, value := row.key, row.value
-	c.sums.count(s.view, key, xxhash.Sum64(row.entry), s.accepted) // retired rows too: a peer may not know the cutoff yet
+	hash := xxhash.Sum64(row.entry)
+	c.sums.count(s.view, key, hash, s.accepted) // retired rows too: a peer may not know the cutoff yet
 	if s.hasCutoffs && retired(s.view, key) {
 		s.retired++
 		return
@@ -85,7 +86,7 @@ func (s *staging) stageRow(row plannedRow) {
 		r.notes.Stage(b, s.view, s.past, key, value)
 	}
 	s.entries += c.indexes.Add(b, key, value)
-	c.hot.Rows(key, 1, len(key)+len(value))
+	s.sampleRow(key, value, hash)
 	b.Merge(key, value)
 	s.rows++
 	s.bytes += len(key) + len(value)

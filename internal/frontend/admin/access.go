@@ -51,7 +51,7 @@ const noDryRunParameter = `nothing was changed: no route takes dry_run as a para
 // a route refuses the tenant header. The others ignore it, since a gateway may add it to every request.
 func reachesStreams(pattern string) bool {
 	_, path, _ := strings.Cut(pattern, " ")
-	starts := []string{"/v1/streams/", "/v1/stream-retention", "/v1/queries", "/v1/backup/", "/v1/restore/"}
+	starts := []string{"/v1/top", "/v1/streams/", "/v1/stream-retention", "/v1/queries", "/v1/backup/", "/v1/restore/"}
 	return path == "/v1/doctor" || slices.ContainsFunc(starts, func(start string) bool { return strings.HasPrefix(path, start) })
 }
 

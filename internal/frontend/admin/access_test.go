@@ -42,7 +42,7 @@ func TestEveryRouteHasItsAudience(t *testing.T) {
 	listed := [][]string{
 		anybody:  {"GET /{$}", "GET /healthz", "GET /readyz"},
 		monitors: {"GET /metrics"},
-		onlookers: {"GET /v1/status", "GET /v1/layout", "GET /v1/layout/change", "GET /v1/streams/top", "GET /v1/hints", "GET /v1/stream-retention", "GET /v1/repair", "GET /v1/users", "GET /v1/ca",
+		onlookers: {"GET /v1/status", "GET /v1/layout", "GET /v1/layout/change", "GET /v1/top", "GET /v1/streams/top", "GET /v1/hints", "GET /v1/stream-retention", "GET /v1/repair", "GET /v1/users", "GET /v1/ca",
 			"GET /v1/doctor", "GET /v1/clock", "GET /v1/staleness", "GET /v1/traffic", "GET /v1/queries", "GET /v1/synopses", "GET /v1/doctor/safe-to-stop", "GET /v1/offline-tables"},
 		administrators: {
 			"POST /v1/layout/plan", "POST /v1/layout/changes", "DELETE /v1/layout/change", "POST /v1/invitations", "PUT /v1/tables/{table}",

@@ -29,7 +29,7 @@ var (
 		"GET /{$}", "GET /healthz", "GET /readyz", "GET /metrics", "GET /v1/hints", "POST /v1/hints", "GET /v1/repair", "POST /v1/repair",
 		"GET /debug/pprof/", "GET /debug/pprof/cmdline", "GET /debug/pprof/profile", "GET /debug/pprof/symbol", "GET /debug/pprof/trace",
 		"GET /v1/status", "GET /v1/doctor", "GET /v1/doctor/safe-to-stop", "GET /v1/clock", "GET /v1/staleness",
-		"GET /v1/streams/top", "GET /v1/traffic", "GET /v1/queries", "DELETE /v1/queries/{id}", "GET /v1/synopses", "POST /v1/synopses",
+		"GET /v1/top", "GET /v1/streams/top", "GET /v1/traffic", "GET /v1/queries", "DELETE /v1/queries/{id}", "GET /v1/synopses", "POST /v1/synopses",
 		"POST /v1/init", "POST /v1/recover", "POST /v1/recover/plan", "POST /v1/clock/confirm", "GET /v1/ca",
 		"POST /v1/backup/catalog", "POST /v1/backup/segments", "POST /v1/restore/rows", "POST /v1/restore/erase", "POST /v1/restore/probe", "POST /v1/restore/checksum",
 		"GET /v1/session", "POST /v1/cql", // the console's: a login, and a statement, which decides for itself

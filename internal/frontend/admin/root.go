@@ -31,6 +31,7 @@ JSON, for administrators if authentication is on:
   GET /v1/offline-tables  dropped tables that can be undropped (dunlin table offline)
   GET /v1/hints           hinted handoff (dunlin hints)
   GET /v1/repair          anti-entropy and tombstone GC (dunlin repair)
+  GET /v1/top             the busiest or largest partitions (dunlin top)
   GET /v1/streams/top     the busiest or largest streams (dunlin stream top)
   GET /v1/stream-retention
                           retention rules by prefix (dunlin stream retention list)

@@ -23,6 +23,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/process/conc"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/process/panics"
+	"github.com/dunlindb/dunlin/internal/query/survey"
 )
 
 // Node is what the admin port shows and does: *node.Node.
@@ -36,8 +37,8 @@ type Node interface {
 type Showing interface {
 	// Status need not set Change: Progress tells that.
 	Status() (Status, error)
-	// HeaviestStreams lists streams that are written most, or of which most is stored, first.
-	HeaviestStreams(ctx context.Context, written bool, most int) ([]client.HeavyStream, error)
+	// Top lists the heaviest partitions of a table ("keyspace.table"), or of all tables if it is empty.
+	Top(ctx context.Context, table string, by survey.Measure, most int) (client.Top, error)
 }
 
 // Healing is the part of a node that makes replicas equal: *node.Healing.
@@ -168,6 +169,7 @@ func (s *Server) routes() []route {
 		{"POST /v1/clock/confirm", administrators, loneClock, timed(s.confirmClock)},
 		{"GET /v1/staleness", onlookers, diagnostic, s.staleness},
 		{"GET /v1/layout", onlookers, confirmed, s.layout},
+		{"GET /v1/top", onlookers, asksMembers, s.top},
 		{"GET /v1/streams/top", onlookers, asksMembers, s.topStreams},
 		{"GET /v1/traffic", onlookers, asksMembers, s.traffic},
 		{"GET /v1/queries", onlookers, asksMembers, s.withQueries(s.listQueries)},

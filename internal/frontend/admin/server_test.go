@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -44,10 +43,6 @@ func (n *fakeNode) Unready() []string  { return n.unready }
 func (n *fakeNode) LocallyReady() bool { return false }
 func (n *fakeNode) HadQuorum() bool    { return false }
 func (n *fakeNode) Layout() *Layout    { return n.layout }
-
-func (n *fakeNode) HeaviestStreams(_ context.Context, written bool, most int) ([]client.HeavyStream, error) {
-	return []client.HeavyStream{{Name: fmt.Sprint(written), Events: float64(most)}}, nil
-}
 
 func (n *fakeNode) Status() (Status, error) {
 	return Status{Cluster: "flock", CatalogVersion: 4, Members: []Member{{ID: "a", Alive: true}}}, n.statusErr
@@ -148,7 +143,7 @@ func TestHealthAndReadiness(t *testing.T) {
 func TestOnlyRoutesWithStreamsRefuseATenant(t *testing.T) {
 	s := newServer(t, &fakeNode{}, nil)
 	refusing := []string{
-		"GET /v1/doctor", "GET /v1/streams/top", "GET /v1/queries", "DELETE /v1/queries/1",
+		"GET /v1/doctor", "GET /v1/top", "GET /v1/streams/top", "GET /v1/queries", "DELETE /v1/queries/1",
 		"GET /v1/stream-retention", "POST /v1/stream-retention", "POST /v1/backup/catalog", "POST /v1/backup/segments",
 	}
 	for _, rt := range s.restoreRoutes() {
@@ -185,18 +180,6 @@ func TestStatusAndLayout(t *testing.T) {
 	n.statusErr = errors.New("a store is closed")
 	if w := do(s, "GET /v1/status", ""); w.Code != 500 {
 		t.Errorf("status that cannot be had: %d", w.Code)
-	}
-}
-
-func TestTopStreams(t *testing.T) {
-	s := newServer(t, &fakeNode{}, nil)
-	for path, want := range map[string]string{
-		"?by=writes&limit=7": `[{"stream":"true","events":7,`, "?by=size": `[{"stream":"false","events":20,`,
-		"": "by: give writes or size", "?by=size&limit=0": "limit: give a number",
-	} {
-		if w := do(s, "GET /v1/streams/top"+path, ""); !strings.Contains(w.Body.String(), want) {
-			t.Errorf("%s: %d %s", path, w.Code, w.Body)
-		}
 	}
 }
 

@@ -36,6 +36,7 @@ func (a *API) follow(w *answer, r *http.Request, known ...string) error {
 	}
 	f := &tail.Request{Stream: q.stream, Prefix: q.query["prefix"], Type: q.query["type"], SSE: accepts(r.Header, tail.TypeEvents), Holder: w.holder}
 	f.Tenant = w.tenant.Name()
+	f.Record = w.caller.Usage().RecordReads
 	if f.Level, err = quorum.ParseLevel(cmp.Or(q.query["r"], tail.DefaultLevel.String())); err != nil {
 		return err
 	}

@@ -54,6 +54,7 @@ func (h *valueHandler) listKeys(w *answer, r *http.Request) error {
 		page.Keys = append(page.Keys, client.Key{Bucket: string(names[0]), Name: string(names[1])})
 		size += len(p.Key)
 	}
+	w.caller.Usage().RecordReads(1, len(page.Keys), size)
 	if err := w.havePage(r.Context(), len(page.Keys), size, &h.store.nameSize); err != nil {
 		return err
 	}

@@ -74,6 +74,7 @@ func (a *API) readMany(w *answer, r *http.Request) error {
 	}
 	clock, size := runner.Run(r.Context(), reads)
 	w.seen(clock)
+	w.caller.Usage().RecordReads(countServed(reads))
 	for i := range reads {
 		if size := len(reads[i].Result); size > 0 {
 			a.store.rowSizeOf(reads[i].Request.Table).note(1, size)

@@ -37,6 +37,22 @@ type pointRead struct {
 	Result []byte
 	Err    error
 	clock  hlc.Timestamp
+	rows   int // that it has found
+}
+
+// countServed counts the reads that have a result, and their rows and bytes.
+func countServed(reads []pointRead) (count, rows, bytes int) {
+	for i := range reads {
+		read := &reads[i]
+		if read.Err == nil {
+			count++
+		}
+		if read.rows > 0 {
+			rows += read.rows
+			bytes += len(read.Result)
+		}
+	}
+	return count, rows, bytes
 }
 
 // pointReader serves reads.
@@ -148,5 +164,6 @@ func (r *readRun) keep(read *pointRead, found *coordinator.ReadResult) error {
 		return errResultsFull
 	}
 	read.Result, read.clock = result, found.Clock
+	read.rows = len(found.Rows)
 	return nil
 }

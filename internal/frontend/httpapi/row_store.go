@@ -43,13 +43,8 @@ func (s *rowStore) read(w *answer, r *http.Request, req *coordinator.ReadRequest
 	if err != nil {
 		return nil, err
 	}
-	size := 0
-	for i := range result.Rows {
-		size += len(result.Rows[i].Suffix)
-		for _, c := range result.Rows[i].Row.Cells {
-			size += len(c.Value)
-		}
-	}
+	size := coordinator.RowBytes(result.Rows)
+	w.caller.Usage().RecordReads(1, len(result.Rows), size)
 	return result, w.havePage(r.Context(), len(result.Rows), size, each)
 }
 

@@ -67,6 +67,7 @@ func (a *API) getStreams(w *answer, r *http.Request) error {
 	if page.Streams, err = streamsOf(t, result.Partitions, details); err != nil {
 		return err
 	}
+	w.caller.Usage().RecordReads(1, len(result.Partitions), size)
 	if err := w.havePage(r.Context(), len(result.Partitions), size, &a.store.nameSize); err != nil {
 		return err
 	}

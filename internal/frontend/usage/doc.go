@@ -1,4 +1,4 @@
-// Package usage counts what each user writes and queries through this node, and enforces the user's
+// Package usage counts what each user writes, reads and queries through this node, and enforces the user's
 // write rate limit (ADR 76).
 //
 //	Admit (reserve an estimate, wait or refuse) ──▶ Charge (the real rows), … ──▶ Close (refund the rest)

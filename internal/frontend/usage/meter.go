@@ -27,6 +27,9 @@ type Lookup func(user string) (writeRate int64, exists bool)
 const (
 	writtenBytes = iota
 	writtenRows
+	reads
+	readRows
+	readBytes
 	waitSeconds
 	refusals
 	queryEvents
@@ -50,6 +53,9 @@ func NewMeter(reg prometheus.Registerer, lookup Lookup) (*Meter, error) {
 	m := &Meter{lookup: lookup, vectors: [counterCount]*prometheus.CounterVec{
 		writtenBytes: byUser("written_bytes_total", "Bytes of the rows that a user submitted to this node, with their keys, before compression and replication. Write rate limits count these bytes."),
 		writtenRows:  byUser("written_rows_total", "Rows that a user submitted to this node, including tombstones and writes that then failed."),
+		reads:        byUser("reads_total", "Reads that this node served to a user: of a value, of an event, or of a page of a partition, scan, listing or tail. Each item of /v1/read counts, and so does a read that finds nothing."),
+		readRows:     byUser("read_rows_total", "Rows that a user's reads found."),
+		readBytes:    byUser("read_bytes_total", "Bytes of the rows that a user's reads found. For tails and /v1/read, they are the bytes of the rows' JSON."),
 		waitSeconds:  byUser("limit_wait_seconds_total", "Time that a user's requests waited for the user's write rate limit."),
 		refusals:     byUser("limit_refusals_total", "Requests refused by a user's write rate limit. CQL writes that arrived together count once."),
 		queryEvents:  byUser("query_examined_events_total", "Events examined for a user's LogQL queries."),
@@ -111,6 +117,13 @@ type Account struct {
 	limiter     atomic.Pointer[limiter] // of the limit that was last seen; nil: there was none
 	waiting     atomic.Int32            // requests in Admit
 	streams     atomic.Int64            // requests between their first Pace and Close
+}
+
+// RecordReads counts reads, and the rows and bytes that they have found.
+func (a *Account) RecordReads(count, rows, bytes int) {
+	a.counters[reads].Add(float64(count))
+	a.counters[readRows].Add(float64(rows))
+	a.counters[readBytes].Add(float64(bytes))
 }
 
 // RecordQuery counts the cost of a query, whether or not the query succeeded.

@@ -289,9 +289,10 @@ type Outline struct {
 	About bool   // Rows and Bytes are estimates
 }
 
-// Weight is about what a partition takes: what is stored of it, or written a second.
+// Weight is about what a partition takes: what is stored of it, or written or read a second.
 type Weight struct {
+	Table     uint32  `json:"table,omitempty"` // release 0.8 leaves it out
 	Partition []byte  `json:"partition"`
-	Rows      float64 `json:"rows"`
+	Rows      float64 `json:"rows"` // or reads
 	Bytes     float64 `json:"bytes"`
 }

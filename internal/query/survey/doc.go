@@ -1,5 +1,5 @@
 // Package survey runs cluster-wide queries about partitions: whether deleted data is erased from
-// all members' files, which partitions are largest or written most, how much a retention
+// all members' files, which partitions are largest or used most, how much a retention
 // period would delete, and which sealed events lack synopses.
 //
 // A deletion hides data at once. The bytes go in steps: each replica drops the rows that it hides,

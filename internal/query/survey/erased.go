@@ -90,6 +90,7 @@ func distinct(all []Waiting) []Waiting {
 
 // look says what this node waits for; nothing: it has none of it any more.
 func (k *Surveyor) look(ctx context.Context, d Deleted) []Waiting {
+	k.forgetReads(d.Table, func(name string) bool { return name == string(d.Partition) })
 	key := k.keyOf("partition", d.Table, d.At, d.Partition)
 	if w, known := k.known(key); known {
 		return k.awaitWipe(w)

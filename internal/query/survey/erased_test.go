@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/schema"
-	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
@@ -31,10 +30,6 @@ func (n *node) Left(context.Context, uint32, []byte, hlc.Timestamp) (bool, []sto
 	return n.left, []storage.Span{{Lower: []byte("a"), Upper: append([]byte("b"), make([]byte, n.wide)...)}}, nil
 }
 
-func (n *node) Heaviest(_ context.Context, _ uint32, written bool, most int) ([]wire.Weight, error) {
-	return []wire.Weight{{Partition: []byte("both"), Bytes: float64(n.horizon)}, {Partition: []byte{byte(most)}, Rows: 1}}, nil
-}
-
 func (n *node) wipe(_ context.Context, spans []storage.Span) error {
 	if n.disk == nil {
 		n.wiped += len(spans)
@@ -48,7 +43,7 @@ func newNodes(t *testing.T) (nodes []*node) {
 		n := &node{left: true}
 		var err error
 		n.Surveyor, err = New(Env{
-			Self: kit.Node(i + 1), View: func() *schema.View { return view }, Store: n, Heaviest: n.Heaviest, Wipe: n.wipe,
+			Self: kit.Node(i + 1), View: func() *schema.View { return view }, Store: n, Wipe: n.wipe,
 			Horizon: func(token.RangeID) int64 { return n.horizon },
 			Blocked: func() []Waiting { return []Waiting{{Node: kit.Node(3), Why: "does not respond"}} },
 			Call: func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error) {
@@ -184,15 +179,5 @@ func TestErasuresAreBounded(t *testing.T) {
 	}
 	if len(todo) > 0 || n.held != 0 {
 		t.Errorf("%d are left after %d rounds, %d bytes are held", len(todo), rounds, n.held)
-	}
-}
-
-// TestHeaviest: what several replicas know counts once, and members that are silent are left out.
-func TestHeaviest(t *testing.T) {
-	nodes := newNodes(t)
-	nodes[0].horizon, nodes[1].horizon, nodes[2].down = 5, 7, true
-	got, err := nodes[0].Surveyor.Heaviest(t.Context(), Heavy{Table: 1, Most: 2})
-	if err != nil || len(got) != 2 || string(got[0].Partition) != "both" || got[0].Bytes != 7 || got[1].Rows != 1 {
-		t.Errorf("%+v, %v", got, err)
 	}
 }

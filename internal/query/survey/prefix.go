@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/ring/token"
@@ -37,6 +38,7 @@ func (k *Surveyor) PrefixErased(ctx context.Context, d DeletedPrefix) ([]Waiting
 }
 
 func (k *Surveyor) lookAtPrefix(d DeletedPrefix) []Waiting {
+	k.forgetReads(d.Table, func(name string) bool { return strings.HasPrefix(name, string(d.Prefix)) })
 	s := &prefixSweep{DeletedPrefix: d, passed: map[uint32][]byte{}}
 	advance := func(ctx context.Context) ([]Waiting, []storage.Span, error) { return k.advance(ctx, s) }
 	return k.lookAtSweep(k.keyOf("prefix", d.Table, d.At, d.Prefix), advance)

@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/peer/members"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/process/hotspot"
 	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/internal/query/survey/eventscan"
 	"github.com/dunlindb/dunlin/ring/token"
@@ -24,6 +25,8 @@ const Call = "survey"
 // askTimeout bounds the wait for members that hang.
 const askTimeout = 5 * time.Second
 
+var errNoMember = errors.New("survey: this node is not a member of a cluster yet")
+
 // Store is this node's rows: *replica.Eraser.
 type Store interface {
 	// Left reports whether anything is stored that was written to a partition up to its deletion,
@@ -35,8 +38,11 @@ type Store interface {
 type Env struct {
 	members.Cluster
 	Store Store
-	// Heaviest lists the partitions of a table that are written most, or of which most is stored.
-	Heaviest func(ctx context.Context, table uint32, written bool, most int) ([]wire.Weight, error)
+	// Writes has the rows that this replica has stored, and Reads the reads that this node has coordinated.
+	// Nil: this node does not report them.
+	Writes, Reads *hotspot.Sampler
+	// Largest lists partitions of a table of which much is stored: replica.Replica's. Nil: it does not.
+	Largest func(ctx context.Context, table uint32) ([]wire.Weight, error)
 	// Names serves the erasure of prefixes. Nil: this node takes no part, and so none succeeds.
 	Names NameStore
 	// Events serves erasures by a query. Nil: this node takes no part, and so none succeeds.
@@ -89,10 +95,11 @@ func New(env Env) (*Surveyor, error) {
 
 // question is what members are asked: one of its fields.
 type question struct {
-	Deleted *Deleted     `json:"deleted,omitempty"`
-	Heavy   *Heavy       `json:"heavy,omitempty"`
-	Windows *oldWindows  `json:"windows,omitempty"`
-	Disk    *diskRequest `json:"disk,omitempty"`
+	Deleted *Deleted       `json:"deleted,omitempty"`
+	Top     *topQuestion   `json:"top,omitempty"`
+	Heavy   *heavyQuestion `json:"heavy,omitempty"` // may come beside Top
+	Windows *oldWindows    `json:"windows,omitempty"`
+	Disk    *diskRequest   `json:"disk,omitempty"`
 
 	Names         *NameQuery     `json:"names,omitempty"`
 	DeletedPrefix *DeletedPrefix `json:"deleted_prefix,omitempty"`
@@ -110,7 +117,7 @@ type question struct {
 func ask[A any](ctx context.Context, k *Surveyor, q question) (members.Replies[A], error) {
 	v := k.env.View()
 	if v == nil {
-		return nil, errors.New("survey: this node is not a member of a cluster yet")
+		return nil, errNoMember
 	}
 	body, err := json.Marshal(q)
 	if err != nil {
@@ -141,8 +148,10 @@ func (k *Surveyor) Answer(ctx context.Context, body []byte) ([]byte, error) {
 		return encoded(k.localMatches(ctx, q.Matches))
 	case q.Names != nil && k.env.Names != nil:
 		return encoded(k.localNames(ctx, *q.Names))
+	case q.Top != nil:
+		return encoded(k.localTop(ctx, *q.Top))
 	case q.Heavy != nil:
-		return encoded(k.env.Heaviest(ctx, q.Heavy.Table, q.Heavy.Written, q.Heavy.Most))
+		return encoded(k.localTop(ctx, q.Heavy.asTop()))
 	case q.Windows != nil && k.env.WindowSizes != nil:
 		return encoded(k.env.WindowSizes(ctx, q.Windows.Table, q.Windows.Below))
 	case q.Disk != nil && k.env.Disk != nil:

@@ -90,7 +90,7 @@ func TestCutOffNodeReportsNothingUnconfirmed(t *testing.T) {
 func (o operator) triesEveryRoute() {
 	t := o.n.t
 	heading := regexp.MustCompile(`^(GET|PUT|POST|DELETE) (/\S*)`)
-	skipped := regexp.MustCompile(`^/(debug/|readyz|v1/(cql|ca|streams/top|doctor/safe-to-stop)$)`)
+	skipped := regexp.MustCompile(`^/(debug/|readyz|v1/(cql|ca|top|streams/top|doctor/safe-to-stop)$)`)
 	tried := map[int]int{}
 	var running sync.WaitGroup
 	for section := range strings.SplitSeq(contents("../../../docs/reference/admin-api.md"), "\n### ") {

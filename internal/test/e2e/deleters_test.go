@@ -242,7 +242,7 @@ group create,group list,group replay,group resume,group seek,group set,group sho
 kv put,layout,layout abort,layout plan,layout status,node,node check-rollout,node decommission,node invite,node restore,node zone,
 queries,queries cancel,query,repair,repair now,repair status,serve,status,stream,stream list,stream retention,stream retention list,
 stream top,synopses,synopses build,table,table offline,user,user add,user drop,user grant,user limit,user list,user revoke,
-user secret,version,
+user secret,top,version,
 POST /v1/streams/{stream}/events,POST /v1/stream/events,POST /v1/events,POST /v1/ingest,POST /v1/logs,POST /otlp/v1/logs,
 POST /v1/read,POST /v1/erasure/begin,POST /v1/erasure/search,POST /v1/erasure/check,
 PUT /v1/groups/{group},PATCH /v1/groups/{group},POST /v1/groups/{group}/seek,

@@ -1,5 +1,5 @@
 // Package events has the commands event and stream, which append, load, read, tail, export and list events.
-// Their subcommands that delete are in the packages erase and tables.
+// Their subcommands that delete are in the packages erase and tables, and stream top is in top.
 package events
 
 import "github.com/spf13/cobra"

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
-	"io"
 	"strconv"
 	"strings"
 
@@ -21,7 +20,7 @@ func newStreamCommand() *cobra.Command {
 		Use: "stream", Short: "List streams, find the busiest or largest, erase them, and set their retention",
 		Example: "  dunlin stream list harbour/ -l\n  dunlin stream top --by size\n  dunlin stream erase harbour/tugs --wait",
 	}
-	cmd.AddCommand(newStreamList(), newStreamTop())
+	cmd.AddCommand(newStreamList())
 	return cmd
 }
 
@@ -108,40 +107,4 @@ func streamRow(s client.Stream) []string {
 		about = "~"
 	}
 	return []string{queryprint.Stream(s.Name), s.Last, about + strconv.FormatUint(s.Events, 10), about + text.Bytes(s.Bytes)}
-}
-
-func newStreamTop() *cobra.Command {
-	var by string
-	var limit int
-	cmd := &cobra.Command{
-		Use:   "top",
-		Short: "Show the busiest or the largest streams",
-		Long: `Show the streams with the most writes in the last few minutes, or with --by size the
-largest. All figures are estimates, from a sample of writes and from file sizes.`,
-		Example: "  dunlin stream top\n  dunlin stream top --by size --limit 5",
-		Args:    cobra.NoArgs,
-	}
-	cmd.Flags().StringVar(&by, "by", "writes", "writes or size")
-	cmd.Flags().IntVar(&limit, "limit", 20, "number of streams to show")
-	return cli.Asking(cmd, "table", func(c *client.Admin, _ []string) ([]client.HeavyStream, error) {
-		return c.TopStreams(cmd.Context(), by, limit)
-	}, func(out io.Writer, all []client.HeavyStream) error {
-		header, unit := []string{"STREAM", "ABOUT EVENTS", "SIZE"}, ""
-		if by == "writes" {
-			header, unit = []string{"STREAM", "ABOUT EVENTS/S", "BYTES/S"}, "/s"
-		}
-		rows := make([][]string, len(all))
-		for i, s := range all {
-			rows[i] = []string{queryprint.Stream(s.Name), strconv.FormatFloat(s.Events, 'f', digits(s.Events), 64), text.Bytes(uint64(s.Bytes)) + unit}
-		}
-		return text.Table(out, header, rows)
-	})
-}
-
-// digits is how many digits after the point a figure deserves.
-func digits(n float64) int {
-	if n < 10 && n != float64(int(n)) {
-		return 1
-	}
-	return 0
 }

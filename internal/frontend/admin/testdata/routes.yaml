@@ -48,6 +48,13 @@
         survive: How many nodes may be down. The default is 1.
         window: The period of the measurements, from `10s` to the default of `5m`.
       response: internal/diagnose/staleness.Report
+    - pattern: GET /v1/top
+      does: Lists the busiest or largest partitions, from all members' estimates. `missing` has the ids of members that gave none.
+      parameters:
+        by: "`writes`, `reads` or `size`. Required."
+        table: "`KEYSPACE.TABLE`. The default is all tables."
+        limit: The number of partitions, up to 1,000. The default is 20.
+      response: client.Top
     - pattern: GET /v1/streams/top
       does: Lists the busiest or largest streams.
       parameters:

@@ -16,6 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/frontend/cql/roles"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/system"
 	"github.com/dunlindb/dunlin/internal/frontend/cql/wire"
+	"github.com/dunlindb/dunlin/internal/frontend/usage"
 	"github.com/dunlindb/dunlin/internal/model/bulk"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
@@ -46,6 +47,7 @@ type reading struct {
 	from     plan.Position
 	sizes    *rowSizes
 	sawBulk  bool
+	account  *usage.Account
 	options  coordinator.ReadOptions
 	deadline time.Time // of computing. It is late only for who may read stored rows.
 }
@@ -126,6 +128,7 @@ func (r *reading) fill(b *bound) (err error) {
 	if r.options, err = r.readOptions(); err != nil {
 		return err
 	}
+	r.account = r.session.Caller.Usage()
 	r.sizes = r.rowSizesOf(r.table)
 	r.awaitProbe()
 	defer r.endRead()
@@ -237,6 +240,7 @@ func (r *reading) scan() error {
 		if err != nil {
 			return err
 		}
+		r.recordScan(result)
 		if request.Count {
 			r.page.Count(result.Count)
 		}
@@ -255,6 +259,16 @@ func (r *reading) scan() error {
 			after = coordinator.Position{Partition: after.Partition}
 		}
 	}
+}
+
+// recordScan meters a page of a scan. One that only counts has found rows too.
+func (r *reading) recordScan(page *coordinator.ScanResult) {
+	size := 0
+	for i := range page.Partitions {
+		p := &page.Partitions[i]
+		size += cellBytes(&p.Static) + coordinator.RowBytes(p.Rows)
+	}
+	r.account.RecordReads(1, int(page.Count), size)
 }
 
 // partitions asks for the beginnings of some partitions at once, and then reads each to its end.
@@ -326,7 +340,12 @@ func (r *reading) ask(key, after []byte, maxBytes int) (*coordinator.ReadResult,
 	if after == nil && r.mayInline() {
 		request.Standby = r.session.Standby
 	}
-	return askReplicas(r, r.env.Coordinator.Read, request)
+	result, err := askReplicas(r, r.env.Coordinator.Read, request)
+	if err != nil {
+		return nil, err
+	}
+	r.account.RecordReads(1, len(result.Rows), cellBytes(&result.Static)+coordinator.RowBytes(result.Rows))
+	return result, nil
 }
 
 // mayInline reports whether the statement could be left behind in a stuck read: it has no permit of

@@ -29,7 +29,8 @@ const gatherBytes = 32 << 10
 type output struct {
 	w      Answer
 	sse    bool
-	sink   Sink // if set, it gets the matches, and nothing is written
+	sink   Sink                           // if set, it gets the matches, and nothing is written
+	record func(pages, events, bytes int) // Request.Record
 	begun  bool
 	marked time.Time // when the last watermark was written
 	buf    []byte    // that is not written yet
@@ -75,6 +76,9 @@ func (o *output) copySteps(ctx context.Context, b *batch, lines []int, events in
 	size := 0
 	for _, i := range lines {
 		size += len(b.line(i))
+	}
+	if o.record != nil {
+		o.record(1, len(lines), size)
 	}
 	if o.sse {
 		size += len(lines) * len("data: \n")

@@ -41,6 +41,8 @@ type Request struct {
 	Wait   time.Duration
 	SSE    bool
 	Holder *bounds.Holder
+	// Record, if set, is told of the pages of events that the client gets. A Query has Spent instead.
+	Record func(pages, events, bytes int)
 	// Warning is sent with the first watermark.
 	Warning string
 	// Query, if set, takes the place of Stream, Prefix, Type and Tenant.
@@ -170,7 +172,7 @@ func (t *Tailer) newReader(w Answer, q *Request, ranges token.Set, c cursor.Curs
 	now := time.Now()
 	d := &reader{
 		t: t, q: q, ranges: ranges, cursor: c, started: now, heard: now, marks: t.cfg.Marks, matcher: m,
-		out:   output{w: w, sse: q.SSE, marked: now},
+		out:   output{w: w, sse: q.SSE, record: q.Record, marked: now},
 		alone: aloneState{pageRows: firstPageRows(q.Batch)},
 
 		tenantPrefix: labelset.Prefix(q.Tenant),

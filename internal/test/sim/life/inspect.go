@@ -26,7 +26,7 @@ func (w *world) inspect() {
 	w.probeForData(m)
 	w.watchMerges()
 	route := oneOf(w.draw, "/", "/healthz", "/readyz", clusterStatusPath, "/v1/doctor", "/v1/doctor/safe-to-stop?node=self",
-		"/v1/staleness?table=dunlin.events", "/v1/layout", "/v1/layout/change", "/v1/streams/top?by=writes", "/v1/streams/top?by=size",
+		"/v1/staleness?table=dunlin.events", "/v1/layout", "/v1/layout/change", "/v1/streams/top?by=writes", "/v1/top?by=size",
 		"/v1/traffic", "/v1/traffic?history=true", "/v1/offline-tables", "/v1/hints", "/v1/repair", "/v1/users", "/metrics")
 	if w.extra.IntN(20) == 0 {
 		route = "/v1/queries"
