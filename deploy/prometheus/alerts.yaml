@@ -826,3 +826,21 @@ groups:
           summary: A producer keeps sending invalid records.
           description: "Cluster {{ $labels.cluster_name }} rejects {{ $value | printf `%.2f` }} records a second."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinrecordsrejected
+
+      # The rates keep a nearly idle table, whose share is 1, from firing.
+      - alert: DunlinHotPartition
+        expr: |
+          max by (cluster_name, cluster_id, keyspace, table, op) (
+            (
+              dunlin_table_hottest_partition_share > 0.5
+              and (dunlin_table_hottest_partition_rate{op="read"} > 1000 or dunlin_table_hottest_partition_rate{op="write"} > 10000)
+            )
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          )
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: One partition takes most of a busy table's load.
+          description: "One partition of {{ $labels.keyspace }}.{{ $labels.table }} takes {{ $value | humanizePercentage }} of a node's {{ $labels.op }}s of that table. Run dunlin top."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinhotpartition

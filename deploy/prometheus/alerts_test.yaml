@@ -1256,3 +1256,29 @@ tests:
               description: "Cluster dunlin rejects 2.00 records a second."
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinrecordsrejected
       - {alertname: DunlinRecordsRejected, eval_time: 30m}
+
+  # In cluster b, the partitions with a large share are not busy, and the busy one has a small share.
+  - name: DunlinHotPartition
+    interval: 1m
+    input_series:
+      - *a-n1
+      - *b-n1
+      - {series: 'dunlin_table_hottest_partition_share{namespace="a",instance="n1",keyspace="dunlin",table="kv",op="read"}', values: 0.9x20 0.1x20}
+      - {series: 'dunlin_table_hottest_partition_rate{namespace="a",instance="n1",keyspace="dunlin",table="kv",op="read"}', values: 2000x40}
+      - {series: 'dunlin_table_hottest_partition_share{namespace="b",instance="n1",keyspace="dunlin",table="kv",op="read"}', values: 1x40}
+      - {series: 'dunlin_table_hottest_partition_rate{namespace="b",instance="n1",keyspace="dunlin",table="kv",op="read"}', values: 5x40}
+      - {series: 'dunlin_table_hottest_partition_share{namespace="b",instance="n1",keyspace="dunlin",table="kv",op="write"}', values: 0.9x40}
+      - {series: 'dunlin_table_hottest_partition_rate{namespace="b",instance="n1",keyspace="dunlin",table="kv",op="write"}', values: 2000x40}
+      - {series: 'dunlin_table_hottest_partition_share{namespace="b",instance="n1",keyspace="dunlin",table="events",op="write"}', values: 0.1x40}
+      - {series: 'dunlin_table_hottest_partition_rate{namespace="b",instance="n1",keyspace="dunlin",table="events",op="write"}', values: 20000x40}
+    alert_rule_test:
+      - {alertname: DunlinHotPartition, eval_time: 14m}
+      - alertname: DunlinHotPartition
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, keyspace: dunlin, table: kv, op: read}
+            exp_annotations:
+              summary: One partition takes most of a busy table's load.
+              description: "One partition of dunlin.kv takes 90% of a node's reads of that table. Run dunlin top."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinhotpartition
+      - {alertname: DunlinHotPartition, eval_time: 22m}

@@ -151,20 +151,24 @@ func tables() panels {
 	return panels{
 		graph("Hot tables: writes", units.RowsPerSecond, "The ten with the most rows written."+other, busiest("dunlin_table_rows_written_total")),
 		graph("Hot tables: reads", units.RowsPerSecond, "The ten with the most rows read."+other, busiest("dunlin_table_rows_read_total")),
+		graph("Hottest partitions", units.OpsPerSecond, "Reads, or rows written, of each table's busiest partition, on the node where it is busiest. dunlin top names it."+other,
+			query{topTen(maxBy(labels+", op", "dunlin_table_hottest_partition_rate")), legend + " {{op}}"}),
 		graph("Slowest tables: p99", units.Seconds, "The ten slowest pairs of table and operation."+other,
-			query{topTen(quantile(0.99, labels+", op", "dunlin_table_request_duration_seconds")), legend + " {{op}}"}),
+			query{topTen(quantile(0.99, labels+", op", "dunlin_table_request_duration_seconds")), legend + " {{op}}"}).Span(12),
 		graph("Failed requests by table", units.RequestsPerSecond, "Not counting the mistakes of clients."+other,
-			busiest("dunlin_table_failed_requests_total")),
+			busiest("dunlin_table_failed_requests_total")).Span(12),
 		graph("Largest tables", units.BytesIEC, "The ten largest, with all their replicas on the selected nodes."+other,
-			query{topTen(sumBy(labels, "dunlin_table_disk_bytes")), legend}),
+			query{topTen(sumBy(labels, "dunlin_table_disk_bytes")), legend}).Span(12),
 		graph("Offline tables", units.BytesIEC, "Tables that are dropped but recoverable, or being restored. dunlin table offline lists them.",
-			query{sumBy("instance", "dunlin_table_offline_disk_bytes"), "{{instance}}"}),
+			query{sumBy("instance", "dunlin_table_offline_disk_bytes"), "{{instance}}"}).Span(12),
 	}
 }
 
 func users() panels {
 	byUser := func(counter string) query { return query{topTen(sumBy("user", rate(counter))), "{{user}}"} }
 	return panels{
+		graph("Reads by user", units.RequestsPerSecond, "The ten busiest users.", byUser("dunlin_user_reads_total")).Span(12),
+		graph("Bytes read by user", units.BytesPerSecondSI, "What their reads returned.", byUser("dunlin_user_read_bytes_total")).Span(12),
 		graph("Bytes written by user", units.BytesPerSecondSI, "Before compression and replication. A write rate limit applies to each node, so choose one node to compare.",
 			byUser("dunlin_user_written_bytes_total")),
 		graph("Rows written by user", units.RowsPerSecond, "The ten busiest users. Without authentication, all clients are (anonymous).",

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,13 +21,14 @@ var (
 	metricSelector = regexp.MustCompile(`\b((?:dunlin|process)_\w+)(\{[^}]*\})?`)
 )
 
-// alertSelectors returns the selectors in the alert rules, each with its metric's name at index 1.
+// alertSelectors returns the selectors in the alert rules, each with its metric's name at index 1. It leaves out
+// those of the hottest partitions, which only a table under load has: TestMonitoring looks for them then.
 func alertSelectors(t *testing.T) [][]string {
 	all := metricSelector.FindAllStringSubmatch(yamlComment.ReplaceAllString(contents(alertRulesPath), ""), -1)
 	if len(all) == 0 {
 		t.Fatalf("found no metrics in %s", alertRulesPath)
 	}
-	return all
+	return slices.DeleteFunc(all, func(selector []string) bool { return strings.HasPrefix(selector[1], "dunlin_table_hottest_partition_") })
 }
 
 func runCQL(t *testing.T, n *node, statements string) {
@@ -52,7 +54,7 @@ func exportSizeLimitMetrics(t *testing.T, nodes ...*node) {
 	}
 }
 
-// TestIdleSeries holds an idle node to the manual's 1,250 series, also with more tables than get their own labels.
+// TestIdleSeries holds an idle node to the manual's 1,300 series, also with more tables than get their own labels.
 // Every metric that an alert uses must be among them, except those that need a consumer group or a size limit.
 func TestIdleSeries(t *testing.T) {
 	parallel(t)
@@ -63,7 +65,7 @@ func TestIdleSeries(t *testing.T) {
 			status, page := get(n.admin() + "/metrics")
 			series := strings.Count(page, "\n") - strings.Count("\n"+page, "\n#")
 			t.Logf("%s has %d series", n.host, series)
-			if status != http.StatusOK || series > 1250 {
+			if status != http.StatusOK || series > 1300 {
 				t.Fatalf("%s: status %d, %d series", n.host, status, series)
 			}
 			for _, selector := range alertSelectors(t) {
@@ -155,6 +157,10 @@ func TestMonitoring(t *testing.T) {
 	bystander.start()
 	p.awaitAlerts()
 
+	await(t, 2*time.Minute, "all nodes to find the replicas converged", func() bool {
+		return p.values(`count(dunlin_cluster_converged_timestamp_seconds{namespace="shop"} > 0)`) == "3"
+	})
+
 	// An outage under load gives every panel something to show.
 	nodes[2].kill()
 	board := readDashboard(t, p)
@@ -167,6 +173,10 @@ func TestMonitoring(t *testing.T) {
 			t.Fatalf("a write at level all succeeded without a replica: %s", out)
 		}
 	})
+	const hottest = `dunlin_table_hottest_partition_share and dunlin_table_hottest_partition_rate{op=~"read|write"}`
+	if len(p.query(hottest)) == 0 {
+		t.Errorf("under load, no node exports %s, which an alert uses", hottest)
+	}
 	for cluster, want := range map[string]string{id: "2 ready, 1 down", bystanderID: "1 ready, 0 down"} {
 		if got := board.figure(cluster, "Nodes ready") + " ready, " + board.figure(cluster, "Nodes down") + " down"; got != want {
 			t.Errorf("the dashboard shows %s, want %s", got, want)
