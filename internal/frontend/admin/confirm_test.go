@@ -32,7 +32,7 @@ var (
 		"GET /v1/top", "GET /v1/streams/top", "GET /v1/traffic", "GET /v1/queries", "DELETE /v1/queries/{id}", "GET /v1/synopses", "POST /v1/synopses",
 		"POST /v1/init", "POST /v1/recover", "POST /v1/recover/plan", "POST /v1/clock/confirm", "GET /v1/ca",
 		"POST /v1/backup/catalog", "POST /v1/backup/segments", "POST /v1/restore/rows", "POST /v1/restore/erase", "POST /v1/restore/probe", "POST /v1/restore/checksum",
-		"GET /v1/session", "POST /v1/cql", // the console's: a login, and a statement, which decides for itself
+		"GET /v1/session", "POST /v1/logout", "POST /v1/cql", // the console's: a login, its end, and a statement, which decides for itself
 	}
 )
 

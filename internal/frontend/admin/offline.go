@@ -102,6 +102,27 @@ type UnfinishedMergeError struct {
 func (e *UnfinishedMergeError) Error() string { return e.Err.Error() + "\n" + e.Steps }
 func (e *UnfinishedMergeError) Unwrap() error { return e.Err }
 
+// AdvisedError is a refusal whose text ends with advice for the command line. Its problem has the text
+// of Err as "cause", so that the console can give advice of its own.
+type AdvisedError struct {
+	Err    error
+	Advice string // begins with what separates it from the text of Err
+}
+
+func (e *AdvisedError) Error() string { return e.Err.Error() + e.Advice }
+func (e *AdvisedError) Unwrap() error { return e.Err }
+
+// causeOf returns the text of an error without its advice, or "" if it has none.
+func causeOf(err error) string {
+	if advised, ok := errors.AsType[*AdvisedError](err); ok {
+		return advised.Err.Error()
+	}
+	if unfinished, ok := errors.AsType[*UnfinishedMergeError](err); ok {
+		return unfinished.Err.Error()
+	}
+	return ""
+}
+
 // The errors of MergeStep that are no conflict. They are wrapped.
 var (
 	ErrMergeUnavailable = errors.New("a merge needs all members")

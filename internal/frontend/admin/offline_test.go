@@ -2,7 +2,9 @@ package admin
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -55,6 +57,26 @@ func TestAnUnfinishedMergeHasAReason(t *testing.T) {
 		hasReason := strings.Contains(w.Body.String(), `"reason":"merge_unfinished"`)
 		if w.Code != status || hasReason != strings.HasSuffix(after, "later") {
 			t.Errorf("%s: %d %s", after, w.Code, w.Body)
+		}
+	}
+}
+
+func TestARefusalHasItsCauseWithoutAdvice(t *testing.T) {
+	advised := &AdvisedError{Err: ErrMergeNoRoom, Advice: ": add --as"}
+	for _, c := range []struct {
+		err  error
+		want string
+	}{
+		{advised, ErrMergeNoRoom.Error()},
+		{&UnfinishedMergeError{Err: advised, Steps: "add --merge"}, ErrMergeNoRoom.Error()},
+		{&UnfinishedMergeError{Err: ErrMergeUnavailable, Steps: "add --merge"}, ErrMergeUnavailable.Error()},
+		{ErrMergeCursor, ""},
+	} {
+		w := httptest.NewRecorder()
+		refuseUndo(w, c.err)
+		var got struct{ Detail, Cause string }
+		if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || got.Cause != c.want || got.Detail != c.err.Error() {
+			t.Errorf("%q: %s, want the cause %q", c.err, w.Body, c.want)
 		}
 	}
 }

@@ -43,6 +43,7 @@ JSON, for administrators if authentication is on:
 
 For the console, with each user's own permissions, unless console.data is off:
   GET /v1/session         who is logged in, and what they may do
+  POST /v1/logout         end the user's logins in the console
   POST /v1/cql            run one CQL statement
   and the routes of the HTTP port, which /v1/openapi.yaml lists
 

@@ -391,12 +391,12 @@ func answer(w http.ResponseWriter, v any) {
 
 // fail answers with a problem (RFC 9457).
 func fail(w http.ResponseWriter, status int, detail, field string) {
-	writeProblem(w, client.Problem{Status: status, Detail: detail, Field: field})
+	writeProblem(w, problem{Problem: client.Problem{Status: status, Detail: detail, Field: field}})
 }
 
 // failWith is fail with the text and the reason code of an error.
 func failWith(w http.ResponseWriter, status int, err error, field string) {
-	writeProblem(w, client.Problem{Status: status, Detail: err.Error(), Reason: reasonOf(err), Field: field})
+	writeProblem(w, problem{client.Problem{Status: status, Detail: err.Error(), Reason: reasonOf(err), Field: field}, causeOf(err)})
 }
 
 // reasonOf is the reason code of an error's problem, or empty.
@@ -410,7 +410,13 @@ func reasonOf(err error) string {
 	return ""
 }
 
-func writeProblem(w http.ResponseWriter, p client.Problem) {
+// problem adds the member that only the console reads.
+type problem struct {
+	client.Problem
+	Cause string `json:"cause,omitempty"` // see AdvisedError
+}
+
+func writeProblem(w http.ResponseWriter, p problem) {
 	p.Type = "about:blank"
 	p.Title = http.StatusText(p.Status)
 	w.Header().Set("Content-Type", "application/problem+json")

@@ -163,3 +163,19 @@ func (c *Console) sessionOf(r *http.Request) (session, error) {
 	}
 	return s, nil
 }
+
+// serveLogout ends the tickets of the caller's user.
+func (c *Console) serveLogout(w http.ResponseWriter, r *http.Request) {
+	if !c.guard(w, r) {
+		return
+	}
+	if c.env.Logins.Protected() {
+		caller := c.env.Logins.Anonymous(r.RemoteAddr)
+		if err := caller.Basic(r); err != nil {
+			failLogin(w, r, err)
+			return
+		}
+		caller.LogOut()
+	}
+	w.WriteHeader(http.StatusNoContent)
+}

@@ -65,6 +65,7 @@ type route struct {
 func (c *Console) routes() []route {
 	return []route{
 		{http.MethodGet, "/v1/session", c.serveSession, false},
+		{http.MethodPost, "/v1/logout", c.serveLogout, false},
 		{http.MethodPost, "/v1/cql", withoutTenant(c.withData(c.serveCQL)), true},
 	}
 }

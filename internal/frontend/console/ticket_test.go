@@ -101,3 +101,35 @@ func TestOnlyTheIssuerAcceptsATicketAndOnlyUnchanged(t *testing.T) {
 		}
 	}
 }
+
+func TestALogoutEndsAllEarlierTicketsOfItsUser(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		password := f.users.Add("ali", "read a/*")
+		bystander := f.ticketFor(t, f.users.Add("bo", "read b/*"))
+		expect := func(what, request string, want int, headers ...string) {
+			t.Helper()
+			if w := f.do(local, request, "", headers...); w.Code != want {
+				t.Errorf("%s: %d %s, want %d", what, w.Code, w.Body, want)
+			}
+		}
+		for _, byTicket := range []bool{false, true} {
+			copied := f.ticketFor(t, password)
+			time.Sleep(time.Minute)
+			renewed := f.ticketFor(t, password)
+			expect("a logout with a wrong password", "POST /v1/logout", http.StatusUnauthorized, kit.Basic("ali", "wrong"))
+			expect("a logout by another site", "POST /v1/logout", http.StatusForbidden, password, "Sec-Fetch-Site: cross-site")
+			expect("the copy before the logout", "GET /v1/session", http.StatusOK, copied)
+
+			credentials := password
+			if byTicket {
+				credentials = renewed
+			}
+			expect("the logout", "POST /v1/logout", http.StatusNoContent, credentials)
+			expect("the copy", "GET /v1/session", http.StatusUnauthorized, copied)
+			expect("the renewed ticket", "GET /v1/session", http.StatusUnauthorized, renewed)
+			expect("another user's ticket", "GET /v1/session", http.StatusOK, bystander)
+			expect("the next login's ticket", "GET /v1/session", http.StatusOK, f.ticketFor(t, password))
+		}
+	})
+}

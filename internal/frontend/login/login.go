@@ -54,6 +54,7 @@ type Logins struct {
 
 	ticketKey []byte    // never leaves the process
 	started   time.Time // tickets count their expiry from here
+	logouts   sync.Map  // by user: the key that has replaced ticketKey at the last logout
 }
 
 // chosen is a slow hash of a user.

@@ -2,6 +2,7 @@ package login
 
 import (
 	"crypto/hmac"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
@@ -22,7 +23,7 @@ const (
 
 // Ticket returns an Authorization header that stands in for the caller's password for an hour, so
 // that the console does not have to store a password. Only this process accepts the ticket, and only
-// while the user has that password.
+// while the user has that password and has not logged out.
 //
 // The result is empty unless the caller has logged in with a password: a ticket cannot be renewed
 // with a ticket.
@@ -33,8 +34,15 @@ func (c *Caller) Ticket() string {
 	// The monotonic clock dates a ticket, so a step of the wall clock does not extend it.
 	expiry := time.Since(c.logins.started) + ticketLifetime
 	claim := append(binary.BigEndian.AppendUint64(nil, uint64(expiry)), c.Name...)
-	ticket := append(c.logins.sign(claim, c.secret), claim...)
+	ticket := append(c.logins.sign(claim, c.Name, c.secret), claim...)
 	return ticketScheme + base64.RawURLEncoding.EncodeToString(ticket)
+}
+
+// LogOut ends all tickets that this process has issued to the caller's user. A page renews its
+// ticket, so the one that it shows is not the only one of which there may be a copy.
+func (c *Caller) LogOut() {
+	c.logins.logouts.Store(c.Name, []byte(rand.Text()))
+	c.Audit("logout", "", nil)
 }
 
 // redeem logs the caller in by a ticket.
@@ -51,7 +59,7 @@ func (c *Caller) redeem(text string) error {
 		return c.Refuse("login", "", ErrWrong)
 	}
 	for i := range role.Secrets {
-		if secret := &role.Secrets[i]; hmac.Equal(signature, c.logins.sign(claim, secret)) {
+		if secret := &role.Secrets[i]; hmac.Equal(signature, c.logins.sign(claim, role.Name, secret)) {
 			c.Name, c.secret, c.policy, c.role = role.Name, secret, policy, role
 			c.byTicket = true
 			return nil
@@ -62,9 +70,13 @@ func (c *Caller) redeem(text string) error {
 
 // sign covers the password's salted hash too. A new password therefore ends a ticket, and a new
 // user of the same name does not inherit it.
-func (l *Logins) sign(claim []byte, secret *access.Hash) []byte {
+func (l *Logins) sign(claim []byte, user string, secret *access.Hash) []byte {
 	password := sha256.Sum256(append([]byte(secret.Bcrypt), secret.SHA256...))
-	mac := hmac.New(sha256.New, l.ticketKey)
+	key := l.ticketKey
+	if renewed, ok := l.logouts.Load(user); ok {
+		key = renewed.([]byte)
+	}
+	mac := hmac.New(sha256.New, key)
 	mac.Write(password[:])
 	mac.Write(claim)
 	return mac.Sum(nil)

@@ -148,11 +148,12 @@ func (p *Policy) chooseMerge(ctx context.Context, name string, at cursor) (schem
 		return lineageAt(v, at)
 	}
 	if v.TableNamed(source.ClientKeyspace(), source.Name) == nil {
-		return nil, fmt.Errorf(`no table has the name %s, so there is nothing to merge with: run "dunlin table undrop %[1]s --id %d"`, source.ClientName(), source.ID)
+		advice := fmt.Sprintf(`: run "dunlin table undrop %s --id %d"`, source.ClientName(), source.ID)
+		return nil, advised(advice, "no table has the name %s, so there is nothing to merge with", source.ClientName())
 	}
 	l, err := v.Lineage(source.ID)
 	if err != nil {
-		return nil, fmt.Errorf("%s (id %d) cannot be merged: %w. Nothing was changed.\n%s", source.ClientName(), source.ID, err, stepsByHand(v, source))
+		return nil, advised(".\n"+stepsByHand(v, source), "%s (id %d) cannot be merged: %w. Nothing was changed", source.ClientName(), source.ID, err)
 	}
 	return l, nil
 }

@@ -37,8 +37,8 @@ func (p *Policy) checkRoom(ctx context.Context, l schema.Lineage) error {
 	if len(lacking) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: it writes a second copy of %s (id %d), for which %s. Nothing was changed.\n%s",
-		admin.ErrMergeNoRoom, source.ClientName(), source.ID, strings.Join(lacking, "; "), stepsWithoutRoom(p.env.Catalog.View(), source))
+	return advised(".\n"+stepsWithoutRoom(p.env.Catalog.View(), source), "%w: it writes a second copy of %s (id %d), for which %s. Nothing was changed",
+		admin.ErrMergeNoRoom, source.ClientName(), source.ID, strings.Join(lacking, "; "))
 }
 
 // roomToMerge is how much free space a member needs that stores so many bytes of the source. The

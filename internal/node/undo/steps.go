@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/frontend/admin"
 	"github.com/dunlindb/dunlin/internal/input/cqlname"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/model/types"
@@ -41,6 +42,11 @@ func stepsByHand(v *schema.View, source *schema.TableView) string {
 		fmt.Fprintf(&b, "Take the first step before %s", source.Offline.Until.Format(time.RFC3339))
 	}
 	return strings.TrimSuffix(b.String(), "\n")
+}
+
+// advised returns an error whose text ends with advice for the command line.
+func advised(advice, format string, args ...any) error {
+	return &admin.AdvisedError{Err: fmt.Errorf(format, args...), Advice: advice}
 }
 
 // stepsWithoutRoom tells how to get at the rows of an offline table whose merge does not fit.

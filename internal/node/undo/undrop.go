@@ -171,14 +171,14 @@ func (p *Policy) planUndrop(ctx context.Context, v *schema.View, t *schema.Table
 	if options.Replace {
 		// A refusal deletes nothing, so it need not wait for the shortage to last.
 		if id, full := p.findDisk(ctx, []uint32{u.holder.ID}, mayEndUndo); full {
-			return u, fmt.Errorf("the disk of node %s is full, so the present rows of %s could not be kept, and nothing was changed: undrop under another name with --as",
-				id, u.holder.FullName())
+			return u, advised(": undrop under another name with --as",
+				"the disk of node %s is full, so the present rows of %s could not be kept, and nothing was changed", id, u.holder.FullName())
 		}
 		return u, nil
 	}
 	advice := "undrop under another name with --as, or add --replace, which takes the present table offline in turn"
 	if u.holder.FullName() != t.ClientName() {
-		return u, fmt.Errorf("table %s already exists, and nothing was changed: %s", u.holder.FullName(), advice)
+		return u, advised(": "+advice, "table %s already exists, and nothing was changed", u.holder.FullName())
 	}
 	if v.Mergeable(t.ID) {
 		advice = "add --merge to have the old rows beside the new ones, " + advice
@@ -186,7 +186,7 @@ func (p *Policy) planUndrop(ctx context.Context, v *schema.View, t *schema.Table
 	rows, err := p.hasRows(ctx, u.holder, quorum.Quorum)
 	switch {
 	case err != nil:
-		return u, fmt.Errorf("cannot tell whether rows were written to %s since (%w), and nothing was changed: %s", u.holder.FullName(), err, advice)
+		return u, advised(": "+advice, "cannot tell whether rows were written to %s since (%w), and nothing was changed", u.holder.FullName(), err)
 	case !rows:
 		return u, nil
 	}
@@ -194,7 +194,7 @@ func (p *Policy) planUndrop(ctx context.Context, v *schema.View, t *schema.Table
 	if rows, err := p.hasRows(ctx, t, quorum.Quorum); !rows && err == nil {
 		return u, fmt.Errorf("table %s is online and has rows, while its offline copy (id %d) has none: there are no rows to bring back", u.holder.FullName(), t.ID)
 	}
-	return u, fmt.Errorf("table %s has rows that the undrop would hide, and nothing was changed: %s", u.holder.FullName(), advice)
+	return u, advised(": "+advice, "table %s has rows that the undrop would hide, and nothing was changed", u.holder.FullName())
 }
 
 // keepHolders gives the tables that lose their names an undo window, even where undo is turned

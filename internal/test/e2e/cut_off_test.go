@@ -100,7 +100,7 @@ func (o operator) triesEveryRoute() {
 		}
 		method, path := route[1], strings.ReplaceAll(route[2], "{table}", "k.t")
 		want := http.StatusServiceUnavailable
-		if strings.Contains(section, "Needs no majority") || path == "/v1/session" || path == "/v1/cql" {
+		if strings.Contains(section, "Needs no majority") || path == "/v1/session" || path == "/v1/logout" || path == "/v1/cql" {
 			want = http.StatusOK
 		}
 		if want == http.StatusOK && (method != http.MethodGet || skipped.MatchString(path)) {

@@ -255,7 +255,7 @@ POST /loki/api/v1/detected_field/{name}/values,
 DELETE /v1/queries/{id},POST /v1/synopses,POST /v1/layout/plan,DELETE /v1/layout/change,POST /v1/init,POST /v1/invitations,
 DELETE /v1/invitations,POST /v1/recover/plan,DELETE /v1/recover/loss,POST /v1/tables/{table}/plan,POST /v1/tables/{table}/merge,
 POST /v1/hints,POST /v1/repair,POST /v1/users,POST /v1/auth,POST /v1/ca,POST /v1/backup/catalog,POST /v1/backup/segments,
-POST /v1/backups`, ",")
+POST /v1/logout,POST /v1/backups`, ",")
 
 // restoreSteps are the routes that only "dunlin restore" can use, so its row stands for them.
 const restoreSteps = "POST /v1/restore/"

@@ -202,6 +202,9 @@
       does: Says whether authentication is on, who the caller is, and what the caller may do.
       permission: none
       response: internal/frontend/console.session
+    - pattern: POST /v1/logout
+      does: Ends all [tickets](../console.md#access) that this node has issued to the caller's user, and responds with 204.
+      permission: user
     - pattern: POST /v1/cql
       does: Runs one CQL statement. `consistency` is `quorum` by default. `page_size` is 100 by default, and at most 1,000.
       permission: user
