@@ -117,6 +117,13 @@ func (f *Finisher) Submit(ctx context.Context, s Subject) (Record, error) {
 	return f.journal.merge(r)[0], nil
 }
 
+// Running returns the running erasures that this node knows, oldest first. It asks no member: while an
+// erasure runs, members exchange its record at each step.
+func (f *Finisher) Running() []Record {
+	running, _ := f.journal.list(isRunning)
+	return running
+}
+
 func (f *Finisher) eventsTable() (uint32, error) {
 	t, err := rows.Table(f.env.View(), schema.EventsTable)
 	if err != nil {

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 
+	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/erasures"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -32,4 +33,22 @@ func (n *Node) newFinisher() (*erasures.Finisher, error) {
 			return schema.Completeness{}
 		},
 	})
+}
+
+// runningErasures describes the running erasures for the doctor.
+func (n *Node) runningErasures() doctor.Erasures {
+	running := n.erasures.Running()
+	if len(running) == 0 {
+		return doctor.Erasures{}
+	}
+	oldest := running[0]
+	gc := n.cfg.AntiEntropy
+	report := doctor.Erasures{
+		Running: len(running), At: int64(oldest.At), Age: max(0, n.wall.Now().Sub(oldest.Submitted.Time())),
+		Usual: 3*gc.PurgeLag + gc.PurgePace,
+	}
+	for _, w := range oldest.Waiting {
+		report.Waiting = append(report.Waiting, doctor.ErasureWait{Node: w.Node, Reason: w.Why})
+	}
+	return report
 }

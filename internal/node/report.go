@@ -13,7 +13,7 @@ import (
 func (n *Node) newReporter() *report.Reporter {
 	return report.New(report.Env{
 		Cluster: n.cluster, Facts: n.facts, Started: n.started, Physical: n.env.Physical, Now: n.wall.Now, Panics: n.panics,
-		Catalog: n.catalog, Roster: n.peers, Transport: n.transport, Consumers: n.consumers, Topology: n.Topology,
+		Catalog: n.catalog, Roster: n.peers, Transport: n.transport, Consumers: n.consumers, Topology: n.Topology, Erasures: n.runningErasures,
 		Disk: reportedDisk{n}, Engine: n.engine, Replica: n.replica, Labels: diskwatch.NewFigure[doctor.Label](n.diskWatch, n.panics),
 		Samples: n.staleness, Tables: n.metrics.tables, Traffic: n.metrics.traffic, Rejects: n.rejects,
 		Hints: n.Healing.hints, AntiEntropy: n.Healing.antientropy, Rebalance: n.rebalance,

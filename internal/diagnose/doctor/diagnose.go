@@ -63,6 +63,7 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e.checkRepair()
 	e.checkDiscards()
 	e.checkTombstoneGC()
+	e.checkErasures()
 	e.checkMerges()
 	e.checkRetention()
 	e.checkSuspendedPeriods()

@@ -155,6 +155,14 @@ func (f fact) applyToCluster(s *Snapshot) bool {
 			Name: f.words[1], Workers: f.number(2), GroupConfig: client.GroupConfig{Parts: 8},
 			GroupProgress: client.GroupProgress{LagSeconds: f.duration(3).Seconds(), ProgressAgeSeconds: f.duration(4).Seconds()},
 		})
+	case "erasures": // RUNNING AGE
+		s.Erasures = Erasures{Running: f.number(1), At: 1773468031250114, Age: f.duration(2), Usual: 25 * time.Minute}
+	case "erasure-waits": // NODE REASON
+		s.Erasures.Waiting = append(s.Erasures.Waiting, ErasureWait{Node: kit.Node(f.number(1)), Reason: f.rest(2)})
+	case "uptime": // of all nodes
+		for _, m := range s.reporting() {
+			m.Report.Uptime = f.duration(1)
+		}
 	case "group-stalled": // PARTS, of that group
 		s.Groups[len(s.Groups)-1].StalledParts = f.number(1)
 	case "group-paused": // that group

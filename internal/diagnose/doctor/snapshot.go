@@ -139,6 +139,7 @@ type Snapshot struct {
 	Replacing  ring.NodeID // the dead member that the next joiner replaces, if any
 	Change     *Change     // nil: no topology change is in progress
 	GCBlockers []GCBlocker
+	Erasures   Erasures
 	Groups     []client.Group // consumer groups, as the asked node last read them
 
 	Replication []client.ReplicationChange // that are copying, queued or blocked

@@ -41,6 +41,7 @@ type Env struct {
 	Transport Transport
 	Consumers Consumers
 	Topology  *topology.Manager
+	Erasures  func() doctor.Erasures
 
 	Disk    Disk
 	Engine  *storage.Engine

@@ -26,7 +26,7 @@ func (r *Reporter) Examine(ctx context.Context) (*doctor.Snapshot, error) {
 		View: v, Self: r.env.Self,
 		Cluster: doc.Name, Protected: doc.Protected(), Shortages: doc.Shortages(true), GCBlockers: r.gcBlockers(),
 		RecoveryLoss: doc.RecoveryLoss, Moved: r.env.Catalog.Moved(),
-		CountLabels: r.labels, Groups: r.env.Consumers.Groups(),
+		CountLabels: r.labels, Groups: r.env.Consumers.Groups(), Erasures: r.env.Erasures(),
 	}
 	if _, member := v.Ring.Index(s.Self); !member {
 		return nil, errors.New("this node is no longer a member of the cluster")

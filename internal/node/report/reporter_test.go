@@ -38,7 +38,7 @@ func TestMembersWithoutAReport(t *testing.T) {
 	table := v.Tables()[0].FullName()
 	parts := emptyParts{down: kit.Node(down)}
 	env := Env{
-		Catalog: parts, Roster: parts, Transport: parts, Consumers: parts,
+		Catalog: parts, Roster: parts, Transport: parts, Consumers: parts, Erasures: func() (none doctor.Erasures) { return none },
 		Self: kit.Node(self), Physical: time.Now, Now: time.Now, Panics: kit.Guard(t, panics.Admin, 4),
 		View: func() *schema.View { return v },
 		Call: func(ctx context.Context, to ring.NodeID, kind string, _ []byte) ([]byte, error) {
