@@ -10,9 +10,17 @@ export class ApiError extends Error {
     readonly status: number,
     /** Where a query is wrong. */
     readonly position?: Position,
+    /** Set if the message ends with advice for the command line. */
+    readonly refusal?: Refusal,
   ) {
     super(message);
   }
+}
+
+export interface Refusal {
+  /** The message without its advice. */
+  cause: string;
+  reason?: string;
 }
 
 /** Both count from 1, and the column counts characters. */
@@ -33,6 +41,8 @@ interface Options {
   workMs?: number;
   /** Error statuses that the caller handles. */
   expect?: number[];
+  /** The request outlasts its tab. */
+  keepalive?: boolean;
 }
 
 /**
@@ -81,9 +91,16 @@ export async function loadSession(signal: AbortSignal): Promise<Session> {
   return response.json();
 }
 
-export function logOut() {
+export function forgetLogin() {
   authorization = undefined;
   storeTicket(undefined);
+}
+
+/** Forgets the login at once, and has the node end its tickets, of which a copied or a closed tab may have one. */
+export async function logOut() {
+  const ending = request("v1/logout", { method: "POST", expect: [401], keepalive: true });
+  forgetLogin();
+  await ending;
 }
 
 /** Omits what is empty: the APIs refuse empty parameters. */
@@ -94,7 +111,7 @@ export function queryString(query: Query): string {
 }
 
 export async function request(path: string, options: Options = {}): Promise<Response> {
-  const { query = {}, method, body, signal, expect = [] } = options;
+  const { query = {}, method, body, signal, keepalive, expect = [] } = options;
   const headers = { ...(authorization && { Authorization: authorization }), ...options.headers };
   // The timeout ends with the header, because a tail's body has no end.
   const timeout = new AbortController();
@@ -105,6 +122,7 @@ export async function request(path: string, options: Options = {}): Promise<Resp
       method,
       headers,
       body,
+      keepalive,
       signal: signal ? AbortSignal.any([signal, timeout.signal]) : timeout.signal,
       // Dunlin sets no cookie, but an authenticating proxy may need its own. Without a secure context
       // the node cannot tell a browser, which would respond to its 401 with a prompt of its own.
@@ -122,8 +140,9 @@ export async function request(path: string, options: Options = {}): Promise<Resp
   if (response.status === 401) {
     onLoginLost();
   }
-  const problem: (Position & { detail?: string }) | null = await response.json().catch(() => null);
-  throw new ApiError(problem?.detail ?? `The node responded with status ${response.status}.`, response.status, { line: problem?.line, column: problem?.column });
+  const problem: (Position & Partial<Refusal> & { detail?: string }) | null = await response.json().catch(() => null);
+  const { detail = `The node responded with status ${response.status}.`, line, column, cause, reason } = problem ?? {};
+  throw new ApiError(detail, response.status, { line, column }, cause ? { cause, reason } : undefined);
 }
 
 export async function get<T>(path: string, query: Query, signal?: AbortSignal): Promise<T> {

@@ -8,6 +8,9 @@ export const plural = (n: number, noun: string) => `${count(n)} ${noun}${n === 1
 
 export const compact = (n: number) => n.toLocaleString("en-US", { notation: "compact", maximumSignificantDigits: 3 });
 
+/** A value of the user's data. A fraction loses only the digits that a sum of floats gets wrong. */
+export const exact = (n: number) => n.toLocaleString("en-US", { maximumSignificantDigits: Number.isInteger(n) ? 21 : 15 });
+
 export const percent = (share: number) => `${significant(share * 100)}%`;
 
 export function bytes(n: number): string {

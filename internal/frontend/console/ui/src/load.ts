@@ -73,29 +73,39 @@ export function useLoad<T>(key: unknown[] | null, load: (signal: AbortSignal) =>
 }
 
 export interface Action<T, A extends unknown[]> {
-  run: (...args: A) => Promise<void>;
+  /**
+   * Returns false, and does nothing, while the last run goes on. The caller must then tell the user,
+   * unless its inputs cannot change during a run, so that the request was only a repetition.
+   */
+  run: (...args: A) => boolean;
   busy: boolean;
+  /** Of the last run that has begun. */
+  args?: A;
   data?: T;
   error?: Error;
 }
 
 /** Runs something at the user's request, one at a time. */
 export function useAction<T, A extends unknown[]>(act: (...args: A) => Promise<T>): Action<T, A> {
-  const [state, setState] = useState<{ busy: boolean; data?: T; error?: Error }>({ busy: false });
+  const [state, setState] = useState<Omit<Action<T, A>, "run">>({ busy: false });
   const running = useRef(false);
-  const run = async (...args: A) => {
-    if (running.current) {
-      return;
-    }
-    running.current = true;
-    setState((old) => ({ busy: true, data: old.data }));
+  const finish = async (args: A) => {
     try {
-      setState({ busy: false, data: await act(...args) });
+      setState({ busy: false, args, data: await act(...args) });
     } catch (thrown) {
-      setState({ busy: false, error: asError(thrown) });
+      setState({ busy: false, args, error: asError(thrown) });
     } finally {
       running.current = false;
     }
+  };
+  const run = (...args: A) => {
+    if (running.current) {
+      return false;
+    }
+    running.current = true;
+    setState((old) => ({ busy: true, args, data: old.data }));
+    void finish(args);
+    return true;
   };
   return { ...state, run };
 }

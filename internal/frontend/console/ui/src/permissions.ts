@@ -26,11 +26,13 @@ function scopes(s: Session, right: Grant["right"]): string[] {
 
 /** Follows access.ParseScope. */
 function streamScope(on: string): StreamScope[] {
-  const [, kind, name = ""] = /^(keyspace|table|stream|prefix):(.+)$/s.exec(on) ?? [];
+  const [, kind, name = ""] = /^(keyspace|table|bucket|stream|prefix):(.+)$/s.exec(on) ?? [];
   switch (kind) {
     case "keyspace":
     case "table":
       return coversTable(on, "events") ? [{ name: "", prefix: true }] : [];
+    case "bucket":
+      return [];
     case "stream":
     case "prefix":
       return [{ name, prefix: kind === "prefix" }];
@@ -45,8 +47,15 @@ export function mayOnStream(s: Session, right: Grant["right"], stream: string): 
   return streamScopes(s, right).some(({ name, prefix }) => (prefix ? stream.startsWith(name) : stream === name));
 }
 
+export const mayErase = (s: Session) => streamScopes(s, "write").length > 0;
+
 export function mayList(s: Session, prefix: string): boolean {
   return streamScopes(s, "read").some((scope) => scope.prefix && prefix.startsWith(scope.name));
 }
 
-export const mayOnValues = (s: Session, right: Grant["right"]) => scopes(s, right).some((on) => coversTable(on, "kv"));
+/** The bucket's name must have no star and no backslash, which a grant escapes. */
+export function mayOnBucket(s: Session, right: Grant["right"], bucket: string): boolean {
+  const name = `bucket:${bucket}`;
+  const covers = (on: string) => on === name || (/^bucket:.*\*$/s.test(on) && name.startsWith(on.slice(0, -1)));
+  return scopes(s, right).some((on) => coversTable(on, "kv") || covers(on));
+}

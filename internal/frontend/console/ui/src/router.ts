@@ -30,6 +30,15 @@ export function update(changes: Query, entry: "push" | "replace" = "push") {
   }
 }
 
+/** Is update for a caller that may run after the user has left its view, such as a timer. It then changes nothing. */
+export function updateView(view: string, changes: Query, entry?: "push" | "replace") {
+  if (presentView() === view) {
+    update(changes, entry);
+  }
+}
+
+export const presentView = () => current().view;
+
 export function useRoute(): Route {
   const [route, setRoute] = useState(current);
   useEffect(() => {

@@ -10,6 +10,7 @@ import { Groups } from "./groups/groups";
 import { useLoad } from "./load";
 import { Backups } from "./operate/backups";
 import { Dropped } from "./operate/dropped";
+import { Erasures } from "./operate/erasures";
 import { Retention } from "./operate/retention";
 import { Running } from "./operate/running";
 import { Users } from "./operate/users";
@@ -18,7 +19,7 @@ import { NodePage } from "./overview/node";
 import { Outage } from "./overview/outage";
 import { Overview } from "./overview/overview";
 import { useTraffic } from "./overview/traffic";
-import { seesCluster, useSession } from "./permissions";
+import { mayErase, seesCluster, useSession } from "./permissions";
 import { QueryView } from "./query/query";
 import { href, type Params, useRoute } from "./router";
 import { SearchView } from "./search/search";
@@ -28,10 +29,12 @@ import { Stream } from "./streams/stream";
 import { ThemeContext } from "./theme";
 import type { Status } from "./types";
 
-const views = ["overview", "streams", "search", "groups", "consistency", "query", "users", "running", "backups", "retention", "dropped"] as const;
+const views = ["overview", "streams", "search", "groups", "consistency", "query", "users", "running", "backups", "retention", "erasures", "dropped"] as const;
 
 /** The views that need an administrator in a protected cluster. */
 const clusterViews = ["overview", "node", "users", "running", "backups", "retention", "dropped"];
+
+const dataViews = ["streams", "search", "groups", "query", "erasures"];
 
 const titles: Record<string, string> = { query: "CQL", dropped: "Dropped tables", running: "Running queries" };
 const titleOf = (view: string) => (Object.hasOwn(titles, view) ? titles[view]! : capitalize(view));
@@ -39,7 +42,8 @@ const titleOf = (view: string) => (Object.hasOwn(titles, view) ? titles[view]! :
 export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onToggleTheme: () => void }) {
   const session = useSession();
   const theme = useContext(ThemeContext);
-  const offered = views.filter((name) => !clusterViews.includes(name) || seesCluster(session));
+  const allowed = (name: string) => (name === "erasures" ? mayErase(session) : !clusterViews.includes(name) || seesCluster(session));
+  const offered = views.filter(allowed);
   const route = useRoute();
   const view = route.view || offered[0]!;
   // Polled here, so that the charts keep their history while another view is open.
@@ -94,7 +98,7 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
       case "consistency":
         return <Consistency params={params} status={status.data} />;
     }
-    if (view !== "search" && view !== "streams" && view !== "groups" && view !== "query") {
+    if (!dataViews.includes(view)) {
       return <Refused title="There is no such page" />;
     }
     if (session.data_refused) {
@@ -109,7 +113,11 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
     if (view === "query") {
       return <QueryView params={params} status={status} />;
     }
-    return params.stream ? <Stream key={params.stream} name={params.stream} params={params} /> : <StreamList params={params} />;
+    const members = status.data?.members ?? [];
+    if (view === "erasures") {
+      return allowed(view) ? <Erasures params={params} members={members} /> : <Refused title="This view is for users who may delete events" />;
+    }
+    return params.stream ? <Stream key={params.stream} name={params.stream} params={params} members={members} /> : <StreamList params={params} />;
   }
 
   return (

@@ -75,9 +75,13 @@ export class Cluster {
     return readFileSync(join(this.dir, `n${n}.log`), "utf8").slice(-2000);
   }
 
+  async run(...args) {
+    return (await promisify(execFile)(binary, args)).stdout;
+  }
+
   /** Runs an operator's command with the first node's admin key. */
-  async command(...args) {
-    return (await promisify(execFile)(binary, [...args, "--data-dir", join(this.dir, "n1")])).stdout;
+  command(...args) {
+    return this.run(...args, "--data-dir", join(this.dir, "n1"));
   }
 
   /** Appends events, which are objects or JSON, through the ordinary HTTP port. */
@@ -95,13 +99,13 @@ export class Cluster {
     }
   }
 
-  cql(statement) {
-    return post(`${this.admin()}/v1/cql`, "application/json", JSON.stringify({ statement }));
+  cql(statement, headers) {
+    return post(`${this.admin()}/v1/cql`, "application/json", JSON.stringify({ statement }), headers);
   }
 }
 
-async function post(url, type, body) {
-  const response = await fetch(url, { method: "POST", headers: { "Content-Type": type }, body });
+async function post(url, type, body, headers) {
+  const response = await fetch(url, { method: "POST", headers: { "Content-Type": type, ...headers }, body });
   if (!response.ok) {
     throw new Error(`${url}: ${await response.text()}`);
   }

@@ -271,6 +271,59 @@ browserTest("CQL is run and paged, and the schema is browsed", async (page) => {
   assert.doesNotMatch(page.url(), /sesame/);
 });
 
+/** Holds back the statements with a text, until the function that it returns is called. */
+async function holdCql(page, text) {
+  const { promise: released, resolve: release } = Promise.withResolvers();
+  await page.route("**/v1/cql", async (route) => {
+    if (route.request().postData().includes(text)) {
+      await released;
+    }
+    await route.continue();
+  });
+  return release;
+}
+
+browserTest("the editor says which statement a result is of, and which it has not run", async (page) => {
+  await cluster.cql("CREATE TABLE dunlin.moorings (id int PRIMARY KEY)");
+  const insert = "INSERT INTO dunlin.moorings (id) VALUES (1)";
+  const result = page.locator("section.card", { has: page.getByRole("heading", { name: "Result" }) });
+  await open(page, "query");
+  await runCql(page, "USE dunlin");
+  await see(result, "Done in");
+  const release = await holdCql(page, "INSERT");
+  await runCql(page, insert);
+  await see(result, insert);
+  assert.equal(await result.getByText("Done in").count(), 0);
+  await runCql(page, "TRUNCATE dunlin.moorings");
+  await see(page.getByRole("alert"), "This was not run");
+  release();
+  await see(result, "Done in");
+  assert.equal(await result.locator(".statement").textContent(), insert);
+  assert.equal(await page.getByRole("alert").locator(".statement").textContent(), "TRUNCATE dunlin.moorings");
+  assert.equal(await page.getByRole("dialog").count(), 0);
+  await screenshot(page, "query-not-run");
+  await runCql(page, "SELECT * FROM dunlin.moorings");
+  await see(result, "Page 1 · 1 row");
+  assert.equal(await page.getByRole("alert").count(), 0);
+});
+
+browserTest("Back from the editor finds the search as it was", async (page) => {
+  await open(page, `search?${new URLSearchParams({ q: '{stream="harbour/tugs"}' })}`);
+  const search = page.url();
+  await link(page, "CQL").click();
+  const release = await holdCql(page, "USE");
+  await runCql(page, "USE dunlin");
+  await page.getByLabel("CQL statement").fill("SELECT 1");
+  await page.goBack();
+  await page.getByLabel("LogQL query").waitFor();
+  const late = page.waitForEvent("requestfinished", (request) => !!request.postData()?.includes("USE"));
+  release();
+  await late;
+  await see(page, "No event matches");
+  assert.equal(await page.getByLabel("LogQL query").inputValue(), '{stream="harbour/tugs"}');
+  assert.equal(page.url(), search);
+});
+
 browserTest("the editor asks before a DROP or TRUNCATE", async (page) => {
   await cluster.cql("CREATE TABLE port.berths (id int PRIMARY KEY)");
   await cluster.cql("INSERT INTO port.berths (id) VALUES (1)");
@@ -301,6 +354,7 @@ browserTest("the editor asks before a DELETE of a partition or a range", async (
   const partition = "DELETE FROM calls WHERE ship = 'Ada'";
   await open(page, "query?keyspace=quay");
   await runCql(page, `${partition} AND day = 1`);
+  await see(page, "Done in");
   await cluster.until("the deletion of one row", async () => (await left()) === 2);
   for (const [statement, loss] of [
     [`${partition} AND day < 9`, "a range of rows of quay.calls"],
@@ -482,6 +536,50 @@ browserTest("a killed node shows up, falls behind, and recovers", async (page) =
   await page.getByRole("table", { name: "What still works" }).waitFor({ state: "detached" });
 });
 
+browserTest("an erasure shows what it waits for, on its own view, its stream's page and the overview", async (page) => {
+  const stream = `users/${markup}`;
+  await cluster.append([{ stream, data: "personal" }]);
+  await open(page, "erasures");
+  await see(page, "No erasure is running");
+  await cluster.kill(3);
+  await cluster.run("stream", "erase", stream, "--yes", "--node", cluster.host(1));
+  const waitsForNode = `Node ${cluster.host(3)}:7480 does not respond.`;
+  await see(rows(page, "Erasures"), waitsForNode);
+  await see(rows(page, "Erasures"), "Running");
+  await screenshot(page, "erasures");
+  await rows(page, "Erasures").getByRole("link").click();
+  await see(page, "their erasure has not finished");
+  await see(page, waitsForNode);
+  assert.equal(await page.locator("main img, main script").count(), 0);
+  await screenshot(page, "stream-erasing");
+  await open(page, "streams?stream=users/*");
+  await see(page, "files may still hold them");
+  await link(page, "Overview").click();
+  await see(page, "No erasure can finish without node");
+  await cluster.startNode(3);
+  await see(page, "The cluster is healthy");
+});
+
+browserTest("an erasure that has ended says whether it must be repeated", async (page) => {
+  // A real one takes a quarter of an hour.
+  const ended = { at: Date.UTC(2026, 2, 14) * 1000, ended: "2026-03-14T00:20:00Z", waiting: [] };
+  const erasures = [
+    { ...ended, state: "erased", prefix: "done/" },
+    { ...ended, state: "incomplete", stream: "restored", restored: true },
+    { ...ended, state: "incomplete", user: "ada", unsearched: true },
+  ];
+  await page.route("**/v1/erasures", (route) => route.fulfill({ json: { erasures } }));
+  await open(page, "erasures");
+  await see(rows(page, "Erasures").filter({ hasText: "a query of ada" }), "Some events may have been missed. Repeat the erasure.");
+  assert.deepEqual(await rows(page, "Erasures").locator(".badge").allTextContents(), ["Incomplete", "Incomplete", "Erased"]);
+  await screenshot(page, "erasures-ended");
+  await open(page, "streams?stream=restored");
+  await see(page.getByRole("alert"), "A restore may have brought events back.");
+  await open(page, "streams?stream=done/a");
+  await see(page, "of the prefix done/ ended 2026-03-14 00:20:00 UTC");
+  await see(page, "This stream has no events");
+});
+
 browserTest("when its own node stops, the console says so, and later goes on", async (page) => {
   const tail = await page.context().newPage();
   await open(tail, "streams?stream=harbour/restart&mode=live", 3);
@@ -491,6 +589,7 @@ browserTest("when its own node stops, the console says so, and later goes on", a
   assert.equal(await cluster.kill(3, "SIGTERM"), 0, cluster.log(3));
   await see(page, "This node does not respond");
   assert.equal(await page.getByText("healthy").count(), 0);
+  assert.equal(await link(page.getByRole("alert"), `${cluster.host(1)}:7483`).getAttribute("href"), `${cluster.admin(1)}/`);
   await screenshot(page, "lost");
   await see(tail, "The node of this console does not respond");
   await cluster.append([{ stream: "harbour/restart", data: "while it was away" }]);
@@ -552,19 +651,55 @@ browserTest("a protected cluster asks for a login, which outlasts a reload", asy
   assert.equal(await page.evaluate(() => sessionStorage.length), 0);
 });
 
+browserTest("a logout also ends the login of a copied tab, open or closed", async (page) => {
+  const password = await addUser("mate", "--read", "harbour/*");
+  const ticketOf = (tab) => tab.evaluate(() => sessionStorage.getItem("dunlin-ticket"));
+  const restore = async (ticket) => {
+    const tab = await page.context().newPage();
+    await tab.goto(`${cluster.admin()}/console/licenses.txt`);
+    await tab.evaluate((text) => sessionStorage.setItem("dunlin-ticket", text), ticket);
+    await open(tab, "streams");
+    return tab;
+  };
+  await open(page, "streams");
+  // The first tab has the password, and the copy only a ticket. Each of them logs out once.
+  for (const leaves of ["first", "copy"]) {
+    await logIn(page, "mate", password);
+    await button(page, "Log out").waitFor();
+    const ticket = await ticketOf(page);
+    const copy = await restore(ticket);
+    await button(copy, "Log out").waitFor();
+    const leaving = leaves === "copy" ? copy : page;
+    await Promise.all([leaving.waitForResponse("**/v1/logout"), button(leaving, "Log out").click()]);
+    await see(page, "Log in to Dunlin");
+    await see(copy, "Log in to Dunlin");
+    await see(await restore(ticket), "Your login is no longer valid");
+  }
+  await logIn(page, "mate", password);
+  await page.route("**/v1/logout", (route) => route.abort());
+  await button(page, "Log out").click();
+  await see(page, "the node has not confirmed it");
+});
+
 browserTest("an administrator sees users and their grants", async (page) => {
   const password = await addUser("harbourmaster", "--administrator");
   await addUser("pilot", "--read", "harbour/*", "--read", markup, "--append", "harbour/pilots", "--write", "table:dunlin.kv");
   await cluster.command("user", "limit", "pilot", "--write-rate", "5MB");
+  await addUser("relief");
+  await addUser("cadet");
+  for (const statement of ["GRANT harbourmaster TO relief", "GRANT relief TO cadet"]) {
+    await cluster.cql(statement, { Authorization: `Basic ${btoa(`harbourmaster:${password}`)}` });
+  }
   await open(page, "users");
   await logIn(page, "harbourmaster", password);
+  await see(rows(page, "Users").filter({ hasText: "cadet" }), "Administratorthrough the role harbourmaster");
   await see(rows(page, "Users").filter({ hasText: "harbourmaster" }), "Administrator");
   await see(rows(page, "Users").filter({ hasText: "pilot" }), markup);
   await see(rows(page, "Users").filter({ hasText: "pilot" }), "5 MB/s");
   assert.equal(await page.locator("main img, main script").count(), 0);
   await screenshot(page, "users");
   await page.getByLabel("Filter by name or grant").fill("dunlin.kv");
-  await rows(page, "Users").filter({ hasText: "harbourmaster" }).waitFor({ state: "detached" });
+  await rows(page, "Users").filter({ hasText: "harbourmaster" }).first().waitFor({ state: "detached" });
   assert.equal(await rows(page, "Users").count(), 1);
 });
 
@@ -592,7 +727,7 @@ browserTest("an administrator undrops, renames and merges tables", async (page) 
   await runCql(page, "INSERT INTO port.berths (id) VALUES (2)");
   await page.getByText("undrop").waitFor({ state: "detached" });
   await bringBack("Undrop");
-  await see(page.getByRole("dialog").getByRole("alert"), "rows");
+  assert.equal((await page.getByRole("dialog").getByRole("alert").textContent()).trim(), "Table port.berths has rows that the undrop would hide, and nothing was changed. Choose Merge or Rename.");
   await screenshot(page, "undo");
   await page.getByRole("radio", { name: "Merge" }).check();
   await button(page, "Bring back").click();
@@ -611,6 +746,7 @@ browserTest("a user sees and does only what they may", async (page) => {
   await see(page, "You may read these streams");
   await screenshot(page, "restricted");
   assert.equal(await link(page, "Overview").count(), 0);
+  assert.equal(await link(page, "Erasures").count(), 0);
   await link(page, "harbour/*").click();
   await link(page, "harbour/tugs").click();
   await see(page, '{"n":599,');

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { load } from "./load.js";
 
-const { follow, newFeed } = await load("streams/feed.ts");
+const { follow, isStalled, newFeed } = await load("streams/feed.ts");
 
 /** The cluster's clock is years away from the browser's. */
 const clusterStart = Date.UTC(2031, 0, 1);
@@ -68,4 +68,44 @@ test("a tail that was opened in a background tab catches up", async (t) => {
 
 test("a proxy's JSON does not replace the cursor", async (t) => {
   assert.deepEqual(await cursorsOf(t, [lines({ after: "cursor" }), lines({ message: "no route" })]), [null, "cursor", "cursor"]);
+});
+
+test("a tail is stalled while it does not advance, and reconnects after a silence", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout", "setInterval", "Date"], now: 0 });
+  globalThis.isSecureContext = false;
+  const responses = [];
+  t.mock.method(globalThis, "fetch", async (_, { signal }) => {
+    const start = (response) => {
+      responses.push(response);
+      signal.addEventListener("abort", () => response.error(signal.reason));
+    };
+    return new Response(new ReadableStream({ start }));
+  });
+  const pass = async (seconds) => {
+    for (let i = 0; i <= seconds; i++) {
+      t.mock.timers.tick(i === 0 ? 0 : 1000);
+      await new Promise(setImmediate);
+    }
+  };
+  const feed = newFeed({ name: "a", prefix: false }, true);
+  const controller = new AbortController();
+  const done = follow(feed, controller.signal);
+  const stalledAfter = async (seconds, watermark) => {
+    await pass(seconds);
+    responses.at(-1).enqueue(new TextEncoder().encode(`${JSON.stringify({ after: "cursor", ...watermark })}\n`));
+    await pass(0);
+    return isStalled(feed);
+  };
+  assert.equal(await stalledAfter(1, { complete: "1" }), false);
+  assert.equal(await stalledAfter(5, { complete: "2", waiting: { nodes: ["n"], ranges: 1 } }), true);
+  assert.equal(await stalledAfter(10, { complete: "2" }), false);
+  assert.equal(await stalledAfter(10, { complete: "2" }), true);
+  assert.equal(await stalledAfter(5, { complete: "3" }), false);
+  await pass(20);
+  assert.deepEqual([isStalled(feed), responses.length], [true, 1]);
+  await pass(15);
+  assert.deepEqual([feed.connected, feed.error.message, responses.length], [false, "This node has sent nothing for 30 seconds.", 2]);
+  assert.equal(await stalledAfter(1, { complete: "4" }), false);
+  controller.abort();
+  await done;
 });

@@ -6,7 +6,7 @@ import { load } from "./load.js";
 
 const { indent, rawMember } = await load("json.ts");
 const { rates, whyNoReadLatency } = await load("overview/rates.ts");
-const { mayList, mayOnStream, mayOnValues } = await load("permissions.ts");
+const { mayErase, mayList, mayOnBucket, mayOnStream } = await load("permissions.ts");
 const { earlierPoints } = await load("overview/history.ts");
 const { exampleFor, lossOf } = await load("query/statement.ts");
 const { shellLocation, shellWord } = await load("operate/shell-word.ts");
@@ -134,7 +134,11 @@ test("permissions are read as the node writes them", () => {
   assert.ok(!mayOnStream(user("read", "stream:a*"), "read", "ab"));
   assert.ok(mayList(user("read", "*"), "") && mayList(user("read", "keyspace:dunlin"), ""));
   assert.ok(!mayList(user("read", "a"), "a") && !mayList(user("read", "table:dunlin.kv"), ""));
-  assert.ok(mayOnValues(user("read", "table:dunlin.kv"), "read") && !mayOnValues(user("read", "*"), "read"));
+  const readsCarts = (on) => mayOnBucket(user("read", on), "read", "carts");
+  assert.ok(["table:dunlin.kv", "bucket:carts", "bucket:car*", "bucket:*"].every(readsCarts));
+  assert.ok(!["*", "carts", "bucket:car", "bucket:car\\*", "stream:bucket:carts", "prefix:bucket:"].some(readsCarts));
+  assert.ok(!mayOnStream(user("read", "bucket:*"), "read", "bucket:a") && mayOnStream(user("read", "prefix:bucket:"), "read", "bucket:a"));
+  assert.ok(mayErase(user("write", "a")) && !mayErase(user("append", "a")) && !mayErase(user("write", "bucket:a")));
 });
 
 test("sizes and times", () => {

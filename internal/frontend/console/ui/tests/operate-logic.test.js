@@ -4,6 +4,8 @@ import { test } from "node:test";
 import { load } from "./load.js";
 
 const { catalogSentence, keyspaceRows } = await load("overview/outcomes.ts");
+const { heldGrants } = await load("operate/roles.ts");
+const { withoutPassword } = await load("query/statement.ts");
 const { keptFor } = await load("operate/kept.ts");
 
 const outcome = (failing, ...needed) => ({ failing_ranges: failing, ...(needed.length > 0 && { needed }) });
@@ -61,4 +63,20 @@ test("events are kept for the shortest of the rule, the table's period and what 
   ]) {
     assert.deepEqual(keptFor(periods), { time, cause }, JSON.stringify(periods));
   }
+});
+
+test("a user holds the grants of its roles and of theirs, each once", () => {
+  const [read, admin] = [{ right: "read", on: "a" }, { right: "admin", on: "keyspace:*" }];
+  const users = [
+    { name: "ada", grants: [read], roles: ["oncall", "dropped"] },
+    { name: "oncall", grants: [read], roles: ["root"] },
+    { name: "root", grants: [admin], roles: ["oncall"] },
+  ];
+  assert.deepEqual(heldGrants(users[0], new Map(users.map((u) => [u.name, u]))), [{ ...read, through: undefined }, { ...admin, through: "root" }]);
+});
+
+test("a result names its statement without a password", () => {
+  assert.equal(withoutPassword("CREATE ROLE 'x' WITH Password='it''s' AND LOGIN = true"), "CREATE ROLE 'x' WITH Password='…' AND LOGIN = true");
+  assert.equal(withoutPassword("ALTER USER x WITH PASSWORD $$a\n'b$$"), "ALTER USER x WITH PASSWORD '…'");
+  assert.equal(withoutPassword("CREATE USER x WITH PASSWORD 'unclosed"), "CREATE USER x WITH PASSWORD '…'");
 });

@@ -4,9 +4,10 @@ import { test } from "node:test";
 import { load } from "./load.js";
 
 const { countQuery, errorOffset, highlighter, logQuery, parseScope } = await load("search/logql.ts");
-const { isLogQuery } = await load("search/outline.ts");
+const { isLogQuery, thresholdOf } = await load("search/outline.ts");
 const { formatTime, parseTime, resolve } = await load("search/range.ts");
-const { histogram, scale, sum } = await load("search/series.ts");
+const { coarsen, histogram, scale, sum } = await load("search/series.ts");
+const { idFields, sameIdSearch } = await load("search/same.ts");
 const { fitWindows } = await load("search/windows.ts");
 const { listEntries, sorted, streamsPerPage } = await load("streams/folders.ts");
 const { preview } = await load("streams/preview.ts");
@@ -133,4 +134,38 @@ test("only windows that are shorter than the step are widened", () => {
   for (const window of ["1h", "60m", "1y", "0s", "1.5m", "1s1m", "5", "$__auto"]) {
     assert.deepEqual(fitWindows(query(window, window), hour), { query: query(window, window), short: [] }, window);
   }
+});
+
+test("a threshold compares series, and a label filter does not", () => {
+  for (const [query, want] of [
+    ['rate({a="b"}[1m]) > 1', ">"],
+    ['sum by (a) (count_over_time({a!="b"} != "x" | json | (n > 1) [1m])) <= bool 3', "<"],
+    ['topk(3, bytes_rate({a="b"}[1m]) == 0)', "="],
+    ['sum(count_over_time({a="b"} | json | status >= 500 [1m]))', undefined],
+    ['rate(({a="b"})[1m] | logfmt | n < 2) / 2 # > 1', undefined],
+  ]) {
+    assert.equal(thresholdOf(query), want, query);
+  }
+});
+
+test("a chart's bucket keeps the extreme of the points that end within it", () => {
+  const values = Object.assign([], { 0: 1, 2: 5, 3: NaN, 4: 2, 5: 3, 9: 7 });
+  const coarse = (pick) => Array.from(coarsen(values, { from: 0, to: 120, step: 10 }, { from: 0, to: 120, step: 30 }, pick));
+  assert.deepEqual(coarse(Math.max), [5, 3, undefined, 7]);
+  assert.deepEqual(coarse(Math.min), [1, 2, undefined, 7]);
+});
+
+test("every id of an event is offered, and its search reaches a day to each side", () => {
+  const data = { at: "2026-03-14T06:00:00Z", a: "host-01", b: "10.0.0.1", c: "v1.2.3-rc1", d: "pod-7f9c", load: 52.503904, user_id: 7, request_id: "req-4" };
+  const event = { time: "2026-03-14T06:00:00Z", data: JSON.stringify(data) };
+  const ids = idFields(event);
+  assert.deepEqual(ids.map(({ name }) => name), ["request_id", "a", "b", "c", "d"]);
+  const rangeOf = (params) => {
+    const { from, to } = sameIdSearch(event, ids[0], params, Date.UTC(2026, 2, 15));
+    return [from, to];
+  };
+  assert.deepEqual(rangeOf({ from: "2026-03-14 06:00", to: "2026-03-14 06:01" }), ["2026-03-13 06:00", "2026-03-15 06:00"]);
+  assert.deepEqual(rangeOf({ from: "now-24h" }), ["2026-03-13 06:00", undefined]);
+  assert.deepEqual(rangeOf({ from: "now-7d" }), ["now-7d", undefined]);
+  assert.deepEqual(rangeOf({ from: "all", to: "2027-01-01" }), ["all", "2027-01-01"]);
 });

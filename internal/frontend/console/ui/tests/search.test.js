@@ -279,6 +279,12 @@ browserTest("with a node down, a search at all fails, and one at quorum is whole
   await see(page.locator(".results").getByRole("alert"), "Try again");
   await field(page, "Read level").selectOption("quorum");
   await total(page, shop.length);
+
+  await button(page, "Live").click();
+  await page.locator(".badge.good", { hasText: "Live" }).waitFor();
+  await field(page, "Read level").selectOption("all");
+  await page.locator(".badge.warning", { hasText: "Stalled" }).waitFor();
+  await screenshot(page, "search-stalled");
 });
 
 browserTest("escaped text is found and marked, and a stack trace has lines", async (page) => {
@@ -303,7 +309,7 @@ browserTest("a result names its likely cause, and marks the events that a stage 
   await screenshot(page, "search-warnings");
 });
 
-// This test comes last, because its stream would change the totals of the others.
+// The tests from here on come last, because their streams would change the totals of the others.
 browserTest("a chart over days shows a burst between two points, or says that it skips time", async (page) => {
   await cluster.append(Array.from({ length: 50 }, (_, n) => ({ stream: "burst", time: "2026-03-12T09:17:00Z", data: n })));
   const q = 'sum(count_over_time({stream="burst"}[1m]))';
@@ -315,7 +321,7 @@ browserTest("a chart over days shows a burst between two points, or says that it
   await screenshot(page, "search-fitted");
   await button(page, "Keep [1m]").click();
   await see(page, "This chart skips time: its points are 2h apart, and [1m] covers only 0.833% of that.");
-  await see(page, "No event matches");
+  await see(page, "The result has no points");
   await screenshot(page, "search-skipping");
   await button(page, "Use [2h]").click();
   await see(page, "1 series");
@@ -323,4 +329,50 @@ browserTest("a chart over days shows a burst between two points, or says that it
   // The window that is sent is shorter as text, and an error still points into what was typed.
   await open(page, "search", { q: `${q.replace("1m", "1m30s")} + oops(1)`, ...theWeek });
   assert.equal(await page.getByRole("alert").locator("mark").textContent(), "oops");
+});
+
+browserTest("a threshold over days applies to the window as it is written", async (page) => {
+  const burst = (time, length) => Array.from({ length }, (_, n) => ({ stream: "spikes", time, data: n }));
+  // Only the first and the last exceed one event a second. They lie in different requests.
+  await cluster.append([...burst("2026-03-09T09:17:00Z", 120), ...burst("2026-03-10T09:17:00Z", 50), ...burst("2026-03-10T09:27:00Z", 50), ...burst("2026-03-14T23:30:00Z", 90)]);
+  const theWeek = { from: "2026-03-08", to: "2026-03-15" };
+  const points = async () => (await download(page)).trimEnd().split("\n").map((line) => JSON.parse(line)).map(({ time, value }) => [time, value]);
+  await open(page, "search", { q: 'sum(rate({stream="spikes"}[1m])) > 1', ...theWeek });
+  await see(page, "The query ran at steps of 1m. The chart shows the highest value of each 2h.");
+  assert.deepEqual(await points(), [["2026-03-09T09:18:00.000Z", 2], ["2026-03-14T23:31:00.000Z", 1.5]]);
+  assert.match(await page.locator("path.dots").getAttribute("d"), /^(M[^M]+){2}$/);
+  await screenshot(page, "search-threshold");
+  await open(page, "search", { q: 'sum(count_over_time({stream="spikes"}[1m])) > 120', ...theWeek });
+  await see(page, "No point passes the comparison");
+});
+
+browserTest("a reading shows with all its digits and its time, and a click on its point zooms to it", async (page) => {
+  await cluster.append([{ stream: "gps", time: "2026-03-14T06:20:30Z", data: { lat: 52.503904 } }]);
+  for (const offset of [-3, 3]) {
+    await open(page, "search", { q: 'last_over_time({stream="gps"} | json | unwrap lat [1m])', ...theHour });
+    await see(page, "1m per point");
+    assert.deepEqual((await rows(page, "Series").locator("td.number").allTextContents()).slice(-2), ["52.503904", "2026-03-14 06:21"]);
+    const plot = await page.locator(".plot").boundingBox();
+    await page.mouse.move(plot.x + (plot.width * 21) / 60 + offset, plot.y + 20);
+    await see(page.locator(".tip"), "52.503904");
+    await screenshot(page, "search-reading");
+    await page.mouse.click(plot.x + (plot.width * 21) / 60 + offset, plot.y + 20);
+    await see(page, "2026-03-14 06:20 to 06:21 UTC");
+  }
+});
+
+browserTest("the same id is the whole id, also beyond a zoomed range", async (page) => {
+  const machine = { host: "host-01", address: "10.0.0.1", release: "v1.2.3-rc1", pod: "pod-7f9c" };
+  const event = (time, data) => ({ stream: "ids", time: `2026-02-01T${time}:00Z`, data });
+  const others = ["req-420", "req-42-b", "req-42.1", "xreq-42", "old-req-42"].map((request_id) => event("10:05", { request_id }));
+  await cluster.append([event("10:00", { ...machine, request_id: "req-42" }), event("09:00", "begun:\nreq-42"), event("11:00", { message: "Finished req-42." }), ...others]);
+  await open(page, "search", { streams: "ids", from: "2026-02-01 10:00", to: "2026-02-01 10:01" });
+  await rows(page).click();
+  await screenshot(page, "search-ids");
+  await link(page, "Same request_id").click();
+  await total(page, 3);
+  assert.deepEqual(await rows(page).locator("mark").allTextContents(), ["req-42", "req-42", "req-42"]);
+  await screenshot(page, "search-same");
+  await button(page, "Whole word").click();
+  await total(page, 8);
 });

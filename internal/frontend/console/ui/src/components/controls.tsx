@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useId, useRef, useState } from "preact/hooks";
-import { type Paging, useDraft } from "../router";
+import { type Paging, presentView, useDraft } from "../router";
 import { Icon } from "./icon";
 
 /** Gives an element the keyboard's focus, if the one that had it was removed. */
@@ -82,7 +82,8 @@ export function Search({ label, value = "", onSearch }: { label: string; value?:
     if (text === value) {
       return;
     }
-    const timer = setTimeout(() => latest.current(text), searchDelayMs);
+    const view = presentView();
+    const timer = setTimeout(() => presentView() === view && latest.current(text), searchDelayMs);
     return () => clearTimeout(timer);
   }, [text, value]);
   return (

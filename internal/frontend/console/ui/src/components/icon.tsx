@@ -12,6 +12,7 @@ const paths = {
   backups: "M2 3h12v3H2zM3 6v7h10V6M6.5 8.75h3",
   retention: circle(8, 8, 6.25) + "M8 4.5V8l2.4 1.6",
   dropped: "M5.5 3 2.5 6l3 3M2.5 6H10a3.5 3.5 0 0 1 0 7H6.5",
+  erasures: "M6.5 13.5 2 9l6.5-6.5L14 8l-5.5 5.5zM5 6l5.5 5.5M8.5 13.5H14",
   menu: "M2.5 4h11M2.5 8h11M2.5 12h11",
   close: "m3.5 3.5 9 9M12.5 3.5l-9 9",
   search: circle(7, 7, 4.5) + "M10.5 10.5 14 14",

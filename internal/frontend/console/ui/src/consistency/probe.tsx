@@ -1,11 +1,14 @@
+import { useState } from "preact/hooks";
 import { asError, request } from "../api";
 import { Icon } from "../components/icon";
 import { Card, type Tone } from "../components/layout";
 import { Empty, ErrorNotice, Notice } from "../components/states";
 import { capitalize, latency, shortId } from "../format";
 import { useAction } from "../load";
-import { mayOnValues, useSession } from "../permissions";
+import { mayOnBucket, useSession } from "../permissions";
 import type { Member, Receipt } from "../types";
+
+const bucket = "dunlin-console";
 
 interface Result {
   w: string;
@@ -18,7 +21,7 @@ interface Result {
 
 /** Writes a key that was never used, so a read that does not find it is stale. */
 async function probe(w: string, r: string): Promise<Result> {
-  const key = { bucket: "dunlin-console", key: crypto.getRandomValues(new Uint32Array(3)).join("-"), receipt: 1 };
+  const key = { bucket, key: crypto.getRandomValues(new Uint32Array(3)).join("-"), receipt: 1 };
   const written = await request("v1/kv", { method: "PUT", query: { ...key, w, ttl: "1m" }, body: "probe" });
   const result: Result = { w, r, write: (await written.json()).receipt };
   try {
@@ -31,16 +34,18 @@ async function probe(w: string, r: string): Promise<Result> {
 
 export function Probe({ w, r, members }: { w: string; r: string; members: Member[] }) {
   const session = useSession();
-  const allowed = !session.data_refused && mayOnValues(session, "write") && mayOnValues(session, "read");
+  const allowed = !session.data_refused && mayOnBucket(session, "write", bucket) && mayOnBucket(session, "read", bucket);
   const { run, busy, data, error } = useAction(probe);
+  const [notSent, setNotSent] = useState(false);
   const button = allowed && (
-    <button class="primary" aria-busy={busy} onClick={() => run(w, r)}>
+    <button class="primary" aria-busy={busy} onClick={() => setNotSent(!run(w, r))}>
       <Icon name="play" />
       Write and read
     </button>
   );
   return (
     <Card title="Try these levels" note="Which replicas respond, and when" actions={button}>
+      {notSent && <Notice tone="warning">Your last test was not sent, because the one before it was still running.</Notice>}
       <ErrorNotice error={error} />
       {data && <Outcome result={data} members={members} />}
       {!data && !error && allowed && (
@@ -50,7 +55,7 @@ export function Probe({ w, r, members }: { w: string; r: string; members: Member
       )}
       {!allowed && (
         <Empty icon="locked" title="You may not send this test">
-          {capitalize(session.data_refused ?? "it needs the read and write permissions on table:dunlin.kv")}.
+          {capitalize(session.data_refused ?? `it needs the read and write permissions on bucket:${bucket}`)}.
         </Empty>
       )}
     </Card>

@@ -1,4 +1,5 @@
 import { useEffect, useState } from "preact/hooks";
+import { ApiError } from "../api";
 import { Code, Field, Segments } from "../components/controls";
 import { Dialog } from "../components/dialog";
 import { ErrorNotice, Notice } from "../components/states";
@@ -15,6 +16,21 @@ const ways = {
 };
 
 type Way = keyof typeof ways;
+
+/** The node's advice names flags of the command, so the dialog gives its own. */
+function withOwnAdvice(error: Error | undefined, way: Way, mergeable: boolean): Error | undefined {
+  const refusal = error instanceof ApiError && error.refusal;
+  if (!refusal) {
+    return error;
+  }
+  const advice = {
+    Undrop: mergeable ? "Choose Merge or Rename." : "Choose Rename.",
+    Merge: "Choose Rename to have the old rows under another name.",
+    Rename: "Enter another name.",
+  };
+  const unfinished = "The merge is unfinished, so the offline copy is kept. Merge again to finish it, or choose Rename.";
+  return new Error(`${refusal.cause}. ${refusal.reason === "merge_unfinished" ? unfinished : advice[way]}`);
+}
 
 export function UndoDialog({ table, onDone, onClose }: { table: OfflineTable; onDone: (outcome: Outcome) => void; onClose: () => void }) {
   const { administrator } = useSession();
@@ -47,7 +63,7 @@ export function UndoDialog({ table, onDone, onClose }: { table: OfflineTable; on
       <p>{ways[way]}</p>
       {way === "Rename" && (
         <Field label="New name">
-          <input required spellcheck={false} autocapitalize="none" value={name} onInput={(e) => setName(e.currentTarget.value)} />
+          <input required readOnly={undo.busy} spellcheck={false} autocapitalize="none" value={name} onInput={(e) => setName(e.currentTarget.value)} />
         </Field>
       )}
       {!administrator && (
@@ -57,7 +73,7 @@ export function UndoDialog({ table, onDone, onClose }: { table: OfflineTable; on
         </div>
       )}
       {undo.busy && way === "Merge" && <Notice tone="info">{plural(merged, "row")} merged so far. Keep this page open.</Notice>}
-      {way === tried && <ErrorNotice error={undo.error} />}
+      {way === tried && <ErrorNotice error={withOwnAdvice(undo.error, way, mergeable)} />}
     </Dialog>
   );
 }

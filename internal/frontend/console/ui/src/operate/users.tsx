@@ -6,14 +6,11 @@ import { capitalize, plural } from "../format";
 import { useLoad } from "../load";
 import { useSession } from "../permissions";
 import { type Params, update } from "../router";
-import type { Grant } from "../types";
+import { type Held, heldGrants, type Holder } from "./roles";
 
-interface User {
-  name: string;
+interface User extends Holder {
   /** Only their kinds: "generated" or "chosen". */
   secrets: string[] | null;
-  grants: Grant[] | null;
-  roles?: string[];
   no_login?: boolean;
   /** Bytes per second on each node. */
   write_rate?: number;
@@ -59,7 +56,8 @@ export function Users({ params }: { params: Params }) {
 
 function UserTable({ users, filter, self }: { users: User[]; filter: string; self?: string }) {
   const wanted = filter.trim().toLowerCase();
-  const texts = (u: User) => [u.name, ...(u.roles ?? []), ...(u.grants ?? []).map((g) => (g.right === "admin" ? "administrator" : `${g.right} ${g.on}`))];
+  const byName = new Map(users.map((u) => [u.name, u]));
+  const texts = (u: User) => [u.name, ...(u.roles ?? []), ...heldGrants(u, byName).map((g) => (g.right === "admin" ? "administrator" : `${g.right} ${g.on}`))];
   const shown = users.filter((u) => texts(u).some((text) => text.toLowerCase().includes(wanted)));
   if (shown.length === 0) {
     return <Empty icon="users" title={users.length === 0 ? "There are no users yet" : "No user matches"} />;
@@ -91,7 +89,7 @@ function UserTable({ users, filter, self }: { users: User[]; filter: string; sel
                 <WriteRate limit={user.write_rate} />
               </td>
               <td class="fill wrap wide">
-                <Grants user={user} />
+                <Grants grants={heldGrants(user, byName)} roles={user.roles ?? []} />
               </td>
             </tr>
           ))}
@@ -129,26 +127,34 @@ function WriteRate({ limit }: { limit?: number }) {
   );
 }
 
-function Grants({ user }: { user: User }) {
-  const grants = user.grants ?? [];
-  if (grants.some((g) => g.right === "admin")) {
-    return <Badge tone="info">Administrator</Badge>;
+function Grants({ grants, roles }: { grants: Held[]; roles: string[] }) {
+  const admin = grants.find((g) => g.right === "admin");
+  if (admin) {
+    return (
+      <>
+        <Badge tone="info">Administrator</Badge>
+        {admin.through && <small>through the role {admin.through}</small>}
+      </>
+    );
   }
-  const lines = [
-    ...rights.map((right) => ({ label: capitalize(right), names: grants.filter((g) => g.right === right).map((g) => g.on) })),
-    { label: "Roles", names: user.roles ?? [] },
-  ].filter(({ names }) => names.length > 0);
+  const lines: { label: string; items: Pick<Held, "on" | "through">[] }[] = [
+    ...rights.map((right) => ({ label: capitalize(right), items: grants.filter((g) => g.right === right) })),
+    { label: "Roles", items: roles.map((on) => ({ on })) },
+  ].filter(({ items }) => items.length > 0);
   if (lines.length === 0) {
     return <Missing />;
   }
   return (
     <dl class="grants">
-      {lines.map(({ label, names }) => (
+      {lines.map(({ label, items }) => (
         <div key={label}>
           <dt>{label}</dt>
           <dd>
-            {names.map((name) => (
-              <code key={name}>{name}</code>
+            {items.map(({ on, through }) => (
+              <code key={on}>
+                {on}
+                {through && <bdi class="muted"> through {through}</bdi>}
+              </code>
             ))}
           </dd>
         </div>

@@ -66,7 +66,7 @@ function Outdated({ error, at, nodes }: { error: Error; at: string; nodes: Node[
       {others.length > 0 && " Other nodes serve this console too:"}
       {others.map((n) => (
         <a key={n.id} class="spaced" href={consoleUrl(n)}>
-          {n.http}
+          {n.admin}
         </a>
       ))}
     </Notice>

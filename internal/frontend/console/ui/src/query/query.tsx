@@ -3,12 +3,13 @@ import { cql, type Statement } from "../api";
 import { Form, refocus, Segments, Select } from "../components/controls";
 import { Icon } from "../components/icon";
 import { Card, PageHeader } from "../components/layout";
+import { Notice } from "../components/states";
 import { type Loaded, useAction, useLoad } from "../load";
 import { useSession } from "../permissions";
-import { type Params, update, useDraft } from "../router";
+import { type Params, updateView, useDraft } from "../router";
 import type { Status } from "../types";
 import { ConfirmStatement } from "./confirm";
-import { type Page, Results } from "./results";
+import { type Page, Results, StatementText } from "./results";
 import { listTables, primaryKey, TableSchema, TableTree } from "./schema";
 import { exampleFor, type Loss, lossOf } from "./statement";
 
@@ -17,10 +18,14 @@ const levels = ["one", "local_one", "quorum", "local_quorum", "each_quorum", "al
 /** The URL goes into the browser's history, where no password belongs. */
 const linkable = (text: string) => !/password/i.test(text) && text.length <= 8000;
 
+/** The editor loses the focus, and a result may arrive, after the user has left this view. */
+const remember = (changes: Params) => updateView("query", changes, "replace");
+
 export function QueryView({ params, status }: { params: Params; status: Loaded<Status> }) {
   const { table, keyspace, consistency = "quorum" } = params;
   const example = exampleFor(useSession());
   const [unconfirmed, setUnconfirmed] = useState<{ request: Statement; loss: Loss }>();
+  const [notRun, setNotRun] = useState<string>();
   const [text, setText] = useDraft(params.q);
   const editor = useRef<HTMLTextAreaElement>(null);
   // Choosing a table shows its schema, until a statement is run.
@@ -37,7 +42,7 @@ export function QueryView({ params, status }: { params: Params; status: Loaded<S
     const started = performance.now();
     const result = await cql({ ...statement, cursor: cursors.at(-1) });
     if (result.keyspace) {
-      update({ keyspace: result.keyspace }, "replace");
+      remember({ keyspace: result.keyspace });
     }
     if (result.changed) {
       tables.reload();
@@ -49,13 +54,17 @@ export function QueryView({ params, status }: { params: Params; status: Loaded<S
 
   const keepInUrl = (statement: string) => {
     if (linkable(statement)) {
-      update({ q: statement }, "replace");
+      remember({ q: statement });
     }
+  };
+  const readPage = (request: Statement, cursors: string[]) => {
+    const started = execution.run(request, cursors);
+    setNotRun(started ? undefined : request.statement);
   };
   const execute = (request: Statement) => {
     setUnconfirmed(undefined);
     setResultOver(table);
-    void execution.run(request, []);
+    readPage(request, []);
   };
   // The request is fixed before the check, so that what runs is what was checked.
   const check = useAction(async (request: Statement) => {
@@ -70,7 +79,9 @@ export function QueryView({ params, status }: { params: Params; status: Loaded<S
     const statement = typed.trim() === "" ? example : typed;
     setText(statement);
     keepInUrl(statement);
-    void check.run({ statement, keyspace, consistency });
+    // A statement that cannot run now is not confirmed first.
+    const started = !execution.busy && check.run({ statement, keyspace, consistency });
+    setNotRun(started ? undefined : statement);
   };
   const runOnCtrlEnter = (event: KeyboardEvent) => {
     if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) {
@@ -106,8 +117,8 @@ export function QueryView({ params, status }: { params: Params; status: Loaded<S
                 onKeyDown={runOnCtrlEnter}
               />
               <div class="toolbar centered inline">
-                <Select label="Keyspace" value={keyspace ?? ""} options={keyspaces} describe={(k) => k || "none"} onChange={(k) => update({ keyspace: k }, "replace")} />
-                <Select label="Consistency" value={consistency} options={levels} onChange={(level) => update({ consistency: level }, "replace")} />
+                <Select label="Keyspace" value={keyspace ?? ""} options={keyspaces} describe={(k) => k || "none"} onChange={(k) => remember({ keyspace: k })} />
+                <Select label="Consistency" value={consistency} options={levels} onChange={(level) => remember({ consistency: level })} />
                 <span class="hint grow end">
                   <kbd>{/Mac/.test(navigator.userAgent) ? "⌘" : "Ctrl"}</kbd> <kbd>Enter</kbd>
                 </span>
@@ -118,10 +129,16 @@ export function QueryView({ params, status }: { params: Params; status: Loaded<S
               </div>
             </Form>
           </Card>
+          {notRun !== undefined && (
+            <Notice tone="critical">
+              This was not run, because another statement was still running. Run it again once that has ended.
+              <StatementText text={notRun} />
+            </Notice>
+          )}
           {showsSchema ? (
             <TableSchema key={schemaChanges} name={table} size={sizes.find((t) => t.name === table)} tabs={tabs} run={run} />
           ) : (
-            <Results execution={execution} tabs={tabs} />
+            <Results execution={execution} readPage={readPage} tabs={tabs} />
           )}
         </div>
       </div>

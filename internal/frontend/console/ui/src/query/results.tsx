@@ -8,6 +8,7 @@ import { latency, plural } from "../format";
 import type { Action } from "../load";
 import type { Paging } from "../router";
 import type { CqlResult } from "../types";
+import { withoutPassword } from "./statement";
 
 export interface Page {
   /** As it was run: the editor may have changed since. */
@@ -18,15 +19,25 @@ export interface Page {
   seconds: number;
 }
 
-type Execution = Action<Page, [Statement, string[]]>;
+type ReadPage = (statement: Statement, cursors: string[]) => void;
+
+interface Props {
+  execution: Action<Page, Parameters<ReadPage>>;
+  readPage: ReadPage;
+  tabs: ComponentChildren;
+}
 
 const previewLength = 200;
 const numeric = /^(tinyint|smallint|int|bigint|varint|float|double|decimal|counter)$/;
 
-export function Results({ execution, tabs }: { execution: Execution; tabs: ComponentChildren }) {
-  const { data: page, error, busy } = execution;
+export const StatementText = ({ text }: { text: string }) => <code class="statement">{withoutPassword(text)}</code>;
+
+export function Results({ execution, readPage, tabs }: Props) {
+  const { data, error, busy, args: [statement] = [] } = execution;
+  // While the next page loads, the last one stays. Another statement's result would pass for this one's.
+  const page = data?.statement === statement ? data : undefined;
   return (
-    <Card title="Result" actions={tabs}>
+    <Card title="Result" note={statement && <StatementText text={statement.statement} />} actions={tabs}>
       <ErrorNotice error={error} />
       {page && (
         <div class={busy ? "outdated" : undefined}>
@@ -35,7 +46,7 @@ export function Results({ execution, tabs }: { execution: Execution; tabs: Compo
               {warning}
             </Notice>
           ))}
-          {page.result.columns.length > 0 ? <Rows page={page} run={execution.run} /> : <Done page={page} />}
+          {page.result.columns.length > 0 ? <Rows page={page} run={readPage} /> : <Done page={page} />}
         </div>
       )}
       {!page && busy && <Loading />}
@@ -53,7 +64,7 @@ function Done({ page: { result, seconds } }: { page: Page }) {
   return <Notice tone="good">{`Done in ${latency(seconds)}${what ? `: ${what}` : "."}`}</Notice>;
 }
 
-function Rows({ page, run }: { page: Page; run: Execution["run"] }) {
+function Rows({ page, run }: { page: Page; run: ReadPage }) {
   const { statement, cursors, result } = page;
   const { columns, rows, next } = result;
   const [opened, setOpened] = useState<{ page: Page; row: number }>();

@@ -7,6 +7,9 @@ import { nameAt, qualified, tokensOf } from "./tokens";
 
 export const quoteText = (text: string) => `'${text.replaceAll("'", "''")}'`;
 
+/** A result stays on the screen after the editor was cleared. */
+export const withoutPassword = (statement: string) => statement.replace(/(password\s*=?\s*)(?:'(?:[^']|'')*'?|\$\$.*?(?:\$\$|$))/gis, "$1'…'");
+
 export interface Loss {
   /** Completes "This deletes". */
   what: string;

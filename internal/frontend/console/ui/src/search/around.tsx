@@ -5,7 +5,7 @@ import { Segments } from "../components/controls";
 import { Icon } from "../components/icon";
 import { Await, Notice } from "../components/states";
 import { useLoad } from "../load";
-import { type Params, update } from "../router";
+import { type Params, updateView } from "../router";
 import { EventTable } from "../streams/event-table";
 import { keyOf, type StoredEvent } from "../streams/events";
 import { folderOf } from "../streams/folders";
@@ -63,7 +63,7 @@ export function Around({ at, params: { from, to, r } }: { at: string; params: Pa
     return <div class="more">{offered ? <button onClick={extend}>Show {side}</button> : !loaded.data?.[side] && <span class="hint">No {side} events</span>}</div>;
   };
   return (
-    <dialog ref={dialog} class="card around" aria-label="Events around" onClose={() => update({ around: undefined }, "replace")}>
+    <dialog ref={dialog} class="card around" aria-label="Events around" onClose={() => updateView("search", { around: undefined }, "replace")}>
       <header>
         <h2 class="grow">Events around</h2>
         <Segments label="From" value={reach} options={reaches} onChange={setReach} />

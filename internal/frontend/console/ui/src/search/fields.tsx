@@ -9,6 +9,7 @@ import type { StoredEvent } from "../streams/events";
 import { fieldsOf } from "../streams/fields";
 import { streamLink } from "../streams/folders";
 import { position } from "./requests";
+import { idFields, sameIdSearch } from "./same";
 
 const maxColumns = 20;
 const maxOffered = 100;
@@ -70,13 +71,7 @@ export function ColumnPicker({ events, columns }: { events: StoredEvent[]; colum
   );
 }
 
-/** A value that names something: one word with a digit, such as a request id or an address. */
-const looksLikeAnId = (text: string) => /^[\w.:@/+=-]{6,128}$/.test(text) && /\d/.test(text) && !/^-?\d+\.\d+$/.test(text);
-const maxIds = 4;
-
 export function EventActions({ event, params }: { event: StoredEvent; params: Params }) {
-  const { from, to, r, columns } = params;
-  const ids = fieldsOf(event).filter(({ kind, json }) => kind !== "label" && looksLikeAnId(textOf(json)));
   return (
     <div class="event-actions">
       <a class="button" href={href("search", { ...params, around: position(event) })}>
@@ -87,10 +82,10 @@ export function EventActions({ event, params }: { event: StoredEvent; params: Pa
         <Icon name="streams" />
         {event.set ? "Open the stream" : <span class="name">{event.stream}</span>}
       </a>
-      {ids.slice(0, maxIds).map(({ name, json }, i) => (
-        <a key={i} class="button" href={href("search", { text: json.replace(/^"|"$/g, ""), from, to, r, columns })} title={`Search all streams for ${textOf(json)}`}>
+      {idFields(event).map((field, i) => (
+        <a key={i} class="button" href={href("search", sameIdSearch(event, field, params, Date.now()))} title={`Search all streams for ${textOf(field.json)}`}>
           <Icon name="search" />
-          <span class="clip">Same {name}</span>
+          <span class="clip">Same {field.name}</span>
         </a>
       ))}
     </div>

@@ -90,6 +90,9 @@ export function SearchForm({ params, range, onSearch }: Props) {
               <Field label="Text">
                 <input type="search" placeholder="A word, an id or a phrase" spellcheck={false} autocapitalize="off" value={text} onInput={(e) => setText(e.currentTarget.value)} />
               </Field>
+              <button type="button" class="quiet word" aria-label="Whole word" title="Whole word" aria-pressed={!!params.word} onClick={() => search({ word: params.word ? undefined : "1" })}>
+                <u>ab</u>
+              </button>
               <button type="button" class="quiet" aria-label="Match case" title="Match case" aria-pressed={params.case !== "any"} onClick={() => search({ case: params.case === "any" ? undefined : "any" })}>
                 Aa
               </button>

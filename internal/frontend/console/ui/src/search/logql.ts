@@ -28,6 +28,8 @@ export interface Filters {
   type?: string;
   text?: string;
   ignoreCase?: boolean;
+  /** The text must not be part of a longer word or id. */
+  wholeWord?: boolean;
 }
 
 export function logQuery({ scope, ...filters }: Filters & { scope: Scope }): string {
@@ -44,16 +46,24 @@ export function labelQuery(matchers: Matcher[], filters: Filters): string {
   return labelSelector(matchers) + lineFilter(filters) + level;
 }
 
-function lineFilter({ text, ignoreCase }: Filters): string {
+// A dot or a hyphen joins the parts of an id, but may also end a sentence. In stored JSON, a word can follow the escape \n.
+const wordStart = String.raw`(?:^|[^\pL\pN_.-]|\\[nrt])[.-]*(?:`;
+const wordEnd = String.raw`)[.-]*(?:$|[^\pL\pN_.-])`;
+
+function lineFilter({ text, ignoreCase, wholeWord }: Filters): string {
   if (!text) {
     return "";
   }
   // The table shows a message without JSON's escapes, and a selector on labels searches a line only as it was sent.
   const spellings = [...new Set([text, JSON.stringify(text).slice(1, -1)])];
+  const anySpelling = spellings.map(escapePattern).join("|");
+  const pattern = wholeWord ? wordStart + anySpelling + wordEnd : anySpelling;
   if (ignoreCase) {
-    return ` |~ ${quotePattern(`(?i)${spellings.map(escapePattern).join("|")}`)}`;
+    return ` |~ ${quotePattern(`(?i)${pattern}`)}`;
   }
-  return ` |= ${spellings.map(quote).join(" or ")}`;
+  // The plain filter comes first, because it lets the search skip packs.
+  const contains = ` |= ${spellings.map(quote).join(" or ")}`;
+  return wholeWord ? `${contains} |~ ${quotePattern(pattern)}` : contains;
 }
 
 export const equals = ({ name, value }: Label): Matcher => ({ name, operator: "=", literal: quote(value) });
@@ -143,7 +153,7 @@ export function highlighter(query: string): RegExp | undefined {
     } else if (operator === "|=") {
       parts.push(escapePattern(value));
     } else if (operator === "|~") {
-      parts.push(...simpleParts(value));
+      parts.push(...simpleParts(value.replace(wordStart, "").replace(wordEnd, "")));
       flags = value.startsWith("(?i)") ? "gi" : flags;
     }
   }

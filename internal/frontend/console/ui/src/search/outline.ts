@@ -26,6 +26,27 @@ export function unquote(literal: string): string | undefined {
 /** A log query begins with its selector, and a metric query with a function or a number. */
 export const isLogQuery = (query: string) => tokens(query).find(({ text }) => text !== "(")?.text === "{";
 
+const comparisons = [">", "<", "!=", "="];
+
+/**
+ * Returns how a metric query's first threshold begins, such as ">" for ">= 1". The label filters within a
+ * range function, such as rate, compare single events, and do not count.
+ */
+export function thresholdOf(query: string): string | undefined {
+  const all = tokens(query);
+  let depth = 0; // of parentheses within a range function
+  for (const [i, { text }] of all.entries()) {
+    if (text === "(" && (depth > 0 || /_over_time$|^(bytes_)?rate(_counter)?$|^approx_count_distinct$/i.test(all[i - 1]?.text ?? ""))) {
+      depth++;
+    } else if (text === ")" && depth > 0) {
+      depth--;
+    } else if (depth === 0 && comparisons.includes(text)) {
+      return text;
+    }
+  }
+  return undefined;
+}
+
 export interface Matcher {
   name: string;
   operator: string;

@@ -18,7 +18,7 @@ export function modeOf({ q, by }: Params): Mode {
 /** The query of a link: its LogQL, or else its filters. It throws if the labels cannot be read. */
 export function queryOf(params: Params): string {
   const { q, streams = "", labels = "", type, text } = params;
-  const filters = { type, text, ignoreCase: params.case === "any" };
+  const filters = { type, text, ignoreCase: params.case === "any", wholeWord: !!params.word };
   return q ?? (params.by === "labels" ? labelQuery(parseMatchers(labels), filters) : logQuery({ scope: parseScope(streams), ...filters }));
 }
 

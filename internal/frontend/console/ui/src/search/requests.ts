@@ -3,8 +3,8 @@
 import { ApiError, request, tenantHeader, utf8 } from "../api";
 import { lines, ndjson, parseEvent, type StoredEvent, warningsOf } from "../streams/events";
 import { countQuery, typeLabel } from "./logql";
-import { makesFields } from "./outline";
-import { bucketCount, endOfTime, type Range } from "./range";
+import { makesFields, thresholdOf } from "./outline";
+import { bucketCount, bucketStart, endOfTime, type Range, stepFor } from "./range";
 import { fitWindows } from "./windows";
 
 export interface Search {
@@ -141,15 +141,46 @@ async function evaluateAs(query: string, search: Search, range: Range, signal: A
   }
 }
 
+/** The node allows 11,000 in one request. */
+const pointsPerRequest = 10_000;
+/** Enough for each minute of 30 days. */
+const maxPoints = 45_000;
+
+/** Evaluates a range of any number of points. */
+async function evaluateInParts(query: string, search: Search, range: Range, signal: AbortSignal) {
+  const byLabels = new Map<string, Series>();
+  const warnings = new Set<string>();
+  for (let first = 0; first < bucketCount(range); first += pointsPerRequest) {
+    const part = { ...range, from: bucketStart(range, first), to: bucketStart(range, first + pointsPerRequest) };
+    const found = await evaluateAs(query, search, part, signal);
+    found.warnings.forEach((warning) => warnings.add(warning));
+    for (const { labels, values } of found.series) {
+      const key = JSON.stringify(labels);
+      const series = byLabels.get(key) ?? { labels, values: [] };
+      values.forEach((value, i) => (series.values[first + i] = value));
+      byLabels.set(key, series);
+    }
+  }
+  return { series: [...byLabels.values()], warnings: [...warnings] };
+}
+
+/** A wider window would change what passes a threshold. Such a query therefore gets a point for each of its windows, as far as they fit. */
+function stepOf(query: string, { from, to, step }: Range): number {
+  const [shortest = step] = thresholdOf(query) ? fitWindows(query, step).short : [];
+  return Math.max(shortest, stepFor(to - from, maxPoints));
+}
+
 /**
+ * Returns the series in the buckets of "range", and the buckets that a chart has room for, which may be longer.
  * The last point is at the range's end, or now: a point in the future would show a drop that did not happen.
  * Windows that are shorter than the step are widened to it, unless exactWindows is set.
  */
 export async function readSeries(search: Search, asked: Range, exactWindows: boolean, signal: AbortSignal) {
-  const { step } = asked;
   const now = Math.ceil(Date.now() / 1000) * 1000;
-  const to = asked.to - now < step ? Math.min(asked.to, now) : asked.to;
-  const range = { from: to - Math.min(bucketCount(asked), Math.floor(to / step)) * step, to, step };
-  const fitted = fitWindows(search.query, step);
-  return { range, shortWindows: fitted.short, ...(await evaluateAs(exactWindows ? search.query : fitted.query, search, range, signal)) };
+  const to = asked.to - now < asked.step ? Math.min(asked.to, now) : asked.to;
+  const covering = (length: number, step: number) => ({ from: to - Math.min(Math.ceil(length / step), Math.floor(to / step)) * step, to, step });
+  const chart = covering(asked.to - asked.from, asked.step);
+  const range = covering(to - chart.from, stepOf(search.query, chart));
+  const fitted = fitWindows(search.query, range.step);
+  return { chart, range, shortWindows: fitted.short, ...(await evaluateInParts(exactWindows ? search.query : fitted.query, search, range, signal)) };
 }

@@ -3,7 +3,7 @@
 import type { StoredEvent } from "../streams/events";
 import { labelText, parseLabelSet, streamText } from "../streams/labels";
 import { levelOf, levels } from "../streams/level";
-import type { Range } from "./range";
+import { bucketStart, type Range } from "./range";
 import type { Series } from "./requests";
 
 export interface Plotted {
@@ -69,6 +69,17 @@ export function metricLines(all: Series[]): Plotted[] {
       const name = Object.entries(labels).map(seriesLabel).join(", ");
       return { name: name || "Value", values, color: level ? `level-${level}` : paletteColor(i) };
     });
+}
+
+/** Gives each bucket of a chart the highest, or else the lowest, of the finer points that end within it. */
+export function coarsen(values: Series["values"], fine: Range, chart: Range, pick: (a: number, b: number) => number): Series["values"] {
+  const picked: Series["values"] = [];
+  values.forEach((value, i) => {
+    const bucket = Math.max(Math.ceil((bucketStart(fine, i + 1) - chart.from) / chart.step) - 1, 0);
+    const other = picked[bucket];
+    picked[bucket] = Number.isFinite(other) && Number.isFinite(value) ? pick(other!, value!) : (finite([other, value])[0] ?? value);
+  });
+  return picked;
 }
 
 /** Round values from at most low to at least high, with zero among them. */

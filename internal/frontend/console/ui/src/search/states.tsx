@@ -101,7 +101,7 @@ function Failure({ error, query, retry }: { error: Error; query?: string; retry:
 }
 
 /** Offers each way to widen the search. */
-export function NothingFound({ params, examined }: { params: Params; examined?: number }) {
+export function NothingFound({ params, title = "No event matches", examined }: { params: Params; title?: string; examined?: number }) {
   const { streams = "", labels, tenant, text, type, from } = params;
   const mode = modeOf(params);
   const filters = mode !== "LogQL";
@@ -112,10 +112,11 @@ export function NothingFound({ params, examined }: { params: Params; examined?: 
     [mode === "Names" && streams, "Search all streams", { streams: undefined }],
     [mode === "Labels" && labels, "Any labels", { labels: undefined }],
     [filters && text && params.case !== "any", "Ignore case", { case: "any" }],
+    [filters && text && params.word, "Also within words", { word: undefined }],
     [filters && type, mode === "Labels" ? "Any level" : "Any type", { type: undefined }],
   ];
   return (
-    <Empty icon="search" title="No event matches">
+    <Empty icon="search" title={title}>
       {examined ? `None of the ${count(examined)} events that were examined. ` : ""}
       {isOnLabels(queryOf(params)) && `Labels select only among ${pushed}. `}
       The search covers the streams that you may read, by each event's own time.

@@ -3,7 +3,7 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { refocus } from "../components/controls";
-import { compact } from "../format";
+import { compact, exact } from "../format";
 import { bucketCount, bucketStart, formatTime, type Range, ticks } from "./range";
 import { finite, type Plotted, scale, sum } from "./series";
 
@@ -20,8 +20,6 @@ interface Cursor {
   at: number;
   anchor?: number;
 }
-
-export const formatValue = (value: number) => value.toLocaleString("en-US", Math.abs(value) < 1 ? { maximumSignificantDigits: 3 } : { maximumFractionDigits: 2 });
 
 /** A zoom replaces the chart. If the keyboard zoomed, the next chart takes the focus. */
 let zoomedByKeyboard = false;
@@ -51,7 +49,9 @@ export function TimeChart({ label, kind, range, series, onZoom }: Props) {
   };
   const bucketAt = (event: PointerEvent) => {
     const box = (event.currentTarget as Element).getBoundingClientRect();
-    return clamp(Math.floor((((event.clientX - box.left) / box.width) * (range.to - range.from)) / range.step));
+    const steps = (((event.clientX - box.left) / box.width) * (range.to - range.from)) / range.step;
+    // A bar fills its bucket. A line's point lies at its bucket's end, and the nearest point is meant.
+    return clamp(kind === "bars" ? Math.floor(steps) : Math.round(steps) - 1);
   };
   const press = (event: PointerEvent) => {
     if (event.button === 0) {
@@ -163,7 +163,7 @@ function Values({ kind, range, series, first, end }: Pick<Props, "kind" | "range
         <p key={i}>
           <i class={`swatch ${color}`} />
           <span class="clip grow">{name}</span>
-          <b>{formatValue(sum(values.slice(first, end)))}</b>
+          <b>{exact(sum(values.slice(first, end)))}</b>
         </p>
       ))}
       {present.length > maxValues && <p class="hint">and {present.length - maxValues} more</p>}

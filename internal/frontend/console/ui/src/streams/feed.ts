@@ -7,6 +7,9 @@ import { keyOf, type Source, type StoredEvent, tail } from "./events";
 
 export const maxEvents = 200;
 const reconnectMs = 2000;
+/** A node sends a watermark every 5 seconds. */
+const stalledAfterSeconds = 15;
+const silentAfterSeconds = 30;
 /** The node's own "now" includes the last second too, because clocks differ. */
 const startMarginMs = 1000;
 
@@ -22,16 +25,21 @@ export interface Feed {
   events: Map<string, StoredEvent>;
   watermark?: Watermark;
   connected: boolean;
+  /** The response goes on, but brings no event and no later watermark. */
+  stalled: boolean;
   error?: Error;
   changed: boolean;
 }
 
 /** A feed that is not active at once, as in a background tab, later catches up. */
 export function newFeed(source: Source, active: boolean): Feed {
-  return { source, began: { wall: Date.now(), monotonic: performance.now() }, fresh: active, events: new Map(), connected: false, changed: false };
+  return { source, began: { wall: Date.now(), monotonic: performance.now() }, fresh: active, events: new Map(), connected: false, stalled: false, changed: false };
 }
 
 export const isFinal = (error?: Error) => error instanceof ApiError && error.status >= 400 && error.status < 500 && error.status !== 429;
+
+/** While a tail waits for nodes, it still brings the events of other ranges. */
+export const isStalled = (feed: Feed) => feed.stalled || !!feed.watermark?.waiting;
 
 /** The browser's clock may be far from the cluster's, so it only measures the time that has passed. */
 async function clusterTimeAt({ wall, monotonic }: Feed["began"], signal: AbortSignal): Promise<string> {
@@ -51,23 +59,55 @@ async function read(feed: Feed, signal: AbortSignal) {
     feed.after = await clusterTimeAt(feed.began, signal);
   }
   feed.fresh = false;
-  for await (const item of tail(feed.source, feed.after, signal)) {
-    if ("id" in item) {
-      feed.events.set(keyOf(item), item);
-    } else if (item.after) {
-      Object.assign(feed, { watermark: item, after: item.after });
-    } else {
-      throw new Error("The response is not a tail. Check the proxy in front of this node.");
+  // A node that hangs, or a broken link, closes no connection. Only the time shows it.
+  const silence = new AbortController();
+  const secondsWithout = { line: 0, progress: 0 };
+  const watch = setInterval(() => {
+    secondsWithout.line++;
+    secondsWithout.progress++;
+    if (secondsWithout.progress === stalledAfterSeconds) {
+      Object.assign(feed, { stalled: true, changed: true });
     }
+    if (secondsWithout.line === silentAfterSeconds) {
+      silence.abort();
+    }
+  }, 1000);
+  try {
+    for await (const item of tail(feed.source, feed.after, AbortSignal.any([signal, silence.signal]))) {
+      const progressed = take(feed, item);
+      secondsWithout.line = 0;
+      if (progressed) {
+        secondsWithout.progress = 0;
+      }
+      Object.assign(feed, { connected: true, stalled: secondsWithout.progress >= stalledAfterSeconds, error: undefined, changed: true });
+    }
+  } catch (thrown) {
+    throw silence.signal.aborted ? new Error(`This node has sent nothing for ${silentAfterSeconds} seconds.`) : thrown;
+  } finally {
+    clearInterval(watch);
+  }
+}
+
+/** Returns whether the line has moved the tail on. */
+function take(feed: Feed, item: StoredEvent | Watermark): boolean {
+  if ("id" in item) {
+    feed.events.set(keyOf(item), item);
     if (feed.events.size > maxEvents) {
       feed.events.delete(feed.events.keys().next().value!);
     }
-    Object.assign(feed, { connected: true, error: undefined, changed: true });
+    return true;
   }
+  if (!item.after) {
+    throw new Error("The response is not a tail. Check the proxy in front of this node.");
+  }
+  const later = item.complete !== feed.watermark?.complete;
+  Object.assign(feed, { watermark: item, after: item.after });
+  return later;
 }
 
 /** Tails into feed, and resumes whenever the response ends. */
 export async function follow(feed: Feed, signal: AbortSignal) {
+  Object.assign(feed, { connected: false, changed: true }); // after a pause
   while (!signal.aborted) {
     let error: Error | undefined;
     try {

@@ -27,7 +27,8 @@ export function SendButton({ stream, onSent }: Props) {
         <Icon name="plus" />
         Send event
       </button>
-      <dialog ref={dialog} class="card" aria-label="Send an event">
+      {/* Closing it during a request would hide the outcome. */}
+      <dialog ref={dialog} class="card" aria-label="Send an event" onCancel={(event) => send.busy && event.preventDefault()}>
         <Form class="stack" onSubmit={send.run}>
           <div>
             <h2>Send an event</h2>
@@ -35,18 +36,18 @@ export function SendButton({ stream, onSent }: Props) {
           </div>
           {stream === undefined && (
             <Field label="Stream">
-              <input required spellcheck={false} value={name} onInput={(e) => setName(e.currentTarget.value)} />
+              <input required readOnly={send.busy} spellcheck={false} value={name} onInput={(e) => setName(e.currentTarget.value)} />
             </Field>
           )}
           <Field label="Type">
-            <input spellcheck={false} value={type} onInput={(e) => setType(e.currentTarget.value)} />
+            <input readOnly={send.busy} spellcheck={false} value={type} onInput={(e) => setType(e.currentTarget.value)} />
           </Field>
           <Field label="Data (JSON)">
-            <textarea required rows={7} spellcheck={false} value={data} onInput={(e) => setData(e.currentTarget.value)} />
+            <textarea required readOnly={send.busy} rows={7} spellcheck={false} value={data} onInput={(e) => setData(e.currentTarget.value)} />
           </Field>
           <ErrorNotice error={send.error} />
           <div class="actions">
-            <button type="button" onClick={() => dialog.current?.close()}>
+            <button type="button" aria-disabled={send.busy} onClick={() => send.busy || dialog.current?.close()}>
               Cancel
             </button>
             <button class="primary" aria-busy={send.busy}>

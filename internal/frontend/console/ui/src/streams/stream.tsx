@@ -5,6 +5,7 @@ import { Card, PageHeader } from "../components/layout";
 import { Await, Empty, Notice } from "../components/states";
 import { count, plural } from "../format";
 import { useLoad } from "../load";
+import { concerns, ErasureNotices, useErasures } from "../operate/erasures";
 import { mayOnStream, useSession } from "../permissions";
 import { href, type Params, update, useDraft, usePaging } from "../router";
 import { highlighter, logQuery, type Scope } from "../search/logql";
@@ -13,6 +14,7 @@ import { scopeSearch } from "../search/params";
 import { allTime } from "../search/range";
 import { always, readEvents } from "../search/requests";
 import { Warnings } from "../search/warnings";
+import type { Member } from "../types";
 import { Crumbs } from "./crumbs";
 import { EventTable } from "./event-table";
 import { pageSize, readPage, type Selection } from "./events";
@@ -22,12 +24,15 @@ import { Chip } from "./stream-name";
 import { Tail } from "./tail";
 
 /** Shows one stream, or with a name that ends in "*" all streams with that prefix. */
-export function Stream({ name, params }: { name: string; params: Params }) {
+export function Stream({ name, params, members }: { name: string; params: Params; members: Member[] }) {
   const session = useSession();
   const [sent, setSent] = useState<string>();
   const live = params.mode === "live";
   const prefix = name.endsWith("*") && !params.exact;
   const scope = { name: prefix ? name.slice(0, -1) : name, prefix };
+  const all = useErasures();
+  const erasures = all.data?.filter((erasure) => concerns(erasure, scope)) ?? [];
+  const erasing = erasures.some(({ state }) => state !== "erased");
   const set = parseLabelSet(name);
   const search = set ? labelSearch(set, ranked(set.labels).filter((label) => canName(label.name))) : scopeSearch(scope);
   const title = (
@@ -57,12 +62,13 @@ export function Stream({ name, params }: { name: string; params: Params }) {
     <>
       <PageHeader title={title} actions={actions} />
       {set && <Labels set={set} live={live} />}
+      <ErasureNotices erasures={erasures} error={all.error} members={members} />
       {sent && (
         <Notice tone="good">
           Stored the event <code>{sent}</code>
         </Notice>
       )}
-      {live ? <Live scope={scope} params={params} /> : <Browse scope={scope} params={params} lastSent={sent} />}
+      {live ? <Live scope={scope} params={params} /> : <Browse scope={scope} params={params} lastSent={sent} erasing={erasing} />}
     </>
   );
 }
@@ -98,7 +104,7 @@ async function readPrefix({ stream, from = always.start, to = always.end, type, 
   return { ...page, searched: undefined };
 }
 
-function Browse({ scope, params, lastSent }: { scope: Scope; params: Params; lastSent?: string }) {
+function Browse({ scope, params, lastSent, erasing }: { scope: Scope; params: Params; lastSent?: string; erasing: boolean }) {
   const { from, to, type, cursor, order = "desc" } = params;
   const selection = { stream: scope.name, from, to, type, cursor, order };
   const page = useLoad([selection, scope, lastSent], async (signal) => (scope.prefix ? readPrefix(selection, signal) : readPage(selection, signal)));
@@ -124,7 +130,7 @@ function Browse({ scope, params, lastSent }: { scope: Scope; params: Params; las
           if (cursor || filtered) {
             return <Empty icon={filtered ? "search" : "streams"} title={cursor ? "No more events" : "No event matches"} />;
           }
-          return <NoEvents scope={scope} />;
+          return erasing ? <Empty icon="erasures" title="No events can be read, but their erasure has not finished" /> : <NoEvents scope={scope} />;
         }}
       </Await>
       <Pager paging={paging}>

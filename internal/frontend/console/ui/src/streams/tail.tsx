@@ -7,7 +7,7 @@ import { plural, shortId, timestamp } from "../format";
 import { useVisible } from "../load";
 import { EventTable, type Presentation } from "./event-table";
 import type { Source } from "./events";
-import { type Feed, follow, isFinal, maxEvents, newFeed } from "./feed";
+import { type Feed, follow, isFinal, isStalled, maxEvents, newFeed } from "./feed";
 
 const renderEveryMs = 250;
 
@@ -67,7 +67,7 @@ export function Tail({ source, table, children }: { source: Source; table: Prese
       {events.length > 0 && <EventTable events={events} {...table} opened={opened} onOpen={open} />}
       {events.length === 0 && !feed.error && (
         <Empty icon="streams" title="Waiting for events">
-          New events appear here about a second after they are stored.
+          {isStalled(feed) ? "The tail is stalled. Events that are stored meanwhile appear once it goes on." : "New events appear here about a second after they are stored."}
         </Empty>
       )}
       {events.length > 0 && (
@@ -84,5 +84,8 @@ function State({ feed, paused }: { feed: Feed; paused: boolean }) {
   if (paused) {
     return <Badge>Paused</Badge>;
   }
-  return feed.connected ? <Badge tone="good">Live</Badge> : <Badge tone="warning">Connecting</Badge>;
+  if (!feed.connected) {
+    return <Badge tone="warning">Connecting</Badge>;
+  }
+  return isStalled(feed) ? <Badge tone="warning">Stalled</Badge> : <Badge tone="good">Live</Badge>;
 }
