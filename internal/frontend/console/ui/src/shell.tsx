@@ -13,6 +13,7 @@ import { Dropped } from "./operate/dropped";
 import { Erasures } from "./operate/erasures";
 import { Retention } from "./operate/retention";
 import { Running } from "./operate/running";
+import { Top } from "./operate/top";
 import { Users } from "./operate/users";
 import { clusterEveryMs } from "./overview/cluster";
 import { NodePage } from "./overview/node";
@@ -29,14 +30,14 @@ import { Stream } from "./streams/stream";
 import { ThemeContext } from "./theme";
 import type { Status } from "./types";
 
-const views = ["overview", "streams", "search", "groups", "consistency", "query", "users", "running", "backups", "retention", "erasures", "dropped"] as const;
+const views = ["overview", "streams", "search", "groups", "consistency", "query", "users", "top", "running", "backups", "retention", "erasures", "dropped"] as const;
 
 /** The views that need an administrator in a protected cluster. */
-const clusterViews = ["overview", "node", "users", "running", "backups", "retention", "dropped"];
+const clusterViews = ["overview", "node", "users", "top", "running", "backups", "retention", "dropped"];
 
 const dataViews = ["streams", "search", "groups", "query", "erasures"];
 
-const titles: Record<string, string> = { query: "CQL", dropped: "Dropped tables", running: "Running queries" };
+const titles: Record<string, string> = { query: "CQL", dropped: "Dropped tables", running: "Running queries", top: "Hottest partitions" };
 const titleOf = (view: string) => (Object.hasOwn(titles, view) ? titles[view]! : capitalize(view));
 
 export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onToggleTheme: () => void }) {
@@ -87,6 +88,8 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
         return <NodePage id={params.id ?? ""} traffic={traffic} />;
       case "users":
         return <Users params={params} />;
+      case "top":
+        return <Top params={params} status={status.data} />;
       case "running":
         return <Running />;
       case "backups":

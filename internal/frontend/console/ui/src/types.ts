@@ -22,7 +22,17 @@ export interface Status {
   tables: Table[] | null;
   change?: Change;
   replication_changes?: ReplicationChange[];
+  /** Only with members=all. */
+  convergence?: Convergence;
   last_backup?: { id: string; destination: string; endpoint?: string; finished: string };
+}
+
+/** Every write that was acknowledged before "until" has reached all replicas. */
+export interface Convergence {
+  until?: string;
+  age_seconds?: number;
+  /** Why the time is unknown, or does not advance. */
+  obstacle?: string;
 }
 
 export interface Member {

@@ -77,6 +77,7 @@ browserTest("the overview shows health, other nodes' traffic, and the last backu
   await open(page, "");
   await see(page, "The cluster is healthy: all 3 nodes are up.");
   assert.equal(await rows(page, "Nodes").count(), 3);
+  await see(page.locator(".figures"), /Replicas converged\d+s agoup to [\d:]+ UTC/);
   await underLoad(async () => {
     await see(page.getByRole("figure", { name: "Throughput" }), /Written [1-9]/);
     await see(page.getByRole("figure", { name: "Write latency" }), /p99 [\d.]+ m?s/);
@@ -158,6 +159,34 @@ browserTest("streams are found by prefix", async (page) => {
   assert.equal(await rows(page, "Streams").count(), 40);
   await page.getByLabel("Find by prefix").fill("nothing");
   await see(page, "No stream has this prefix");
+});
+
+browserTest("the hottest partitions are named in the user's terms", async (page) => {
+  await cluster.cql("CREATE TABLE dunlin.carts (customer text, day int, note text, PRIMARY KEY ((customer, day)))");
+  const value = `http://${cluster.host(2)}:7480/v1/kv?${new URLSearchParams({ bucket: "carts", key: markup })}`;
+  await fetch(value, { method: "PUT", body: "full" });
+  const shows = (text) => async () => {
+    for (let i = 0; i < 50; i++) {
+      await cluster.cql("INSERT INTO dunlin.carts (customer, day, note) VALUES ('Ada', 7, 'rope')");
+      await (await fetch(value)).text();
+    }
+    return (await rows(page, "Partitions").allTextContents()).some((row) => row.includes(text));
+  };
+  await open(page, "streams");
+  await link(page, "All tables").click();
+  await cluster.until("the written row", shows("customer = 'Ada' AND day = 7"));
+  await screenshot(page, "top-writes");
+  await page.getByRole("radio", { name: "Reads" }).check();
+  await page.getByLabel("Table", { exact: true }).selectOption("dunlin.kv");
+  await cluster.until("the read key", shows(`bucket carts key ${markup}`));
+  assert.equal(await rows(page, "Partitions").filter({ hasNotText: "dunlin.kv" }).count(), 0);
+  assert.equal(await page.locator("main img, main script").count(), 0);
+  await screenshot(page, "top-reads");
+  await open(page, "top?by=size&table=dunlin.events");
+  await rows(page, "Partitions").getByRole("link", { name: "harbour/tugs" }).click();
+  await see(page, '{"n":599,');
+  await open(page, "top?table=no.such");
+  await see(page.getByRole("alert"), "no.such");
 });
 
 browserTest("events are paged by time and type, and a link keeps the selection", async (page) => {
@@ -489,12 +518,14 @@ browserTest("the overview stays usable with 100 nodes and a join", async (page) 
 browserTest("a killed node shows up, falls behind, and recovers", async (page) => {
   await open(page, "overview");
   await see(page, "The cluster is healthy");
+  await see(page.locator(".figures"), /Replicas converged\d+s ago/); // it is unknown for a moment after a new keyspace
   await cluster.kill(3);
   await see(page, "1 of 3 nodes is down");
   await see(nodeRow(page, 3), "Down");
   await cluster.append([{ stream: "harbour/missed", data: 1 }]);
   await see(nodeRow(page, 3), /\d+ hints?/);
   await page.locator(".health h2.critical").waitFor();
+  await see(page, /Replicas have converged up to [\d :-]+ UTC, and no further while/);
   const works = (keyspace) => rows(page, "What still works").filter({ hasText: keyspace }).getByRole("cell");
   await works("dunlin").first().waitFor();
   const [, reads, writes, next] = await works("dunlin").allTextContents();
@@ -754,7 +785,7 @@ browserTest("a user sees and does only what they may", async (page) => {
 
   await open(page, "streams?stream=sensors/buoy-10");
   await see(page.getByRole("alert"), "sensors/buoy-10");
-  for (const view of ["overview", "node", "users", "backups", "retention", "dropped"]) {
+  for (const view of ["overview", "node", "users", "top", "backups", "retention", "dropped"]) {
     await open(page, view);
     await see(page, "This view is for administrators");
   }

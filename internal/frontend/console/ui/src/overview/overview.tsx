@@ -1,10 +1,10 @@
 import { ApiError } from "../api";
 import { Card, Figure, Meter, PageHeader } from "../components/layout";
 import { Await, ErrorNotice, Notice } from "../components/states";
-import { bytes, capitalize, compact, count, duration, percent, plural, since } from "../format";
+import { bytes, capitalize, compact, count, duration, percent, plural, since, timestamp } from "../format";
 import type { Loaded } from "../load";
 import { href, type Params } from "../router";
-import type { Change, Status } from "../types";
+import type { Change, Convergence, Status } from "../types";
 import { WhatWorks } from "./availability";
 import { useCluster } from "./cluster";
 import { consoleUrl, type Node } from "./condition";
@@ -34,6 +34,7 @@ export function Overview({ params, traffic }: { params: Params; traffic: Loaded<
   }
   const charts = <TrafficCharts key="charts" traffic={traffic} />;
   const figures = <Figures key="figures" status={data.status} nodes={data.nodes} failed={traffic.data?.points.at(-1)?.cluster.failed} />;
+  const obstacle = !error && data.status.convergence?.obstacle && <Obstacle key="obstacle" convergence={data.status.convergence} />;
   const topology = (
     <div key="topology" class="columns topology">
       <Nodes nodes={data.nodes} filter={params.node} />
@@ -50,7 +51,7 @@ export function Overview({ params, traffic }: { params: Params; traffic: Loaded<
         <ReplicationChanges changes={data.status.replication_changes ?? []} />
         {!error && <ErrorNotice error={traffic.error} />}
         {/* In an outage, the nodes matter more than the figures and the charts. */}
-        {data.nodes.some((n) => !n.alive) ? [topology, figures, charts] : [figures, charts, topology]}
+        {data.nodes.some((n) => !n.alive) ? [topology, figures, obstacle, charts] : [figures, obstacle, charts, topology]}
         <Keyspaces keyspaces={data.status.keyspaces ?? []} />
       </div>
     </>
@@ -91,6 +92,7 @@ function Figures({ status, nodes, failed }: { status: Status; nodes: Node[]; fai
       <Figure label="Pending hints" value={count(hints)}>
         {hints > 0 ? `${bytes(sum((n) => n.hints_pending?.bytes))} to replay` : "nothing to replay"}
       </Figure>
+      {status.convergence && <Converged convergence={status.convergence} />}
       <Figure label="Failed requests" value={failed == null ? "–" : compact(failed)}>
         per second
       </Figure>
@@ -99,6 +101,21 @@ function Figures({ status, nodes, failed }: { status: Status; nodes: Node[]; fai
       </Figure>
     </dl>
   );
+}
+
+const toSecond = (time: string) => `${timestamp(time).slice(0, -4)} UTC`;
+
+/** The age is the node's, because the browser's clock may be wrong. */
+function Converged({ convergence: { until, age_seconds: age = 0, obstacle } }: { convergence: Convergence }) {
+  return (
+    <Figure label="Replicas converged" value={until ? `${duration(age)} ago` : "Unknown"} tone={obstacle ? "warning" : undefined}>
+      {until && <span title={`Every write that was acknowledged before ${toSecond(until)} has reached all replicas`}>up to {age < 86_400 ? toSecond(until).slice(11) : toSecond(until)}</span>}
+    </Figure>
+  );
+}
+
+function Obstacle({ convergence: { until, obstacle } }: { convergence: Convergence }) {
+  return <Notice tone="info">{until ? `Replicas have converged up to ${toSecond(until)}, and no further while ${obstacle}.` : `It is unknown up to what time replicas have converged, because ${obstacle}.`}</Notice>;
 }
 
 const phases: Record<string, string> = {

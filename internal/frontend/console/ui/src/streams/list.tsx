@@ -226,7 +226,7 @@ function Hottest({ by }: { by: "writes" | "size" }) {
     <Segments label="Rank by" value={by} options={["writes", "size"]} describe={(o) => (o === "size" ? "Size" : "Writes")} onChange={(o) => update({ top: o }, "replace")} />
   );
   return (
-    <Card title={by === "writes" ? "Hottest" : "Largest"} note="Estimated" actions={choice}>
+    <Card title={by === "writes" ? "Hottest" : "Largest"} note={<>Estimated · <a href={href("top", { by })}>All tables</a></>} actions={choice}>
       <Await loaded={top}>
         {({ streams }) =>
           streams?.length ? (
