@@ -53,7 +53,7 @@ func New(env Env) *Console {
 }
 
 // dataResources are the data API's path segments after /v1/.
-var dataResources = []string{"erasure", "erasures", "events", "groups", "ingest", "keys", "kv", "logs", "openapi.yaml", "prefix", "query", "read", "stream", "streams"}
+var dataResources = []string{"erasure", "erasures", "events", "groups", "ingest", "keys", "kv", "logs", "openapi.yaml", "prefix", "query", "read", "stream", "streams", "write"}
 
 // route is one of the console's own routes.
 type route struct {
