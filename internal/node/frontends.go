@@ -69,7 +69,7 @@ func (n *Node) openFrontends() (*frontends, error) {
 		Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: guard, Connections: connections, PublicMetrics: n.cfg.MetricsPublic,
 		Data: n.Healing, Tables: n, Undo: n.Undo, BackupSource: n.backupSource, Backups: n.Backups, Examiner: n.Reporter, Staleness: n.Reporter,
 		Restores: n.newRestores(), RestoreMemory: restoreMemory, Retention: n.expirer, Catalog: n.catalog,
-		Console: web, Traffic: n.Reporter, Queries: n.Reporter, Synopses: n.survey, Clocks: &clockConfirmer{n.fitness, n.catalog, n.survey}, Panics: n.panics,
+		Console: web, ServesData: web.ServesData, Traffic: n.Reporter, Queries: n.Reporter, Synopses: n.survey, Clocks: &clockConfirmer{n.fitness, n.catalog, n.survey}, Panics: n.panics,
 	})
 	if err != nil {
 		return nil, err

@@ -155,7 +155,7 @@ func (s *Server) admit(r *http.Request, rt route) (login.Caller, error) {
 	caller := s.env.Logins.Anonymous(r.RemoteAddr)
 	key, hasKey := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	switch {
-	case s.needsNoLogin(rt.who):
+	case s.needsNoLogin(rt.who), rt.pattern == topRoute && s.showsKeysWithoutLogin(r):
 		return caller, nil
 	case rt.who == monitors && r.Header.Get("Authorization") == "":
 		// Prometheus shows only the status. Without TLS that would be a 403, which does not suggest a login.

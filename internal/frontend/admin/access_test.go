@@ -42,12 +42,12 @@ func TestEveryRouteHasItsAudience(t *testing.T) {
 	listed := [][]string{
 		anybody:  {"GET /{$}", "GET /healthz", "GET /readyz"},
 		monitors: {"GET /metrics"},
-		onlookers: {"GET /v1/status", "GET /v1/layout", "GET /v1/layout/change", "GET /v1/top", "GET /v1/streams/top", "GET /v1/hints", "GET /v1/stream-retention", "GET /v1/repair", "GET /v1/users", "GET /v1/ca",
+		onlookers: {"GET /v1/status", "GET /v1/layout", "GET /v1/layout/change", "GET /v1/streams/top", "GET /v1/hints", "GET /v1/stream-retention", "GET /v1/repair", "GET /v1/users", "GET /v1/ca",
 			"GET /v1/doctor", "GET /v1/clock", "GET /v1/staleness", "GET /v1/traffic", "GET /v1/queries", "GET /v1/synopses", "GET /v1/doctor/safe-to-stop", "GET /v1/offline-tables"},
 		administrators: {
 			"POST /v1/layout/plan", "POST /v1/layout/changes", "DELETE /v1/layout/change", "POST /v1/invitations", "PUT /v1/tables/{table}",
 			"POST /v1/tables/{table}/plan", "POST /v1/clock/confirm", "DELETE /v1/invitations", "DELETE /v1/recover/loss", "DELETE /v1/queries/{id}", "POST /v1/hints", "POST /v1/synopses", "POST /v1/stream-retention", "POST /v1/repair", "POST /v1/repair/accept-loss", "POST /v1/users", "POST /v1/auth", "POST /v1/ca",
-			"POST /v1/backups",
+			"POST /v1/backups", "GET /v1/top",
 			"POST /v1/restore/plan", "POST /v1/restore/begin", "POST /v1/restore/rows", "POST /v1/restore/erase", "POST /v1/restore/probe",
 			"POST /v1/restore/checksum", "POST /v1/restore/finish", "POST /v1/restore/abort",
 			"POST /v1/backup/catalog", "POST /v1/backup/segments",

@@ -104,6 +104,8 @@ type Env struct {
 	Clocks clockConfirmer
 	// Console serves the web console, the data API and CQL. If it is nil, the port has none of them.
 	Console Console
+	// ServesData reports whether the console's rules let a request get at stored data. Nil: they never do.
+	ServesData func(*http.Request) bool
 	// Panics recovers the panics of requests. Nil: they are not recovered.
 	Panics *panics.Guard
 }
@@ -169,7 +171,7 @@ func (s *Server) routes() []route {
 		{"POST /v1/clock/confirm", administrators, loneClock, timed(s.confirmClock)},
 		{"GET /v1/staleness", onlookers, diagnostic, s.staleness},
 		{"GET /v1/layout", onlookers, confirmed, s.layout},
-		{"GET /v1/top", onlookers, asksMembers, s.top},
+		{topRoute, administrators, asksMembers, s.top},
 		{"GET /v1/streams/top", onlookers, asksMembers, s.topStreams},
 		{"GET /v1/traffic", onlookers, asksMembers, s.traffic},
 		{"GET /v1/queries", onlookers, asksMembers, s.withQueries(s.listQueries)},

@@ -8,6 +8,8 @@ import (
 	"github.com/dunlindb/dunlin/internal/query/survey"
 )
 
+const topRoute = "GET /v1/top"
+
 // topMost is how many partitions may be asked for.
 const topMost = 1000
 
@@ -16,6 +18,12 @@ var (
 	partitionMeasures = map[string]survey.Measure{"writes": survey.Writes, "reads": survey.Reads, "size": survey.Size}
 	streamMeasures    = map[string]survey.Measure{"writes": survey.WrittenBytes, "size": survey.Size}
 )
+
+// showsKeysWithoutLogin reports whether a caller could read all data through this port anyway. Others must
+// not see the keys of partitions, which can be secrets such as the tokens of logins.
+func (s *Server) showsKeysWithoutLogin(r *http.Request) bool {
+	return !s.env.Logins.Protected() && s.env.ServesData != nil && s.env.ServesData(r)
+}
 
 // top lists the heaviest partitions of one table or all.
 func (s *Server) top(w http.ResponseWriter, r *http.Request) {

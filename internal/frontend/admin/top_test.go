@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -35,5 +36,27 @@ func TestTop(t *testing.T) {
 		if w := do(s, "GET "+path, ""); !strings.Contains(w.Body.String(), want) {
 			t.Errorf("%s: %d %s", path, w.Code, w.Body)
 		}
+	}
+}
+
+func TestKeysAreShownOnlyToWhoMayReadData(t *testing.T) {
+	n := &fakeNode{}
+	s := newServer(t, n, nil)
+	s.env.ServesData = func(r *http.Request) bool { return strings.HasPrefix(r.RemoteAddr, "127.") }
+	sees := func(from string, headers ...string) bool {
+		return doFrom(s, from, "GET /v1/top?by=size", "", headers...).Code == http.StatusOK
+	}
+	if !sees("127.0.0.1") {
+		t.Error("an open cluster hides keys from a caller to whom it serves data")
+	}
+	if sees("10.0.0.6") || sees("10.0.0.5") {
+		t.Error("an open cluster shows keys to a caller to whom it serves no data")
+	}
+	if !sees("10.0.0.5", withKey) {
+		t.Error("the node's key does not show keys")
+	}
+	n.users.Add("root", "admin keyspace:*")
+	if sees("127.0.0.1") {
+		t.Error("a protected cluster shows keys without a login")
 	}
 }

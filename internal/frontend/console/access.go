@@ -31,6 +31,9 @@ func (c *Console) checkReach(r *http.Request) error {
 	return errRemote
 }
 
+// ServesData reports whether a request may get at data, apart from its login.
+func (c *Console) ServesData(r *http.Request) bool { return c.checkReach(r) == nil }
+
 // isLocal reports whether a request comes from this machine, and not through a proxy on it.
 func isLocal(r *http.Request) bool {
 	for _, name := range []string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Proto", "X-Real-Ip", "Via"} {

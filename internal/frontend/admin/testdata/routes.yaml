@@ -49,7 +49,7 @@
         window: The period of the measurements, from `10s` to the default of `5m`.
       response: internal/diagnose/staleness.Report
     - pattern: GET /v1/top
-      does: Lists the busiest or largest partitions, from all members' estimates. `missing` has the ids of members that gave none.
+      does: Lists the busiest or largest partitions, from all members' estimates. `missing` has the ids of members that gave none. While authentication is off, it also serves those to whom the admin port [serves data](../console.md#access).
       parameters:
         by: "`writes`, `reads` or `size`. Required."
         table: "`KEYSPACE.TABLE`. The default is all tables."
