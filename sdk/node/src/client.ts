@@ -3,7 +3,7 @@ import { type ConsumeOptions, type Handler, readSettings } from "./consume/optio
 import { readReplaySettings, Replay, type ReplayOptions, type ReplayResult } from "./consume/replay.js";
 import { Worker } from "./consume/worker.js";
 import { InputError } from "./core/errors.js";
-import { type CallOptions, checkCallback, checkList, checkOptions, levelText, type WriteOptions } from "./core/input.js";
+import { type CallOptions, checkCallback, checkOptions, levelText, mapList, type WriteOptions } from "./core/input.js";
 import type { ReceiptOptions } from "./core/receipt.js";
 import { Condition, Scope } from "./core/scope.js";
 import type { Ticks, Time } from "./core/time.js";
@@ -187,7 +187,7 @@ export class Client {
   /** Returns the value of each key, or undefined, with few requests. The keys are not read at one moment. */
   getMany(bucket: string, keys: Iterable<string>, options: kv.GetOptions = {}): Promise<(kv.Value | undefined)[]> {
     return this.#call(options, async (scope) => {
-      const reads = checkList("keys", keys).map((key) => PointRead.ofValue(bucket, key));
+      const reads = mapList("keys", keys, (key) => PointRead.ofValue(bucket, key));
       await this.#points.readMany(scope, reads, readLevel(options));
       return reads.map((read) => read.value);
     });
@@ -196,7 +196,7 @@ export class Client {
   /** Returns the event of each stream and id, or undefined, as `getMany` returns values. */
   readEvents<T = unknown>(events: Iterable<EventRef>, options: kv.GetOptions = {}): Promise<(StoredEvent<T> | undefined)[]> {
     return this.#call(options, async (scope) => {
-      const reads = checkList("events", events).map((ref) => PointRead.ofEvent(ref));
+      const reads = mapList("events", events, (ref) => PointRead.ofEvent(ref));
       await this.#points.readMany(scope, reads, readLevel(options));
       return reads.map((read) => read.event as StoredEvent<T> | undefined);
     });
@@ -221,9 +221,9 @@ export class Client {
   /**
    * Puts and deletes values of any buckets with few requests, and returns their number. It is not atomic.
    *
-   * If the client refuses an item, or two items have one key, it throws `InputError` and sends nothing. After any other
-   * failure it throws `WritesFailedError`, with a result for each write. A write that fails does not stop the others,
-   * unless all writes of a request fail in an outage or at the login.
+   * If the client refuses an item, or two items have one key, it throws `InputError` and sends nothing. If writes fail,
+   * it throws `WritesFailedError`, or `AbortError` after an abort. Both have `results`, with an entry for each write.
+   * A write that fails does not stop the others, unless all writes of a request fail in an outage, at the login, or for an invalid `w`.
    */
   putMany(writes: Iterable<Put | Delete>, options: WriteOptions = {}): Promise<number> {
     return this.#call(options, (scope) => this.#values.putMany(scope, writes, options));

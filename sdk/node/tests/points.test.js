@@ -84,6 +84,13 @@ test("many reads in one call", async (t) => {
   assert.ok((await failure(db.readEvents([id]))) instanceof InputError);
 });
 
+test("readEvents copies each item before it takes the next", async (t) => {
+  const { db } = await cluster(t, serve);
+  const ref = { stream: "", id: db.newId() };
+  const events = await db.readEvents(["a", "b"].values().map((stream) => Object.assign(ref, { stream })));
+  assert.deepEqual(events.map(({ stream }) => stream), ["a", "b"]);
+});
+
 test("get returns the content type that put has sent", async (t) => {
   const contentType = 'application/pdf; name="Übersicht 港.pdf"';
   const { db, calls } = await cluster(t, (call) => {

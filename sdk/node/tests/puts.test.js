@@ -199,9 +199,28 @@ test("an abort ends putMany", async (t) => {
   assert.deepEqual([error.name, error.mayBeApplied, calls.length], ["AbortError", true, 1]);
 });
 
+test("an aborted putMany tells which writes are stored", async (t) => {
+  const controller = new AbortController();
+  const { db } = await start(t, [undefined, () => controller.abort()]);
+  const error = await failure(db.putMany(range(600).map((n) => ({ bucket: "b", key: String(n), delete: true })), { signal: controller.signal }));
+  assert.deepEqual([error.name, error.cause], ["AbortError", controller.signal.reason]);
+  assert.deepEqual(
+    error.results.map((result) => result && [result.name, result.mayBeApplied]),
+    range(600).map((n) => (n < 256 ? undefined : ["AbortError", n < 512])),
+  );
+});
+
+test("putMany copies each value before it takes the next", async (t) => {
+  const { db, store } = await start(t);
+  const write = { bucket: "b", key: "", value: Buffer.alloc(1) };
+  await db.putMany(["a", "b"].values().map((key) => ({ ...write, key, value: write.value.fill(key) })));
+  await db.putMany(["c", "d"].values().map((key) => Object.assign(write, { key, value: key })));
+  assert.deepEqual(store.values, { a: "a", b: "b", c: "c", d: "d" });
+});
+
 test("putMany stops when no request can succeed", async (t) => {
-  for (const [status, requests] of [[503, 2], [401, 1]]) {
-    const { db, calls } = await cluster(t, (call) => call.refuse(status), { attempts: 2 });
+  for (const [status, requests, fields] of [[503, 2], [401, 1], [400, 1, { field: "w" }]]) {
+    const { db, calls } = await cluster(t, (call) => call.refuse(status, fields), { attempts: 2 });
     const results = await ways.putMany(db, range(300).map(String));
     assert.deepEqual(results.map((error) => [error.status, error.mayBeApplied]), range(300).map((n) => [n < 256 ? status : undefined, false]));
     assert.equal(calls.length, requests);

@@ -240,9 +240,9 @@ async def test_the_deadline_of_put_many_leaves_a_result_for_each_write(cluster, 
     assert [error and error.may_be_applied for error in results] == [None] * 256 + [True] * 256 + [False] * 88
 
 
-@pytest.mark.parametrize(("status", "requests"), [(503, 2), (401, 1)])
+@pytest.mark.parametrize(("status", "requests"), [(503, 2), (401, 1), (400, 1)])
 async def test_put_many_stops_when_no_request_can_succeed(cluster, status, requests):
-    cluster.always = refuse(status)
+    cluster.always = refuse(status, field="w") if status == 400 else refuse(status)
     async with dunlindb.connect_async(NODES, attempts=2) as db:
         with pytest.raises(WritesFailed, match="300 of 300") as raised:
             await db.put_many(Delete("b", str(n)) for n in range(300))
@@ -267,6 +267,24 @@ def test_the_synchronous_client_reads_the_writes_on_the_calling_thread(cluster, 
     with dunlindb.connect(NODES) as db:
         assert db.put_many(db.delete("b", name) or Put("b", name, name) for name in "ab") == 2
     assert store.values == {"a": b"a", "b": b"b"}
+
+
+def puts_from_one_buffer():
+    buffer = bytearray(1)
+    for name in "abc":
+        buffer[:] = name.encode()
+        yield Put("b", name, buffer)
+
+
+def test_the_synchronous_client_copies_each_value_before_it_takes_the_next(cluster, store):
+    with dunlindb.connect(NODES) as db:
+        db.put_many(puts_from_one_buffer())
+    assert store.values == {"a": b"a", "b": b"b", "c": b"c"}
+
+
+async def test_put_many_copies_each_value_before_it_takes_the_next(store, db):
+    await db.put_many(puts_from_one_buffer())
+    assert store.values == {"a": b"a", "b": b"b", "c": b"c"}
 
 
 async def read_both_ways(cluster, db, header: Json, field: Json) -> list[dunlindb.Value]:

@@ -34,6 +34,8 @@ export class ConnectionError extends DunlinError {
 /** The call's signal was aborted, or the client was closed. `cause` is the signal's reason. */
 export class AbortError extends DunlinError {
   override name = "AbortError";
+  /** Only of `putMany`: the result of each write, as in `WritesFailedError`. */
+  declare readonly results?: readonly (DunlinError | undefined)[];
 }
 
 /**

@@ -80,11 +80,12 @@ export function checkInteger(what: string, value: unknown, min: number, max = In
   return value;
 }
 
-export function checkList<T>(what: string, list: Iterable<T>): T[] {
+/** Converts each item before it takes the next, since a generator may reuse its object or buffer. */
+export function mapList<T, U>(what: string, list: Iterable<T>, convert: (item: T) => U): U[] {
   if (typeof list === "string" || typeof list?.[Symbol.iterator] !== "function") {
     throw invalid(what, list, "give an array");
   }
-  return [...list];
+  return Array.from(list, convert);
 }
 
 export function checkCallback<F>(what: string, value: F | undefined): F | undefined {

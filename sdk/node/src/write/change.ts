@@ -1,7 +1,7 @@
 // Checks and encodes the puts and deletes of keys. The file does no I/O.
 import { types } from "node:util";
 import { InputError, show } from "../core/errors.js";
-import { checkList, checkName, checkOptions, checkText, headerText, invalid } from "../core/input.js";
+import { checkName, checkOptions, checkText, headerText, invalid, mapList } from "../core/input.js";
 import { durationMs, endOfTime, formatTime, isDurationText, parseTime, type Time } from "../core/time.js";
 import type { Request } from "../net/cluster.js";
 import { targetOf } from "../net/rewrite.js";
@@ -106,7 +106,7 @@ export function encodePut(bucket: unknown, key: unknown, value: unknown, options
 /** Refuses two writes of one key, since the writes of a call have no order. */
 export function encodeAll(writes: Iterable<Put | Delete>): Change[] {
   const changes = new Map<string, Change>();
-  for (const change of checkList("writes", writes).map(encode)) {
+  for (const change of mapList("writes", writes, encode)) {
     if (changes.has(change.target)) {
       throw new InputError(`writes has the key ${show(change.key)} of ${show(change.bucket)} twice: keep one write`);
     }

@@ -78,14 +78,18 @@ export class ValueWriter {
         break;
       }
     }
-    const unsent = new DunlinError("the write was not sent, because the earlier ones have failed");
+    const unsent = scope.ended ? scope.abortError() : new DunlinError("the write was not sent, because the earlier ones have failed");
     writes.forEach((pending) => pending.settle(unsent));
     const ordered = changes.map((change) => results.get(change));
     if (ordered.every((error) => error === undefined)) {
       return ordered.length;
     }
     const failed = new WritesFailedError(ordered);
-    throw scope.ended ? recallReplicas(scope.abortError(failed.mayBeApplied), failed.receipt) : failed;
+    if (!scope.ended) {
+      throw failed;
+    }
+    const aborted = recallReplicas(scope.abortError(failed.mayBeApplied), failed.receipt);
+    throw Object.assign(aborted, { results: ordered });
   }
 
   /** Settles every write of a batch, and never rejects. */
@@ -209,9 +213,9 @@ export function checkWritten(response: Response): void {
   bodyWith<{ timestamp: number }>("timestamp", response);
 }
 
-/** An outage or a wrong password would fail each further request too. */
+/** An outage, a wrong password or an invalid level would fail each further request too. */
 function concernsAll(error: DunlinError | undefined): boolean {
-  return isRetryable(error) || hasStatus(error, 401);
+  return isRetryable(error) || hasStatus(error, 401) || (hasStatus(error, 400) && error.problem.field === "w");
 }
 
 function readResults(response: Response, count: number): Result[] {

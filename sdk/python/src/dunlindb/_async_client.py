@@ -319,7 +319,8 @@ class AsyncClient(GroupCalls, StreamCalls):
     ) -> int:
         """Puts and deletes values of any buckets with few requests, and returns their number. It is not atomic.
 
-        A write that fails does not stop the others, unless all writes of a request fail in an outage or at the login.
+        A write that fails does not stop the others, unless all writes of a request fail in an outage, at the login,
+        or for an invalid `w`.
 
         Raises:
             InvalidRequest: The client refuses an item, or two items have one key. Nothing was sent.

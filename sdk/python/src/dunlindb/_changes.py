@@ -76,7 +76,10 @@ def encode(write: Put | Delete) -> Change:
 
 
 def encode_all(writes: Iterable[Put | Delete]) -> list[Change]:
-    """Refuses two writes of one key, since the writes of a call have no order."""
+    """Refuses two writes of one key, since the writes of a call have no order.
+
+    It copies each write before it takes the next, since a generator may reuse its buffer.
+    """
     changes: dict[Target, Change] = {}
     for change in map(encode, writes):
         if change.target in changes:

@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine, Generator, Iterable, Mapping
 from typing import Any, Concatenate, Self
 from uuid import UUID
 
-from . import _background, _codec, _exits, _times
+from . import _background, _changes, _codec, _exits, _times
 from ._async_client import AsyncClient, connector
 from ._config import Config, configure
 from ._consume import handlers
@@ -139,8 +139,8 @@ class Client:
     def put_many(
         self, writes: Iterable[Put | Delete], *, w: Level | None = None, deadline: Duration | None = None
     ) -> int:
-        taken = list(writes)  # on this thread, since a generator may call the client
-        return _background.current().run(self._core.get().put_many(taken, w=w, deadline=deadline))
+        changes = _changes.encode_all(writes)  # on this thread, since a generator may call the client
+        return _background.current().run(self._core.get()._values.write_many(changes, w, _times.deadline(deadline)))
 
     def consume(
         self,

@@ -178,8 +178,11 @@ def _undecided(writes: list[_Write]) -> list[_Write]:
 
 
 def _concerns_all(error: DunlinError | None) -> bool:
-    """An outage or a wrong password would fail each further request too."""
-    return isinstance(error, Unavailable) or (error is not None and error.status == 401)
+    """An outage, a wrong password or an invalid level would fail each further request too."""
+    if error is None:
+        return False
+    refuses_level = error.status == 400 and error.problem.get("field") == "w"
+    return isinstance(error, Unavailable) or error.status == 401 or refuses_level
 
 
 def _chunks(writes: list[_Write]) -> Iterator[list[_Write]]:
