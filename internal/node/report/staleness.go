@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/members"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
+	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/ring"
 )
 
@@ -101,9 +102,13 @@ func (r *Reporter) addHintAges(out *staleness.MemberReport) {
 			return
 		}
 		h := staleness.Hints{Target: target, Count: q.Hints, Counted: counted}
-		if !q.Oldest.IsZero() {
-			h.Age = max(0, r.env.Now().Sub(q.Oldest))
+		var born hlc.Timestamp
+		if counted {
+			if oldest, ok := r.env.Hints.Oldest(target); ok {
+				born = oldest
+			}
 		}
+		h.Age = hintAge(r.env.Now(), q.Oldest, born)
 		out.Hints = append(out.Hints, h)
 	}
 	for _, t := range r.env.Hints.Status() {
@@ -116,4 +121,17 @@ func (r *Reporter) addHintAges(out *staleness.MemberReport) {
 			out.SinceCountedReplay = min(out.SinceCountedReplay, time.Since(t.Counted.LastReplay))
 		}
 	}
+}
+
+// hintAge is the age of a queue's oldest hint, or 0 if that is unknown. A counted hint that goes to the end
+// of its queue is kept anew, so only the time at which its write was born shows its age. born may be 0.
+func hintAge(now, kept time.Time, born hlc.Timestamp) time.Duration {
+	if kept.IsZero() {
+		return 0
+	}
+	age := max(0, now.Sub(kept))
+	if born > 0 {
+		age = max(age, now.Sub(born.Time()))
+	}
+	return age
 }
