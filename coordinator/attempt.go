@@ -109,6 +109,7 @@ func (a *attempt) deadline() (last time.Time) {
 func (a *attempt) mayRetry(err error) bool {
 	if preempted, ok := errors.AsType[*preemptedError](err); ok {
 		a.p.refused = max(a.p.refused, preempted.ballot)
+		a.p.round.notePreempted()
 		return true
 	}
 	if retry, ok := errors.AsType[*retryError](err); ok {
@@ -122,7 +123,7 @@ func (a *attempt) mayRetry(err error) bool {
 
 func (a *attempt) ask(ctx context.Context, q *cas.Request) ([]vote, error) {
 	start := time.Now()
-	votes, err := a.c.poll(ctx, (*attemptTracer)(a), a.voters, q)
+	votes, err := a.c.poll(ctx, (*attemptTracer)(a), &a.p.round, a.voters, q)
 	a.roundTime = time.Since(start)
 	return votes, err
 }

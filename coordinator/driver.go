@@ -52,8 +52,8 @@ type fanoutSpec[Q, A any] struct {
 	ownLimit bool
 	// endOnStale ends the attempt once one replica has a newer catalog, without waiting for staleCheck.
 	endOnStale bool
-	// tracesProgress offers the tracer a receipt before each wait, and not only at the end.
-	tracesProgress bool
+	// latest is told the state of the replicas before each wait, and at the end. It may be nil.
+	latest *latestRound
 }
 
 // call is one request and its outcome.
@@ -130,9 +130,7 @@ func (d *driver[Q, A]) next() (*call[Q, A], error) {
 			continue
 		}
 		d.dispatch(requests)
-		if d.tracesProgress {
-			d.trace()
-		}
+		d.publish()
 		var hedge <-chan time.Time
 		if d.timer != nil {
 			hedge = d.timer.C
@@ -283,6 +281,7 @@ func (d *driver[Q, A]) responses() iter.Seq[*call[Q, A]] {
 
 // stop lets later requests prefer other replicas to those that this one has waited for in vain.
 func (d *driver[Q, A]) stop() {
+	d.publish()
 	d.trace()
 	if d.timer == nil {
 		return

@@ -38,7 +38,7 @@ func (a *attempt) evaluate(ctx context.Context, highest *cas.Proposal) (cas.Prop
 	included := highest.IncludedOf(a.c.env.Self)
 	for i, u := range a.updates {
 		if len(u.proposals) > 0 && !highest.Tells(u.proposals[0].ballot, a.ballot) {
-			u.end(effect{}, &quorum.TimeoutError{Need: u.need})
+			u.end(effect{}, &quorum.TimeoutError{Need: u.need, Receipt: a.p.round.receipt()})
 			continue
 		}
 		if earlier, ok := u.proposedAt(included); ok {

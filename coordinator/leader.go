@@ -40,8 +40,15 @@ func (w *Write) lead(ctx context.Context, u *counterUpdate) (shards *Write, err 
 			leader := e.view.Ring.Member(replica.Node).ID
 			entries, err := c.env.Increment(ctx, leader, &u.request)
 			if err == nil {
-				shards, err = w.shardsOf(leader, e.view, entries)
-				return err
+				prelude := w.tracePrelude(func() *Receipt {
+					asked = append(asked, responseOf(leader, wire.OK, time.Since(w.start)))
+					return receipt()
+				})
+				if shards, err = w.shardsOf(leader, e.view, entries); err != nil {
+					return err
+				}
+				shards.prelude = prelude
+				return nil
 			}
 			refusal = verdictOf(err)
 			asked = append(asked, responseOf(leader, refusal.Code, time.Since(w.start)))

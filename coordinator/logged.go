@@ -69,12 +69,16 @@ func (w *Write) log(ctx context.Context) (*batch, error) {
 		Version: w.terms.view.Version.Number, Born: w.born, Batch: wire.Batch{ID: id, Level: uint8(w.terms.level)},
 		Count: len(w.rows), Entries: w.added,
 	}}
+	receipt := func() *Receipt {
+		r := w.newReceipt(first.table, first.token)
+		r.Replicas = b.asked
+		return r
+	}
 	if err := w.whileAdmitted(int64(len(w.added)), func() error { return b.store(ctx, w.deadline) }); err != nil {
 		// It stays in the log: a batchlog replica may be halfway through its replay when a removal arrives.
-		receipt := w.newReceipt(first.table, first.token)
-		receipt.Replicas = b.asked
-		return nil, quorum.WithReceipt(err, receipt)
+		return nil, quorum.WithReceipt(err, receipt())
 	}
+	w.prelude = w.tracePrelude(receipt)
 	return b, nil
 }
 

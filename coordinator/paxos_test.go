@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/peer/cas"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
+	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
@@ -242,6 +243,9 @@ func TestPaxosPassesOnThatInclusionsAreLost(t *testing.T) {
 		_, err := retry()
 		if e, ok := errors.AsType[*SerialError](err); !ok || !e.Proposed {
 			t.Errorf("the retry ends with %v, want a timeout", err)
+		}
+		if quorum.ReceiptOf(err) == nil {
+			t.Errorf("%v has no receipt", err)
 		}
 		p.shows(2, "ab")
 	})

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/process/conc"
@@ -132,7 +131,7 @@ type proposer struct {
 	c       *Coordinator
 	name    partitionName
 	waiting []*update
-	round   atomic.Pointer[Receipt] // of its latest round, for the updates that time out
+	round   latestRound
 
 	active   []*update
 	refused  hlc.Timestamp // the highest ballot that an acceptor has named
@@ -165,9 +164,13 @@ func (c *Coordinator) propose(ctx context.Context, u *update) (effect, error) {
 		c.workers.Go(p.run)
 	}
 
-	_ = conc.SleepOrWake(ctx, time.Until(u.deadline), u.done) // either way, an open update times out
+	patience := time.Until(u.deadline)
+	_ = conc.SleepOrWake(ctx, patience, u.done) // either way, an open update times out
 	if !u.hasEnded() {
-		u.end(effect{}, &quorum.TimeoutError{Need: u.need, Receipt: p.roundReceipt()})
+		u.end(effect{}, &quorum.TimeoutError{Need: u.need, Receipt: p.round.receipt()})
+	}
+	if serial, ok := errors.AsType[*SerialError](u.err); ok && isTimeout(serial.Err) { // explain has made it for u alone
+		serial.Contended = p.round.isContended(u.deadline.Add(-patience))
 	}
 	return u.out, u.err
 }
@@ -183,6 +186,7 @@ func (p *proposer) run() {
 			failures = 0
 			continue
 		}
+		p.round.keep(quorum.ReceiptOf(err))
 		if !a.mayRetry(err) {
 			for _, u := range p.active {
 				u.end(effect{}, err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/internal/fanout"
 	"github.com/dunlindb/dunlin/coordinator/internal/page"
+	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
@@ -113,11 +114,7 @@ func (r *reader) run() (err error) {
 	if err := r.merge(); err != nil {
 		return err
 	}
-	if n := r.page.Conflicts(); n > 0 {
-		r.c.metrics.conflicts.Add(float64(n))
-		r.c.env.Logger.Warn("rows with the same id have different payloads; the later write wins",
-			"table", r.table.FullName(), "partition", string(r.request.Partition), "rows", n)
-	}
+	r.reportConflicts()
 	if r.quorum.Single() || r.table.ReadRepair == schema.RepairOff {
 		return nil
 	}
@@ -252,4 +249,20 @@ func (r *reader) planRepair() *repair {
 		}
 	}
 	return p
+}
+
+// reportConflicts counts and logs the rows that have two payloads. No erasure reaches a log, so the line
+// has no name of a stream. A query for the event's id finds that.
+func (r *reader) reportConflicts() {
+	n, suffix := r.page.Conflicts()
+	if n == 0 {
+		return
+	}
+	r.c.metrics.conflicts.Add(float64(n))
+	attrs := []any{"table", r.table.FullName(), "range", int(token.Of(r.request.Partition).Range()), "rows", n}
+	var id event.ID
+	if r.table.HasEvents() && r.table.Shape.DecodeOnly(id[:], suffix) == nil {
+		attrs = append(attrs, "id", id.String(), "event_time", id.Time().UTC())
+	}
+	r.c.env.Logger.Warn("rows with the same id have different payloads; the later write wins", attrs...)
 }

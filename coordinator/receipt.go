@@ -14,7 +14,8 @@ import (
 )
 
 // A receipt is made only if the client asks for it, if too few replicas have served the request, or if
-// the request's Tracer wants it. So a fast success allocates nothing here.
+// the request's Tracer wants it. So a fast success allocates nothing here. rounds.go has what
+// conditional writes need in addition.
 
 // Receipt says what happened to a request.
 type Receipt = quorum.Receipt
@@ -79,10 +80,13 @@ func (e *execution) newReceipt(at token.RangeID, level quorum.Level) *Receipt {
 
 // addOthers completes a receipt with the replicas that the execution has left out.
 func (e *execution) addOthers(r *Receipt) *Receipt {
-	at := quorum.Place{Placement: e.table.Placement, Range: r.Range}
-	for _, other := range unaskedReceipt(e.view, e.table, &at, r.Level, e.c.reachable).Replicas {
+	for _, member := range e.view.Ring.Writers(e.table.Placement, r.Range) {
+		other := ReplicaReceipt{Node: e.view.Ring.Member(member).ID, Outcome: quorum.NotAsked}
 		if slices.ContainsFunc(r.Replicas, func(listed ReplicaReceipt) bool { return listed.Node == other.Node }) {
 			continue
+		}
+		if !e.c.reachable(other.Node) {
+			other.Outcome = quorum.Dead
 		}
 		for _, sick := range e.sick {
 			if sick.node == other.Node {
@@ -96,12 +100,20 @@ func (e *execution) addOthers(r *Receipt) *Receipt {
 
 // receipt says what each replica of one of the machine's sets has last responded.
 func (d *driver[Q, A]) receipt(set *fanout.Set) *Receipt {
+	r := new(Receipt)
+	d.fillReceipt(r, set)
+	r.Latency = time.Since(d.start)
+	return r
+}
+
+// fillReceipt is receipt without a latency, in the memory of an earlier one.
+func (d *driver[Q, A]) fillReceipt(r *Receipt, set *fanout.Set) {
 	at, _ := set.Ranges.From(0)
-	r := d.newReceipt(at, d.level)
+	*r = Receipt{Table: d.table, Range: at, Level: d.level, Version: d.view.Version.Number, Start: d.start, Replicas: r.Replicas[:0]}
 	for position := range set.Replicas {
 		r.Replicas = append(r.Replicas, d.replicaReceipt(set, position))
 	}
-	return d.addOthers(r)
+	d.addOthers(r)
 }
 
 func (d *driver[Q, A]) replicaReceipt(set *fanout.Set, position int) ReplicaReceipt {
@@ -204,7 +216,8 @@ func (w *Write) makeReceipt(g *group) *Receipt {
 // trace gives the tracer the receipt of the group that has waited longest, if it wants one. The write
 // must have been sent.
 func (w *Write) trace() {
-	if !wants(w.tracer, w.start) {
+	start := w.start.Add(w.prelude)
+	if !wants(w.tracer, start) {
 		return
 	}
 	slowest, longest := w.groups[0], time.Duration(0)
@@ -213,36 +226,23 @@ func (w *Write) trace() {
 			slowest, longest = g, waited
 		}
 	}
-	w.tracer.Note(w.makeReceipt(slowest))
+	r := w.makeReceipt(slowest)
+	r.Start, r.Latency = start, r.Latency-w.prelude
+	for i := range r.Replicas {
+		r.Replicas[i].Latency = max(r.Replicas[i].Latency-w.prelude, 0)
+	}
+	w.tracer.Note(r)
 }
 
-// attemptTracer is the Tracer of the rounds of an attempt. It wants every receipt, because an update may
-// time out at any moment, on another goroutine.
-type attemptTracer attempt
-
-// Wants implements Tracer.
-func (*attemptTracer) Wants(time.Time, time.Duration) bool { return true }
-
-// Note keeps a receipt for the updates that time out, and passes it to the tracers of those that are active.
-func (a *attemptTracer) Note(r *Receipt) {
-	a.p.round.Store(r)
-	for _, u := range a.updates {
-		if u.tracer != nil && u.tracer.Wants(r.Start, r.Latency) {
-			u.tracer.Note(r)
-		}
+// tracePrelude gives the tracer the receipt of a wait that precedes the sending of rows, if it wants
+// one. It returns the value for Write.prelude.
+func (w *Write) tracePrelude(receipt func() *Receipt) time.Duration {
+	if w.tracer == nil {
+		return 0
 	}
-}
-
-// NoteFailure ignores the failure of a round, which another attempt may follow.
-func (*attemptTracer) NoteFailure(error) {}
-
-// roundReceipt returns the receipt of the proposer's latest round as of now; nil before the first.
-func (p *proposer) roundReceipt() *Receipt {
-	last := p.round.Load()
-	if last == nil {
-		return nil
+	took := time.Since(w.start)
+	if w.tracer.Wants(w.start, took) {
+		w.tracer.Note(receipt())
 	}
-	r := *last
-	r.Latency = time.Since(r.Start)
-	return &r
+	return took
 }

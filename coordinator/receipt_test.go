@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/peer/cas"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/internal/test/kit"
@@ -153,6 +154,9 @@ func TestSerialRequestsNameTheSilentVoters(t *testing.T) {
 			if got := p.outcomesIn(quorum.ReceiptOf(err)); !strings.HasPrefix(got, "ok") || !strings.HasSuffix(got, ", pending, pending") {
 				t.Errorf("step %d: %s: %v", step, got, err)
 			}
+			if serial, ok := errors.AsType[*SerialError](err); ok && serial.Contended {
+				t.Errorf("step %d: silent voters count as contention", step)
+			}
 		})
 	}
 	paxosTest(t, 3, func(t *testing.T, p *paxosCluster) {
@@ -250,6 +254,99 @@ func TestAConditionalWritesTracerHearsOfItsSlowRound(t *testing.T) {
 		}
 		if len(tracer.receipts) != 1 || !strings.HasSuffix(p.outcomesIn(tracer.receipts[0]), ", ok 2s, pending") {
 			t.Errorf("the tracer has %+v", tracer.receipts)
+		}
+	})
+}
+
+func TestAFastRoundAllocatesNoReceipt(t *testing.T) {
+	paxosTest(t, 3, func(t *testing.T, p *paxosCluster) {
+		c, q := p.nodes[0].coordinator, p.rows(0)
+		c.env.Vote = func(context.Context, ring.NodeID, *cas.Request) (cas.Response, error) { return cas.Response{}, nil }
+		u, voters, err := c.newUpdate(&q, false, time.Now().Add(time.Second))
+		if err != nil {
+			t.Fatal(err)
+		}
+		u.tracer = new(slowWaits)
+		a := &attempt{c: c, p: new(proposer), updates: []*update{u}, voters: voters}
+		allocations := func(tracer Tracer, latest *latestRound) float64 {
+			return testing.AllocsPerRun(200, func() {
+				if _, err := c.poll(t.Context(), tracer, latest, voters, voters.request(cas.Prepare, 1)); err != nil {
+					t.Fatal(err)
+				}
+				synctest.Wait()
+			})
+		}
+		// A receipt takes at least two, and AllocsPerRun rounds down.
+		if plain, traced := allocations(nil, nil), allocations((*attemptTracer)(a), &a.p.round); traced > plain+1 {
+			t.Errorf("a round has %v allocations, and %v if it is not traced", traced, plain)
+		}
+		if got := p.outcomesIn(a.p.round.receipt()); strings.Count(got, "ok") != 2 {
+			t.Errorf("the latest round: %s", got)
+		}
+	})
+}
+
+func TestATimeoutBehindOtherWritersIsContended(t *testing.T) {
+	paxosTest(t, 3, func(t *testing.T, p *paxosCluster) {
+		c := p.nodes[0].coordinator
+		c.env.Vote = func(_ context.Context, _ ring.NodeID, q *cas.Request) (cas.Response, error) {
+			time.Sleep(10 * time.Millisecond)
+			return cas.Response{Refused: q.Ballot + 1}, nil
+		}
+		_, err := c.Update(t.Context(), p.appending("a"))
+		if serial, ok := errors.AsType[*SerialError](err); !ok || !serial.Contended || quorum.ReceiptOf(err) == nil {
+			t.Errorf("%#v", err)
+		}
+	})
+}
+
+func TestASlowCounterLeaderIsTraced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl := newCounterCluster(t)
+		cl.respond = func(int, ring.NodeID, *wire.Group) error {
+			time.Sleep(2 * time.Second)
+			return nil
+		}
+		c, tracer := cl.nodes[0].coordinator, new(slowWaits)
+		w, err := begin(c, WriteOptions{Level: quorum.All, Whole: true, Timeout: 5 * time.Second})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer w.Release()
+		w.tracer = tracer
+		if err := w.addHeld(&wire.Group{Entries: addOne("p")}); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.CommitCounters(t.Context(), w); err != nil {
+			t.Fatal(err)
+		}
+		if len(tracer.receipts) != 1 || cl.outcomesIn(tracer.receipts[0]) != "ok 2s, not asked, not asked" {
+			t.Errorf("the tracer has %+v", tracer.receipts)
+		}
+	})
+}
+
+func TestASlowBatchLogIsTraced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, c := newTap(t, 3, nil)
+		p.answer = func(g tapped) wire.Code {
+			if g.letter() == "H" && g.to == p.nodes[2].id {
+				time.Sleep(2 * time.Second)
+				return wire.Timeout
+			}
+			return wire.OK
+		}
+		tracer := new(slowWaits)
+		w, _ := begin(c, WriteOptions{Timeout: 5 * time.Second}, twoTables...)
+		w.tracer = tracer
+		if _, err := c.CommitLogged(t.Context(), w); err != nil {
+			t.Fatal(err)
+		}
+		if len(tracer.receipts) != 1 || p.outcomesIn(tracer.receipts[0]) != "ok 2s, pending" {
+			for _, r := range tracer.receipts {
+				t.Log(p.outcomesIn(r))
+			}
+			t.Error("the tracer should have the batch log's receipt alone")
 		}
 	})
 }

@@ -5,8 +5,10 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -384,6 +386,8 @@ func TestConflictsAreCounted(t *testing.T) {
 			cl := newCluster(t, 3, 3, nil)
 			table := cl.current().Table(kit.Rows.ID)
 			table.AppendOnly = appendOnly
+			var log strings.Builder
+			cl.nodes[0].coordinator.env.Logger = slog.New(slog.NewTextHandler(&log, nil))
 			for i, n := range cl.nodes {
 				n.local("p", 1, valueRow(int64(10+i), fmt.Sprint("payload ", i)))
 				n.local("p", 2, valueRow(int64(10+i), "written again"))
@@ -397,6 +401,10 @@ func TestConflictsAreCounted(t *testing.T) {
 			}
 			if n := testutil.ToFloat64(cl.nodes[0].coordinator.metrics.conflicts); n != want {
 				t.Errorf("append only %v: %v conflicts", appendOnly, n)
+			}
+			end := fmt.Sprintf("wins\" table=%s range=%d rows=1\n", table.FullName(), token.Of([]byte("p")).Range())
+			if strings.HasSuffix(log.String(), end) != appendOnly {
+				t.Errorf("append only %v: the log has %q, and must not name the partition", appendOnly, log.String())
 			}
 		})
 	}

@@ -103,6 +103,7 @@ func (w *Write) another(view *schema.View) *Write {
 	again.terms.view, again.terms.retried = view, true
 	again.receipt, again.maxBytes = w.receipt, w.maxBytes
 	again.task, again.tracer, again.session = w.task, w.tracer, w.session
+	again.prelude = w.prelude
 	again.timestamp, again.born = w.timestamp, w.born
 	again.place, again.ttlStart = w.place, w.ttlStart
 	again.start, again.deadline = w.start, w.deadline

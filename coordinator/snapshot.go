@@ -308,7 +308,7 @@ func (c *Coordinator) readSettled(ctx context.Context, u *update, v *voters) (*R
 		return nil, nil // its clock cannot judge what is expired
 	}
 	s := c.newSnapshot(v, []*update{u}, c.env.Clock.WithoutLead(c.env.Clock.Last()).Seconds())
-	votes, err := c.poll(ctx, u.tracer, v, s.request(cas.Inspect, 0))
+	votes, err := c.poll(ctx, u.tracer, nil, v, s.request(cas.Inspect, 0))
 	if isTimeout(err) && ctx.Err() != nil {
 		return nil, u.explain(err)
 	}

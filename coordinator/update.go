@@ -60,6 +60,8 @@ type SerialError struct {
 	Proposed bool
 	// Decided says that it has taken effect, but its commit has not reached the level.
 	Decided bool
+	// Contended says that it has timed out because other coordinators were writing to its partition.
+	Contended bool
 }
 
 // Error says what became of the write.

@@ -106,18 +106,18 @@ type vote struct {
 }
 
 // poll returns the votes of a quorum. It gives up at the first refusal: the higher ballot is on its
-// way to the other acceptors too.
-func (c *Coordinator) poll(ctx context.Context, tracer Tracer, v *voters, q *cas.Request) ([]vote, error) {
+// way to the other acceptors too. tracer and latest may be nil.
+func (c *Coordinator) poll(ctx context.Context, tracer Tracer, latest *latestRound, v *voters, q *cas.Request) ([]vote, error) {
 	// What changes the state goes to all, so that they stay equal. An inspection waits behind syncs,
 	// so its latency must not count as that of reads.
 	e := v.execution(c)
 	e.tracer = tracer
 	d, err := newDriver(ctx, e, target{level: v.level, ranges: rangeOf(v.token), write: true}, fanoutSpec[cas.Request, cas.Response]{
-		Config:         fanout.Config{Broadcast: q.Phase != cas.Inspect},
-		build:          func(fanout.Request) cas.Request { return *q },
-		send:           c.env.Vote,
-		hedgeDelay:     c.cfg.HedgeDelay,
-		tracesProgress: true,
+		Config:     fanout.Config{Broadcast: q.Phase != cas.Inspect},
+		build:      func(fanout.Request) cas.Request { return *q },
+		send:       c.env.Vote,
+		hedgeDelay: c.cfg.HedgeDelay,
+		latest:     latest,
 	})
 	if err != nil {
 		return nil, err

@@ -82,6 +82,7 @@ type Write struct {
 	internal        bool            // it is part of another write, which counts in the metrics
 	task            string          // see conc.Task
 	tracer          Tracer          // may be nil
+	prelude         time.Duration   // its wait for a counter's leader or the batch log, which the tracer hears of apart
 	start, deadline time.Time
 	waited          time.Duration // before start, for an earlier write (Follow)
 
@@ -212,7 +213,7 @@ func (c *Coordinator) takeWrite() *Write {
 	w.ordered, w.clientStamped = false, false
 	w.logged, w.callerGone = false, nil
 	w.task, w.tracer = "", nil
-	w.waited = 0
+	w.waited, w.prelude = 0, 0
 	w.keepsPlace, w.resent = false, false
 	return w
 }

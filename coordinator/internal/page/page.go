@@ -49,8 +49,9 @@ type Page struct {
 	cells  []record.Cell // a block that decoded rows share
 	memory *Memory
 
-	digester  *record.Digester // of responses, and of rows that are compared
-	conflicts int
+	digester     *record.Digester // of responses, and of rows that are compared
+	conflicts    int
+	lastConflict []byte // a suffix
 }
 
 // source is what one replica has sent beyond the page's position.

@@ -55,8 +55,8 @@ func (p *Page) Complete(i int) bool {
 }
 
 // Conflicts returns how many rows of a table that is only appended to have two
-// values for one cell.
-func (p *Page) Conflicts() int { return p.conflicts }
+// values for one cell, and the suffix of the last such row.
+func (p *Page) Conflicts() (n int, last []byte) { return p.conflicts, p.lastConflict }
 
 // note compares each source's row with the merged one, which is not reduced to
 // what is visible yet.
@@ -93,6 +93,7 @@ func (p *Page) note(suffix []byte, merged *record.Row, found []*record.Row) {
 	}
 	if conflict {
 		p.conflicts++
+		p.lastConflict = append(p.lastConflict[:0], suffix...)
 	}
 }
 

@@ -28,7 +28,7 @@ type Log struct {
 	threshold time.Duration
 
 	// Slow requests cannot use up the lines of failed ones.
-	slow, failed allowance
+	slow, failed, contended allowance
 }
 
 // New returns a Log of the requests that exceed a threshold; 0 logs only failures. The Log limits
@@ -46,12 +46,16 @@ type line struct {
 	Request
 	took      time.Duration
 	shortfall string          // empty: the request was only slow
+	contended bool            // the shortfall is a timeout behind other writers
 	receipt   *quorum.Receipt // may be nil
 }
 
 func (l *Log) write(x line) {
 	level, message, lines := slog.LevelInfo, "slow request", &l.slow
-	if x.shortfall != "" {
+	switch {
+	case x.contended:
+		level, message, lines = slog.LevelWarn, "request timed out behind other writers of its key", &l.contended
+	case x.shortfall != "":
 		level, message, lines = slog.LevelWarn, "request failed for lack of replicas", &l.failed
 	}
 	leftOut, ok := lines.take(time.Now())

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
@@ -148,6 +149,39 @@ func TestAStreamIsSlowByItsWrites(t *testing.T) {
 			t.Error("its later slow writes get no line at its end")
 		}
 	})
+}
+
+func TestAStreamsLineWaitsNeitherForItsEndNorForAnotherWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := record(time.Second)
+		stream := log.begin(t.Context())
+		stream.Stream(Request{})
+		expect := func(want string) {
+			t.Helper()
+			time.Sleep(streamInterval)
+			synctest.Wait()
+			if lines := log.take(); len(lines) != 1 || !strings.Contains(lines[0], want) {
+				t.Errorf("the log has %q, want one line with %q", lines, want)
+			}
+		}
+		stream.NoteFailure(&quorum.TimeoutError{})
+		expect("outcome=timeout")
+		stream.Note(receiptAfter(2 * time.Second))
+		expect("took=2s")
+		stream.Note(receiptAfter(3 * time.Second))
+		stream.Write(Request{}, 0, nil)
+		expect("took=3s")
+	})
+}
+
+func TestContentionIsNoLackOfReplicas(t *testing.T) {
+	for contended, want := range map[bool]string{true: "behind other writers", false: "for lack of replicas"} {
+		log := record(time.Second)
+		log.begin(t.Context()).Write(Request{}, 0, &coordinator.SerialError{Err: &quorum.TimeoutError{}, Contended: contended})
+		if lines := log.take(); len(lines) != 1 || !strings.Contains(lines[0], want) {
+			t.Errorf("the log has %q, want %q", lines, want)
+		}
+	}
 }
 
 func TestOnlyShortfallsAreFailures(t *testing.T) {

@@ -24,6 +24,7 @@ type Trace struct {
 	began   time.Time  // of the request, or of the part of its stream since its last line
 	slowest *quorum.Receipt
 	failure error
+	flusher *time.Timer // runs while a stream has a line that is not due yet
 }
 
 // Begin makes the trace a child of a context.
@@ -38,7 +39,7 @@ func (t *Trace) Long() { t.long = true }
 const streamInterval = time.Minute
 
 // Stream says that the request's body may last for days. The request is then slow only if one of its
-// writes is, and its line does not wait for its end.
+// writes is, and its line waits for streamInterval at most.
 func (t *Trace) Stream(r Request) { t.stream = &r }
 
 // Value implements context.Context.
@@ -101,21 +102,35 @@ func (t *Trace) Failure() error {
 	return t.failure
 }
 
-// flushStream writes the line of a stream that has lasted for a while, and begins its next part.
+// flushStream writes the line of a stream whose present part has lasted for a while, and else sets a timer
+// for that: the stream may be healthy or idle from now on.
 func (t *Trace) flushStream() {
 	if t.stream == nil {
 		return
 	}
 	t.mu.Lock()
 	slowest, failure := t.slowest, t.failure
-	isDue := time.Since(t.began) >= streamInterval && (slowest != nil || failure != nil)
-	if isDue {
-		t.began, t.slowest, t.failure = time.Now(), nil, nil
+	hasLine := slowest != nil || failure != nil
+	wait := streamInterval - time.Since(t.began)
+	isDue := hasLine && wait <= 0
+	switch {
+	case isDue:
+		t.beginPart()
+	case hasLine && t.flusher == nil:
+		t.flusher = time.AfterFunc(wait, t.flushStream)
 	}
 	t.mu.Unlock()
 	if isDue {
 		t.writeLine(*t.stream, 0, slowest, failure)
 	}
+}
+
+// beginPart forgets what a stream's line is about to say. t.mu is held.
+func (t *Trace) beginPart() {
+	if t.flusher != nil {
+		t.flusher.Stop()
+	}
+	t.began, t.slowest, t.failure, t.flusher = time.Now(), nil, nil, nil
 }
 
 // IsSlow reports whether a request that has taken so long gets a line.
@@ -133,7 +148,13 @@ func (t *Trace) IsSlow(took time.Duration) bool {
 func (t *Trace) Write(r Request, took time.Duration, failure error) {
 	t.mu.Lock()
 	slowest := t.slowest
+	if t.stream != nil {
+		t.beginPart()
+	}
 	t.mu.Unlock()
+	if t.stream != nil && slowest == nil && failure == nil {
+		return // the timer has just written the line
+	}
 	t.writeLine(r, took, slowest, failure)
 }
 
@@ -144,6 +165,9 @@ func (t *Trace) writeLine(r Request, took time.Duration, slowest *quorum.Receipt
 	x := line{Request: r, took: took, receipt: slowest}
 	if failure != nil {
 		x.shortfall, x.receipt = quorum.Shortfall(failure), quorum.ReceiptOf(failure)
+	}
+	if serial, ok := errors.AsType[*coordinator.SerialError](failure); ok {
+		x.contended = serial.Contended
 	}
 	if t.stream != nil && x.receipt != nil {
 		x.took = x.receipt.Latency
