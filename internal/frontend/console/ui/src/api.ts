@@ -100,7 +100,10 @@ export function forgetLogin() {
 export async function logOut() {
   const ending = request("v1/logout", { method: "POST", expect: [401], keepalive: true });
   forgetLogin();
-  await ending;
+  // A node refuses the ticket of another node, which therefore stays valid.
+  if ((await ending).status === 401) {
+    throw new ApiError("The node has ended no ticket.", 401);
+  }
 }
 
 /** Omits what is empty: the APIs refuse empty parameters. */

@@ -28,7 +28,7 @@ import { streamText } from "./streams/labels";
 import { StreamList } from "./streams/list";
 import { Stream } from "./streams/stream";
 import { ThemeContext } from "./theme";
-import type { Status } from "./types";
+import type { Session, Status } from "./types";
 
 const views = ["overview", "streams", "search", "groups", "consistency", "query", "users", "top", "running", "backups", "retention", "erasures", "dropped"] as const;
 
@@ -36,6 +36,9 @@ const views = ["overview", "streams", "search", "groups", "consistency", "query"
 const clusterViews = ["overview", "node", "users", "top", "running", "backups", "retention", "dropped"];
 
 const dataViews = ["streams", "search", "groups", "query", "erasures"];
+
+/** The keys of partitions count as data, unless an administrator has logged in. */
+const showsData = (view: string, session: Session) => dataViews.includes(view) || (view === "top" && !session.protected);
 
 const titles: Record<string, string> = { query: "CQL", dropped: "Dropped tables", running: "Running queries", top: "Hottest partitions" };
 const titleOf = (view: string) => (Object.hasOwn(titles, view) ? titles[view]! : capitalize(view));
@@ -81,6 +84,9 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
     if (clusterViews.includes(view) && !seesCluster(session)) {
       return <Refused title="This view is for administrators" />;
     }
+    if (session.data_refused && showsData(view, session)) {
+      return <Refused title="Data is not available from here" reason={`${capitalize(session.data_refused)}.`} />;
+    }
     switch (view) {
       case "overview":
         return <Overview params={params} traffic={traffic} />;
@@ -103,9 +109,6 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
     }
     if (!dataViews.includes(view)) {
       return <Refused title="There is no such page" />;
-    }
-    if (session.data_refused) {
-      return <Refused title="Data is not available from here" reason={`${capitalize(session.data_refused)}.`} />;
     }
     if (view === "search") {
       return <SearchView params={params} />;

@@ -54,6 +54,20 @@ async function sendEvent(page, data) {
   await button(page, "Send").click();
 }
 
+/** Holds back the request that start causes, and presses Escape more often than a page may refuse. */
+async function escapeDuring(page, url, start) {
+  const held = Promise.withResolvers();
+  await page.route(url, held.resolve, { times: 1 });
+  await start();
+  const route = await held.promise;
+  for (let i = 0; i < 3; i++) {
+    await page.keyboard.press("Escape");
+    await page.evaluate(() => new Promise(requestAnimationFrame));
+    await page.getByRole("dialog").waitFor();
+  }
+  return route;
+}
+
 /** Writes and reads through the second node, while body runs. */
 async function underLoad(body) {
   let running = true;
@@ -187,6 +201,31 @@ browserTest("the hottest partitions are named in the user's terms", async (page)
   await see(page, '{"n":599,');
   await open(page, "top?table=no.such");
   await see(page.getByRole("alert"), "no.such");
+});
+
+browserTest("a browser that gets no data is told why it sees no partitions, and does not ask for them", async (page) => {
+  await page.setExtraHTTPHeaders({ "X-Forwarded-For": "192.0.2.1" });
+  const asked = [];
+  page.on("request", (request) => asked.push(new URL(request.url()).pathname));
+  await open(page, "top");
+  await see(page, "Data is not available from here");
+  await see(page, "the admin port serves data only to the node's own machine");
+  await page.waitForResponse("**/v1/status");
+  assert.ok(!asked.includes("/v1/top"));
+  assert.equal(await page.getByLabel("Password").count(), 0);
+});
+
+browserTest("Escape does not hide the outcome of an event that is being sent", async (page) => {
+  await open(page, "streams?stream=harbour/flares");
+  const isAppend = (url) => url.pathname === "/v1/stream/events" && !url.searchParams.has("limit");
+  const route = await escapeDuring(page, isAppend, () => sendEvent(page, '"red"'));
+  await route.abort();
+  await see(page.getByRole("dialog"), "The request may have been applied.");
+  await page.keyboard.press("Escape");
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  await sendEvent(page, '"green"');
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  await see(page.locator("tbody"), "green");
 });
 
 browserTest("events are paged by time and type, and a link keeps the selection", async (page) => {
@@ -603,11 +642,13 @@ browserTest("an erasure that has ended says whether it must be repeated", async 
   await open(page, "erasures");
   await see(rows(page, "Erasures").filter({ hasText: "a query of ada" }), "Some events may have been missed. Repeat the erasure.");
   assert.deepEqual(await rows(page, "Erasures").locator(".badge").allTextContents(), ["Incomplete", "Incomplete", "Erased"]);
+  await see(page, "Backups need an erasure of their own.");
   await screenshot(page, "erasures-ended");
   await open(page, "streams?stream=restored");
   await see(page.getByRole("alert"), "A restore may have brought events back.");
   await open(page, "streams?stream=done/a");
   await see(page, "of the prefix done/ ended 2026-03-14 00:20:00 UTC");
+  await see(page, "No member's files hold its events. Backups, disk snapshots and the disks of removed nodes may still hold them.");
   await see(page, "This stream has no events");
 });
 
@@ -712,6 +753,33 @@ browserTest("a logout also ends the login of a copied tab, open or closed", asyn
   await see(page, "the node has not confirmed it");
 });
 
+browserTest("a logout that reaches another node than the ticket's is not taken as confirmed", async (page) => {
+  await open(page, "streams");
+  await logIn(page, "bosun", await addUser("bosun", "--read", "harbour/*"));
+  await button(page, "Log out").waitFor();
+  await page.reload(); // leaves only the ticket
+  await page.route("**/v1/logout", async (route) => {
+    const { authorization } = route.request().headers();
+    const { status } = await fetch(`${cluster.admin(2)}/v1/logout`, { method: "POST", headers: { authorization } });
+    await route.fulfill({ status });
+  });
+  const [response] = await Promise.all([page.waitForResponse("**/v1/logout"), button(page, "Log out").click()]);
+  assert.equal(response.status(), 401);
+  await see(page, "the node has not confirmed it");
+});
+
+browserTest("an administrator sees the hottest partitions, also on a node that serves no data", async (page) => {
+  await page.route("**/v1/session", async (route) => {
+    const response = await route.fetch();
+    await route.fulfill({ response, json: { ...(await response.json()), data_refused: "console.data is off" } });
+  });
+  await open(page, "streams");
+  await logIn(page, "lookout", await addUser("lookout", "--administrator"));
+  await see(page, "Data is not available from here");
+  await open(page, "top?by=size&table=dunlin.events");
+  await see(rows(page, "Partitions"), "harbour/tugs");
+});
+
 browserTest("an administrator sees users and their grants", async (page) => {
   const password = await addUser("harbourmaster", "--administrator");
   await addUser("pilot", "--read", "harbour/*", "--read", markup, "--append", "harbour/pilots", "--write", "table:dunlin.kv");
@@ -761,7 +829,8 @@ browserTest("an administrator undrops, renames and merges tables", async (page) 
   assert.equal((await page.getByRole("dialog").getByRole("alert").textContent()).trim(), "Table port.berths has rows that the undrop would hide, and nothing was changed. Choose Merge or Rename.");
   await screenshot(page, "undo");
   await page.getByRole("radio", { name: "Merge" }).check();
-  await button(page, "Bring back").click();
+  const merge = await escapeDuring(page, "**/merge", () => button(page, "Bring back").click());
+  await merge.continue();
   await see(page, "Merged 1 row into port.berths");
   await query("SELECT * FROM port.berths", "Page 1 · 2 rows");
 

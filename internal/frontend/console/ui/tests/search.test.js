@@ -361,6 +361,15 @@ browserTest("a reading shows with all its digits and its time, and a click on it
   }
 });
 
+browserTest("the time of a reading over days is named as the end of its window", async (page) => {
+  await cluster.append([{ stream: "tide", time: "2026-03-14T06:20:30Z", data: { metres: 3.5 } }]);
+  await open(page, "search", { q: 'last_over_time({stream="tide"} | json | unwrap metres [1m])', from: "2026-03-08", to: "2026-03-15" });
+  await see(page, "its events can be up to one window older");
+  assert.equal(await page.getByRole("table", { name: "Series" }).locator("th").last().textContent(), "Last window ends (UTC)");
+  assert.equal(await rows(page, "Series").locator("td").last().textContent(), "2026-03-14 08:00");
+  await screenshot(page, "search-window");
+});
+
 browserTest("the same id is the whole id, also beyond a zoomed range", async (page) => {
   const machine = { host: "host-01", address: "10.0.0.1", release: "v1.2.3-rc1", pod: "pod-7f9c" };
   const event = (time, data) => ({ stream: "ids", time: `2026-02-01T${time}:00Z`, data });

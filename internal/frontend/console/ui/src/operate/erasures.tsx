@@ -64,7 +64,7 @@ export function Erasures({ params, members }: { params: Params; members: Member[
         <Await loaded={erasures}>{(all) => <ErasureTable all={all} filter={params.find ?? ""} members={members} />}</Await>
       </Card>
       <div class="stack tight">
-        <p class="hint">An erasure deletes events, and then removes their copies and bytes from all files. A command begins one:</p>
+        <p class="hint">An erasure deletes events, and then removes their copies and bytes from the members' files. Backups need an erasure of their own. This command begins an erasure:</p>
         <Code text="dunlin stream erase STREAM --dry-run" />
       </div>
     </>
@@ -175,7 +175,7 @@ export function ErasureNotices({ erasures, error, members }: { erasures: Erasure
   const outcome = (e: Erasure) =>
     ({
       running: `has been running for ${since(begun(e))}. Its events are deleted, but files may still hold them.`,
-      erased: `ended ${e.ended && toSecond(e.ended)} UTC. No file holds its events.`,
+      erased: `ended ${e.ended && toSecond(e.ended)} UTC. No member's files hold its events. Backups, disk snapshots and the disks of removed nodes may still hold them.`,
       incomplete: "is incomplete.",
     })[e.state];
   return (

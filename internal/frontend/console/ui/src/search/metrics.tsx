@@ -61,6 +61,7 @@ export function Metrics({ search, range: asked, params }: { search: Search; rang
                 </p>
               )}
               <SeriesTable lines={lines} range={range} />
+              <p class="hint chart-note">A point has the time at which its window ends, so its events can be up to one window older. Click a point to zoom in.</p>
             </>
           )
         }
@@ -112,7 +113,7 @@ function SeriesTable({ lines, range }: { lines: Plotted[]; range: Range }) {
                 {name}
               </th>
             ))}
-            <th class="number">Last point (UTC)</th>
+            <th class="number">Last window ends (UTC)</th>
           </tr>
         </thead>
         <tbody>
