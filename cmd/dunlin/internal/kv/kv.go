@@ -2,6 +2,7 @@ package kv
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -27,12 +28,15 @@ func newKVCommand() *cobra.Command {
 func newKVPut() *cobra.Command {
 	var nodes cli.HTTPFlag
 	var level, contentType string
-	var ttl time.Duration
+	var lifetime lifetimeFlags
 	var conditions cli.ConditionFlags
 	cmd := &cobra.Command{
 		Use:   "put BUCKET KEY VALUE|-",
 		Short: "Store a value, from the command line or (-) from standard input",
 		Long: `Store a value, from the command line or (-) from standard input.
+
+Without --ttl or --expires the value is permanent, even if the one that it replaces would
+have expired. To keep an expiry, give --expires the time that "dunlin kv get -o json" shows.
 
 With --if-match or --if-none-match it prints the new version. "dunlin kv get -o json"
 shows the current one.
@@ -40,6 +44,7 @@ shows the current one.
 		Example: `  dunlin kv put settings colour blue
   dunlin kv put pages index - --content-type text/html < index.html
   dunlin kv put cache token x --ttl 1h
+  dunlin kv put cache token y --expires 2040-01-02T03:04:05Z
   dunlin kv put leases backup host-1 --ttl 30s --if-none-match`,
 		Args: cobra.ExactArgs(3), // a value that was forgotten must not become an empty one
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -47,8 +52,12 @@ shows the current one.
 			if err != nil {
 				return err
 			}
+			ttl, expires, err := lifetime.read(cmd)
+			if err != nil {
+				return err
+			}
 			return nodes.With(cmd, func(c *client.Client) (err error) {
-				v := client.Value{ContentType: contentType}
+				v := client.Value{ContentType: contentType, Expires: expires}
 				if args[2] != "-" {
 					v.Data = []byte(args[2])
 				} else if v.Data, err = readValue(cmd.InOrStdin()); err != nil {
@@ -69,7 +78,7 @@ shows the current one.
 	cli.AddLevelFlag(cmd, "w", &level)
 	conditions.AddMatch(cmd, "store only if the current value has this `VERSION`; * is any")
 	conditions.AddNoneMatch(cmd, "store only if the key does not exist")
-	cmd.Flags().DurationVar(&ttl, "ttl", 0, "delete the value after this time, such as 1h; 0 keeps it")
+	lifetime.add(cmd)
 	cmd.Flags().StringVar(&contentType, "content-type", "", "media type, stored and returned with the value")
 	return cmd
 }
@@ -91,8 +100,12 @@ func newKVGet() *cobra.Command {
 	var level string
 	var output cli.OutputFlag
 	cmd := &cobra.Command{
-		Use:     "get BUCKET KEY",
-		Short:   "Print a value as it was stored",
+		Use:   "get BUCKET KEY",
+		Short: "Print a value as it was stored",
+		Long: `Print a value as it was stored.
+
+With -o json, "expires" is a time, or null for a permanent value. It is absent if the node
+runs release 0.8, which tells no expiry.`,
 		Example: "  dunlin kv get settings colour\n  dunlin kv get pages index --r all > index.html\n  dunlin kv get leases backup --r serial -o json",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -104,11 +117,12 @@ func newKVGet() *cobra.Command {
 				out := cmd.OutOrStdout()
 				if output.JSON() {
 					return cli.PrintJSON(out, struct {
-						Value       []byte `json:"value"` // base64
-						ContentType string `json:"content_type"`
-						Timestamp   int64  `json:"timestamp"`
-						Version     string `json:"version"`
-					}{v.Data, v.ContentType, v.Timestamp, v.Version})
+						Value       []byte          `json:"value"` // base64
+						ContentType string          `json:"content_type"`
+						Timestamp   int64           `json:"timestamp"`
+						Version     string          `json:"version"`
+						Expires     json.RawMessage `json:"expires,omitzero"`
+					}{v.Data, v.ContentType, v.Timestamp, v.Version, expiresJSON(v)})
 				}
 				if _, err := out.Write(v.Data); err != nil {
 					return err
