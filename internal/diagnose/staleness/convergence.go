@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring"
 )
 
@@ -29,6 +30,9 @@ type Proof struct {
 // While members are only silent, the previous proof still holds, and tells since when the sides of a
 // partition may differ. Any other obstacle ends it, since a replica may be new or may have lost writes.
 func (p Proof) Next(c *Cluster, now time.Time, uptime time.Duration) (Proof, Convergence) {
+	if c.View.Features < schema.FeatureRelease09 { // release 0.8 cannot report on all tables, and would seem silent
+		return Proof{}, Convergence{Obstacle: "not all members run release 0.9"}
+	}
 	age, obstacle := c.replicatedAge()
 	switch {
 	case obstacle == "":

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 
@@ -41,5 +42,16 @@ func TestConvergenceAfterAProof(t *testing.T) {
 		if age != c.age || got.AgeSeconds != max(age, 0).Seconds() || (got.Obstacle != "") != c.obstacle {
 			t.Errorf("%s: %+v, want the age %v", name, got, c.age)
 		}
+	}
+}
+
+func TestConvergenceDoesNotCallAnOlderMemberSilent(t *testing.T) {
+	catalog := kit.Cluster(t, kit.Members(3), 3)
+	catalog.Features = schema.FeatureRelease09 - 1
+	c := newFixture(catalog).cluster(t, MaxWindow)
+	c.Members[2].Report = nil
+	_, got := Proof{}.Next(c, time.Now(), time.Hour)
+	if got.Until != nil || got.Obstacle != "not all members run release 0.9" {
+		t.Errorf("%+v", got)
 	}
 }
