@@ -50,6 +50,7 @@ dunlin.events  harbour/tugs  9000000     3.0 GiB
 	}
 	for line, want := range map[string]string{
 		"top --by colour": "give writes, reads or size", "top --limit 0": "give at least 1", "top --limit 1001": "from 1 to 1000", "top no.such": "no.such",
+		"top carts": "there is no table carts: write a table as KEYSPACE.TABLE; buckets are in dunlin.kv, and streams in dunlin.events",
 	} {
 		if _, _, err := f.command(t, line); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", line, err)

@@ -74,7 +74,7 @@ func (s *Server) findTop(w http.ResponseWriter, r *http.Request, table string, b
 	})
 	switch {
 	case isNotFound(err):
-		fail(w, http.StatusNotFound, err.Error(), "table")
+		fail(w, http.StatusNotFound, err.Error()+": write a table as KEYSPACE.TABLE; buckets are in dunlin.kv, and streams in dunlin.events", "table")
 	case err != nil:
 		unavailable(w, err)
 	}
