@@ -39,7 +39,11 @@ func (q *request) lifetime() (lifetime, error) {
 		return lifetime{}, nil
 	}
 	until, _, err := q.time("expires")
-	return lifetime{until: &until}, err
+	if err != nil { // that error would advise time_format or tz, which the routes of values refuse
+		return lifetime{}, problem.BadInput("expires", "is "+problem.Quoted(text)+
+			": give a time of the next 20 years in RFC 3339, or never; for a duration such as 30m, use ttl")
+	}
+	return lifetime{until: &until}, nil
 }
 
 // expiry returns the TTL and the expiry of a row of a write, in seconds.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"net/url"
+	"strings"
 	"testing"
 	"time"
 )
@@ -95,4 +96,21 @@ func TestAWrongExpiryIsRefused(t *testing.T) {
 		}
 	}
 	f.wantValue("k", "v")
+}
+
+// TestAnUnreadableExpiryAdvisesOnlyWhatItsRouteTakes has a time for each error that names time_format or tz on other routes.
+func TestAnUnreadableExpiryAdvisesOnlyWhatItsRouteTakes(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	for _, expires := range []string{"30m", "soon", "01/02/2040", "01022040", "2040-01-02 03:04:05 CST"} {
+		put := "PUT /v1/kv/b/k?expires=" + url.QueryEscape(expires)
+		for _, body := range []string{
+			f.do(put, "v").body,
+			f.do(put, "v", "If-None-Match: *").body,
+			f.do(writeManyRoute, writesOf(putItem("k", "v", `"expires":"`+expires+`"`)), jsonType).body,
+		} {
+			if !strings.Contains(body, "use ttl") || strings.Contains(body, "time_format") || strings.Contains(body, "tz=") {
+				t.Errorf("%q: %s", expires, body)
+			}
+		}
+	}
 }

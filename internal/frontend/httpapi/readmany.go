@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -271,6 +272,9 @@ func (a *API) problemOfRead(err error) client.Problem {
 // writeResults writes {"results":[…]}, or a result on each line.
 func (a *API) writeResults(w *answer, r *http.Request, reads []pointRead) (err error) {
 	w.jsonHeader()
+	if slices.ContainsFunc(reads, func(read pointRead) bool { return lacksReplicas(read.Err) }) {
+		w.Header().Set("Connection", "close")
+	}
 	start, between, end := `{"results":[`, ",", "]}\n"
 	lines := accepts(r.Header, ingest.MediaType)
 	if lines {

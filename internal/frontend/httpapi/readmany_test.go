@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 const absentID = "5bb8c44c-e712-11f1-8080-80809253c8f0"
@@ -166,6 +167,26 @@ func TestMergedReadsEqualSingleOnes(t *testing.T) {
 		}
 		if _, err := merging.ReadEvents(t.Context(), []client.EventRef{{Stream: "forbidden", ID: absentID}}, ""); err == nil {
 			t.Error("a forbidden event counts as missing")
+		}
+	}
+}
+
+func TestReadsWithoutAQuorumCloseTheirConnection(t *testing.T) {
+	for _, c := range []struct {
+		failure error
+		closes  bool
+	}{
+		{nil, false},
+		{&quorum.OverloadedError{}, false},
+		{&quorum.TimeoutError{Need: 2, Got: 1}, false},
+		{&quorum.UnavailableError{Need: 2, Alive: 1}, true},
+	} {
+		store := newFakeStore(t)
+		store.read = func() error { return c.failure }
+		f := start(t, store, nil)
+		r := f.do(readManyRoute, readsOf(valueItem(""), valueItem("k")), jsonType)
+		if r.StatusCode != 200 || r.Close != c.closes {
+			t.Errorf("after %v: status %d, closed: %t", c.failure, r.StatusCode, r.Close)
 		}
 	}
 }

@@ -114,7 +114,7 @@ func (w *answer) itemResults(results []itemResult) (err error) {
 	if superseded > 0 {
 		w.Header().Set(ingest.HeaderSuperseded, clockText(superseded))
 	}
-	if slices.ContainsFunc(results, lacksReplicas) { // as after a lone 503, a retry may then reach another node
+	if slices.ContainsFunc(results, func(r itemResult) bool { return lacksReplicas(r.err) }) {
 		w.Header().Set("Connection", "close")
 	}
 	room := w.api.room()
@@ -136,8 +136,9 @@ func (w *answer) itemResults(results []itemResult) (err error) {
 	return w.end(append(buf, "]}\n"...))
 }
 
-func lacksReplicas(r itemResult) bool {
-	return r.err != nil && quorum.Shortfall(r.err) == quorum.KindUnavailable
+// lacksReplicas reports whether an item's error closes the connection, as a lone 503 does, so that a retry may reach another node.
+func lacksReplicas(err error) bool {
+	return err != nil && quorum.Shortfall(err) == quorum.KindUnavailable
 }
 
 // problemOfWrite is the problem of one item.

@@ -59,7 +59,18 @@ func unreadableWrites(err error) error {
 	case wrong.JSONPointer.LastToken() == "data":
 		return problem.BadInput(fieldAt(wrong.JSONPointer), "must be a string in base64, with padding")
 	}
-	return problem.BadInput(fieldAt(wrong.JSONPointer), "has a value of the wrong type: "+writesExample)
+	advice := cmp.Or(wantedTypes[wrong.JSONPointer.LastToken()], writesExample)
+	return problem.BadInput(fieldAt(wrong.JSONPointer), "has a value of the wrong type: "+advice)
+}
+
+// wantedTypes is the advice on a wrong type, by the field of an item.
+var wantedTypes = map[string]string{
+	"bucket":       `give a string, such as "carts"`,
+	"key":          `give a string, such as "17"`,
+	"delete":       "give true or false",
+	"content_type": `give a string, such as "text/plain"`,
+	"ttl":          `give a string with a duration, such as "30m"`,
+	"expires":      `give a string with a time, such as "2040-01-02T03:04:05Z", or "never"`,
 }
 
 // fieldAt names a place in a body, such as writes.0.key.

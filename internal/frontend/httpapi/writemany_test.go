@@ -135,6 +135,10 @@ func TestMalformedWritesStoreNothing(t *testing.T) {
 		writesOf(good, `{"bucket":"b","key":"`+"\xff"+`"}`):          "cannot be read",
 		writesOf(good, putItem("k", "v", `"key":"other"`)):           "cannot be read",
 		writesOf(good, putItem("k", "v", `"if_match":"1"`)):          "writes.1.if_match is an unknown field",
+
+		writesOf(good, putItem("k", "v", `"ttl":1800`)):           `writes.1.ttl has a value of the wrong type: give a string with a duration, such as \"30m\"`,
+		writesOf(good, putItem("k", "v", `"expires":1799999999`)): "writes.1.expires has a value of the wrong type: give a string with a time, such as",
+		writesOf(good, `{"bucket":"b","key":"k","delete":"yes"}`): "writes.1.delete has a value of the wrong type: give true or false",
 	} {
 		if r := f.do("POST /v1/write", body, jsonType); r.StatusCode != 400 || !strings.Contains(r.body, advice) {
 			t.Errorf("%.100q: %d %s", body, r.StatusCode, r.body)

@@ -139,8 +139,8 @@ func TestRequestsExplainTheirReplicas(t *testing.T) {
 			if !strings.Contains(text, `{"node":"`+s.away+`","outcome":"dead"}`) {
 				t.Errorf("%+v has no receipt: %s", x, text)
 			}
-			isBatchOfWrites := strings.HasPrefix(x.path, "/v1/write") // it has the status 200
-			if response.Close != (response.StatusCode == http.StatusServiceUnavailable || isBatchOfWrites) {
+			isBatch := strings.HasPrefix(x.path, "/v1/write") || strings.HasPrefix(x.path, "/v1/read") // it has the status 200
+			if response.Close != (response.StatusCode == http.StatusServiceUnavailable || isBatch) {
 				t.Errorf("%+v has status %d, and closes its connection: %t", x, response.StatusCode, response.Close)
 			}
 		}
