@@ -174,10 +174,13 @@ func (p *repair) trace() {
 	if !wants(p.tracer, p.start) {
 		return
 	}
+	p.tracer.Note(p.currentReceipt())
+}
+
+func (p *repair) currentReceipt() *Receipt {
 	p.mu.Lock()
-	r := p.receipt()
-	p.mu.Unlock()
-	p.tracer.Note(r)
+	defer p.mu.Unlock()
+	return p.receipt()
 }
 
 // newReceipt returns a receipt of the write as of now, without replicas.

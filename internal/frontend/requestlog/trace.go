@@ -108,21 +108,28 @@ func (t *Trace) flushStream() {
 	if t.stream == nil {
 		return
 	}
-	t.mu.Lock()
-	slowest, failure := t.slowest, t.failure
-	hasLine := slowest != nil || failure != nil
-	wait := streamInterval - time.Since(t.began)
-	isDue := hasLine && wait <= 0
-	switch {
-	case isDue:
-		t.beginPart()
-	case hasLine && t.flusher == nil:
-		t.flusher = time.AfterFunc(wait, t.flushStream)
-	}
-	t.mu.Unlock()
-	if isDue {
+	slowest, failure := t.takeDueLine()
+	if slowest != nil || failure != nil {
 		t.writeLine(*t.stream, 0, slowest, failure)
 	}
+}
+
+// takeDueLine returns nothing while a stream has no line, or its line is not due.
+func (t *Trace) takeDueLine() (slowest *quorum.Receipt, failure error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.slowest == nil && t.failure == nil {
+		return nil, nil
+	}
+	wait := streamInterval - time.Since(t.began)
+	switch {
+	case wait <= 0:
+		slowest, failure = t.slowest, t.failure
+		t.beginPart()
+	case t.flusher == nil:
+		t.flusher = time.AfterFunc(wait, t.flushStream)
+	}
+	return slowest, failure
 }
 
 // beginPart forgets what a stream's line is about to say. t.mu is held.
@@ -146,16 +153,22 @@ func (t *Trace) IsSlow(took time.Duration) bool {
 // Write logs a request that is slow, or has a failure which is a shortfall. Requests that have shared
 // a write may share its trace.
 func (t *Trace) Write(r Request, took time.Duration, failure error) {
-	t.mu.Lock()
-	slowest := t.slowest
-	if t.stream != nil {
-		t.beginPart()
-	}
-	t.mu.Unlock()
+	slowest := t.takeSlowest()
 	if t.stream != nil && slowest == nil && failure == nil {
 		return // the timer has just written the line
 	}
 	t.writeLine(r, took, slowest, failure)
+}
+
+// takeSlowest also begins the next part of a stream.
+func (t *Trace) takeSlowest() *quorum.Receipt {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	slowest := t.slowest
+	if t.stream != nil {
+		t.beginPart()
+	}
+	return slowest
 }
 
 func (t *Trace) writeLine(r Request, took time.Duration, slowest *quorum.Receipt, failure error) {
