@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -74,29 +73,10 @@ const hintedKeys = 60
 func (r *releaseCluster) query(n *node, login client.Login, level wire.Consistency, statement string) (values []string, err error) {
 	ctx, cancel := context.WithTimeout(r.t.Context(), 20*time.Second)
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", n.host+":9042")
-	if err != nil {
-		return nil, err
-	}
-	c, err := driver.Connect(ctx, conn, driver.Options{User: login.User, Password: login.Password})
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
 	request := driver.Query(statement)
 	request.Consistency = level
 	request.PageSize = 500
-	for page, err := range c.Pages(ctx, request) {
-		if err != nil {
-			return nil, err
-		}
-		if rows, ok := page.Result.(*wire.Rows); ok {
-			for _, value := range rows.Values {
-				values = append(values, string(value))
-			}
-		}
-	}
-	return values, nil
+	return n.allPages(ctx, login, request)
 }
 
 // execute runs statements, one a line, through the first node.

@@ -4,7 +4,9 @@ package e2e
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"os/exec"
@@ -21,31 +23,50 @@ import (
 )
 
 // selectAll runs a statement at quorum, and returns the values of its rows.
-func (n *node) selectAll(statement string, values ...[]byte) (all []string) {
+//
+// It repeats a read that has timed out. The first read after a node's restart repairs megabytes, which
+// can exceed timeouts.cql on a machine that other tests share. What it has repaired stays repaired.
+func (n *node) selectAll(statement string, values ...[]byte) []string {
 	n.t.Helper()
-	conn, err := net.Dial("tcp", n.host+":9042")
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	c, err := driver.Connect(n.t.Context(), conn, driver.Options{})
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	defer c.Close()
+	const attempts = 3
 	request := driver.Query(statement, values...)
 	request.Consistency = wire.Quorum
 	request.PageSize = 5000
-	for page, err := range c.Pages(n.t.Context(), request) {
-		if err != nil {
+	for attempt := 1; ; attempt++ {
+		all, err := n.allPages(n.t.Context(), client.Login{}, request)
+		if err == nil {
+			return all
+		}
+		refusal, isRefusal := errors.AsType[*wire.Error](err)
+		if !isRefusal || refusal.Code != wire.CodeReadTimeout || attempt == attempts {
 			n.t.Fatalf("%.200s: %v", statement, err)
+		}
+		n.t.Logf("%.200s is repeated after: %v", statement, err)
+	}
+}
+
+// allPages sends a request on a new connection, and returns all values of its result as text.
+func (n *node) allPages(ctx context.Context, login client.Login, request *wire.Request) (values []string, err error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", n.host+":9042")
+	if err != nil {
+		return nil, err
+	}
+	c, err := driver.Connect(ctx, conn, driver.Options{User: login.User, Password: login.Password})
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	for page, err := range c.Pages(ctx, request) {
+		if err != nil {
+			return nil, err
 		}
 		if rows, ok := page.Result.(*wire.Rows); ok {
 			for _, value := range rows.Values {
-				all = append(all, string(value))
+				values = append(values, string(value))
 			}
 		}
 	}
-	return all
+	return values, nil
 }
 
 // runCQL runs statements, one on each line.
