@@ -15,7 +15,8 @@ export PATH := $(CURDIR)/bin/.conda/bin:$(PATH)
 # Dunlin never lets Pebble use zstd. Without this tag, a sixth of a cold build compiles a C library for it.
 TAGS := pebblegozstd
 # Only a debugger reads DWARF: stack traces and profiles do not. "go build ./cmd/dunlin" makes a binary that has it.
-export GOFLAGS := $(shell $(GO) env GOFLAGS) -tags=$(TAGS) -gcflags=all=-dwarf=false
+# With -trimpath, all clones and worktrees share what Go has compiled and linted.
+export GOFLAGS := $(shell $(GO) env GOFLAGS) -tags=$(TAGS) -gcflags=all=-dwarf=false -trimpath
 
 # Tests, the compiler and the linker make much garbage and keep little, so a lazier collector saves up to 40 % of their CPU.
 LAZY_GC := GOGC=400 GOMEMLIMIT=3GiB
@@ -107,11 +108,12 @@ test-compare:
 	$(GO) test -C scripts/compare -count=1 . ./breadth ./internal/... ./query ./scale ./systems
 
 # The house rules are tests: internal/test/tidy.
+# The check cgocall reads a file of the clone that first compiled it, which may be gone. No code here passes Go memory to C.
 .PHONY: vet
 vet:
 	@unformatted=$$(find . -path ./bin -prune -o -name node_modules -prune -o -name '*.go' -exec "$$($(GO) env GOROOT)/bin/gofmt" -l {} +) || exit 1; \
 	  if [ -n "$$unformatted" ]; then echo "run gofmt on:"; echo "$$unformatted"; exit 1; fi
-	$(LAZY_GC) $(GO) vet -tags surface,$(TAGS) ./...
+	$(LAZY_GC) $(GO) vet -cgocall=false -tags surface,$(TAGS) ./...
 
 .PHONY: lint
 lint: vet ## gofmt, go vet and staticcheck; vet runs only the first two
