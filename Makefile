@@ -73,9 +73,9 @@ clean: ## remove what was built and the development cluster's data
 
 ##@ Test
 
-# The two parts run side by side, because a real cluster mostly waits.
+# The two parts run side by side, because a real cluster mostly waits. Without the build, each would compile Dunlin.
 .PHONY: test test-quick test-cluster
-test: ## the quick tests: the simulator, a real cluster, CQL, and the packages that differ from main
+test: build ## the quick tests: the simulator, a real cluster, CQL, and the packages that differ from main
 	@$(MAKE) --no-print-directory --keep-going -j 2 test-quick test-cluster
 
 test-quick:
