@@ -96,7 +96,7 @@ func (u *update) explain(err error) error {
 	if retry, ok := errors.AsType[*retryError](err); ok {
 		err = retry.error
 	}
-	timeout := quorum.TimeoutError{Need: u.need, Receipt: quorum.ReceiptOf(err)}
+	timeout := *u.timeoutAt(quorum.ReceiptOf(err))
 	cause, timedOut := errors.AsType[*quorum.TimeoutError](err)
 	if timedOut {
 		timeout = *cause
@@ -111,6 +111,12 @@ func (u *update) explain(err error) error {
 		return &SerialError{Err: &unavailable}
 	}
 	return err
+}
+
+// timeoutAt is the timeout of an update in a round, whose receipt may be nil. A round that has its quorum
+// counts as lacking one response, since the update still needs another round.
+func (u *update) timeoutAt(round *Receipt) *quorum.TimeoutError {
+	return &quorum.TimeoutError{Need: u.need, Got: min(round.Acks(), max(u.need-1, 0)), Receipt: round}
 }
 
 // proposers has a proposer for each partition with updates. Their queues need no limit of their own:
@@ -167,7 +173,7 @@ func (c *Coordinator) propose(ctx context.Context, u *update) (effect, error) {
 	patience := time.Until(u.deadline)
 	_ = conc.SleepOrWake(ctx, patience, u.done) // either way, an open update times out
 	if !u.hasEnded() {
-		u.end(effect{}, &quorum.TimeoutError{Need: u.need, Receipt: p.round.receipt()})
+		u.end(effect{}, u.timeoutAt(p.round.receipt()))
 	}
 	if serial, ok := errors.AsType[*SerialError](u.err); ok && isTimeout(serial.Err) { // explain has made it for u alone
 		serial.Contended = p.round.isContended(u.deadline.Add(-patience))

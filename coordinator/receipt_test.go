@@ -154,6 +154,9 @@ func TestSerialRequestsNameTheSilentVoters(t *testing.T) {
 			if got := p.outcomesIn(quorum.ReceiptOf(err)); !strings.HasPrefix(got, "ok") || !strings.HasSuffix(got, ", pending, pending") {
 				t.Errorf("step %d: %s: %v", step, got, err)
 			}
+			if timeout, ok := errors.AsType[*quorum.TimeoutError](err); !ok || timeout.Got != 1 {
+				t.Errorf("step %d: one replica has responded, but the timeout is %+v", step, timeout)
+			}
 			if serial, ok := errors.AsType[*SerialError](err); ok && serial.Contended {
 				t.Errorf("step %d: silent voters count as contention", step)
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/schema"
+	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/hlc"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/ring/token"
@@ -42,6 +43,19 @@ const (
 	NotAsked = "not asked"
 	Hinted   = "hinted" // another node has stored a hint for it
 )
+
+// Acks counts the replicas that have served the request. A nil receipt has none.
+func (r *Receipt) Acks() (count int) {
+	if r == nil {
+		return 0
+	}
+	for _, replica := range r.Replicas {
+		if replica.Outcome == wire.OK.String() {
+			count++
+		}
+	}
+	return count
+}
 
 // Outcomes lists the replicas for people.
 func (r *Receipt) Outcomes() string {
