@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/client/nodehttp"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/cli"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/text"
@@ -34,6 +35,9 @@ type readiness struct {
 func checkReady(cmd *cobra.Command, flags *cli.AdminCommand) error {
 	url, login, err := flags.Port.ResolveAnonymous()
 	if err != nil {
+		return err
+	}
+	if _, err := client.NewAdmin(url, login, ""); err != nil { // for its check of the address
 		return err
 	}
 	result, err := probeReady(cmd.Context(), url, nodehttp.Login(login))

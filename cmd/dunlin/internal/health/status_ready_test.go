@@ -61,6 +61,12 @@ func TestReadyExitsByTheProbe(t *testing.T) {
 	}
 }
 
+func TestReadyNamesAnAddressThatIsNoURL(t *testing.T) {
+	if code, out := runReady(t, "--admin", "127.0.0.1:7483"); code != 1 || !strings.Contains(out, "give a URL such as") {
+		t.Errorf("exit code %d: %s", code, out)
+	}
+}
+
 func TestReadyInAContainer(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("DUNLIN_DATA_DIR", dir)

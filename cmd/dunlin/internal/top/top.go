@@ -36,7 +36,8 @@ in dunlin.kv. Without it, all tables are ranked together, or by size each node's
 
 All figures are estimates, from a sample of requests and from file sizes. Scans, searches
 and tails do not count as reads of a partition, but conditional writes do. In a large
-table, --by size may miss a partition that is smaller than one of the table's files.`,
+table, --by size may miss a partition that is smaller than one of the table's files.
+The table shortens a name of over 120 characters. JSON has the whole name.`,
 		Example: "  dunlin top\n  dunlin top dunlin.kv --by reads\n  dunlin top shop.orders --by size --limit 5",
 		Args:    cobra.MaximumNArgs(1),
 	}
@@ -57,7 +58,7 @@ table, --by size may miss a partition that is smaller than one of the table's fi
 		warnOfMissing(cmd.ErrOrStderr(), top.Missing)
 		rows := make([][]string, len(top.Partitions))
 		for i, p := range top.Partitions {
-			rows[i] = append([]string{p.Table, nameOf(p)}, figures(o.By, p.Count, p.Bytes)...)
+			rows[i] = append([]string{p.Table, shortened(nameOf(p))}, figures(o.By, p.Count, p.Bytes)...)
 		}
 		return text.Table(out, append([]string{"TABLE", "PARTITION"}, headings[o.By]...), rows)
 	})
@@ -102,6 +103,18 @@ func nameOf(p client.TopPartition) string {
 		return text.ShellWord(p.Bucket) + " " + text.ShellWord(p.Key)
 	}
 	return p.Where
+}
+
+// nameWidth keeps one long key from pushing the figures of all rows off the screen. JSON has the whole key.
+const nameWidth = 120
+
+// shortened keeps both ends of a name, since keys often differ only in one of them.
+func shortened(name string) string {
+	runes := []rune(name)
+	if len(runes) <= nameWidth {
+		return name
+	}
+	return string(runes[:nameWidth/2]) + "…" + string(runes[len(runes)-nameWidth/2+1:])
 }
 
 func figures(by string, count, bytes float64) []string {
