@@ -1,4 +1,5 @@
-import { useEffect, useRef, useState } from "preact/hooks";
+import { createContext } from "preact";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import { asError } from "./api";
 
 export interface Loaded<T> {
@@ -85,15 +86,44 @@ export interface Action<T, A extends unknown[]> {
   error?: Error;
 }
 
-/** Runs something at the user's request, one at a time. */
-export function useAction<T, A extends unknown[]>(act: (...args: A) => Promise<T>): Action<T, A> {
+/** An action that has failed after the user had left its view. */
+export interface LateFailure {
+  action: string;
+  error: Error;
+}
+
+export const LateFailureContext = createContext<(failure: LateFailure) => void>(() => {});
+
+/** Returns a function that says whether the component is still shown. */
+export function useIsShown(): () => boolean {
+  const shown = useRef(true);
+  useEffect(
+    () => () => {
+      shown.current = false;
+    },
+    [],
+  );
+  return () => shown.current;
+}
+
+/**
+ * Runs something at the user's request, one at a time. An action that changes data has a name, by which
+ * its failure is reported if the user has left its view.
+ */
+export function useAction<T, A extends unknown[]>(act: (...args: A) => Promise<T>, name?: (...args: A) => string): Action<T, A> {
+  const reportLate = useContext(LateFailureContext);
+  const isShown = useIsShown();
   const [state, setState] = useState<Omit<Action<T, A>, "run">>({ busy: false });
   const running = useRef(false);
   const finish = async (args: A) => {
     try {
       setState({ busy: false, args, data: await act(...args) });
     } catch (thrown) {
-      setState({ busy: false, args, error: asError(thrown) });
+      const error = asError(thrown);
+      setState({ busy: false, args, error });
+      if (name && !isShown()) {
+        reportLate({ action: name(...args), error });
+      }
     } finally {
       running.current = false;
     }

@@ -3,11 +3,11 @@ import { get } from "./api";
 import { refocus } from "./components/controls";
 import { Icon } from "./components/icon";
 import { Card } from "./components/layout";
-import { Empty } from "./components/states";
+import { Empty, Notice } from "./components/states";
 import { Consistency } from "./consistency/consistency";
 import { capitalize } from "./format";
 import { Groups } from "./groups/groups";
-import { useLoad } from "./load";
+import { type LateFailure, LateFailureContext, useLoad } from "./load";
 import { Backups } from "./operate/backups";
 import { Dropped } from "./operate/dropped";
 import { Erasures } from "./operate/erasures";
@@ -22,6 +22,7 @@ import { Overview } from "./overview/overview";
 import { useTraffic } from "./overview/traffic";
 import { mayErase, seesCluster, useSession } from "./permissions";
 import { QueryView } from "./query/query";
+import { StatementText } from "./query/results";
 import { href, type Params, useRoute } from "./router";
 import { SearchView } from "./search/search";
 import { streamText } from "./streams/labels";
@@ -57,6 +58,7 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
   // Only a narrow screen hides the menu.
   const [menuOpen, setMenuOpen] = useState(false);
   const main = useRef<HTMLElement>(null);
+  const [lateFailures, setLateFailures] = useState<LateFailure[]>([]);
   // Each view's link leads back to where the user left it.
   const lastParams = useRef(new Map<string, Params>()).current;
   lastParams.set(view, route.params);
@@ -170,9 +172,25 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
       </header>
       <main ref={main} tabIndex={-1}>
         {view !== "overview" && <Outage status={status} />}
-        {content()}
+        {lateFailures.map((failure, i) => (
+          <LateFailureNotice key={i} failure={failure} onDismiss={() => setLateFailures((all) => all.filter((other) => other !== failure))} />
+        ))}
+        <LateFailureContext.Provider value={(failure) => setLateFailures((all) => [...all, failure])}>{content()}</LateFailureContext.Provider>
       </main>
     </div>
+  );
+}
+
+function LateFailureNotice({ failure: { action, error }, onDismiss }: { failure: LateFailure; onDismiss: () => void }) {
+  return (
+    <Notice tone="critical">
+      This failed after you had left its page:
+      <StatementText text={action} />
+      {capitalize(error.message)}{" "}
+      <button type="button" class="link" onClick={onDismiss}>
+        Dismiss
+      </button>
+    </Notice>
   );
 }
 

@@ -375,6 +375,21 @@ browserTest("the editor says which statement a result is of, and which it has no
   assert.equal(await page.getByRole("alert").count(), 0);
 });
 
+browserTest("a statement that fails after the user has left the editor is reported", async (page) => {
+  const insert = "INSERT INTO dunlin.nowhere (id) VALUES (1)";
+  await open(page, "query");
+  const release = await holdCql(page, "INSERT");
+  await runCql(page, insert);
+  await see(page.locator("section.card", { has: page.getByRole("heading", { name: "Result" }) }), insert);
+  await link(page, "Search").click();
+  await page.getByLabel("CQL statement").waitFor({ state: "detached" });
+  release();
+  await see(page.getByRole("alert"), "This failed after you had left its page");
+  assert.equal(await page.getByRole("alert").locator(".statement").textContent(), insert);
+  await button(page, "Dismiss").click();
+  await page.getByRole("alert").waitFor({ state: "detached" });
+});
+
 browserTest("Back from the editor finds the search as it was", async (page) => {
   await open(page, `search?${new URLSearchParams({ q: '{stream="harbour/tugs"}' })}`);
   const search = page.url();
@@ -564,7 +579,7 @@ browserTest("a killed node shows up, falls behind, and recovers", async (page) =
   await cluster.append([{ stream: "harbour/missed", data: 1 }]);
   await see(nodeRow(page, 3), /\d+ hints?/);
   await page.locator(".health h2.critical").waitFor();
-  await see(page, /Replicas have converged up to [\d :-]+ UTC, and no further while/);
+  await see(page, /Replicas have converged up to [\d :-]+ UTC, and no further, because/);
   const works = (keyspace) => rows(page, "What still works").filter({ hasText: keyspace }).getByRole("cell");
   await works("dunlin").first().waitFor();
   const [, reads, writes, next] = await works("dunlin").allTextContents();

@@ -140,6 +140,8 @@ test("a threshold compares series, and a label filter does not", () => {
   for (const [query, want] of [
     ['rate({a="b"}[1m]) > 1', ">"],
     ['sum by (a) (count_over_time({a!="b"} != "x" | json | (n > 1) [1m])) <= bool 3', "<"],
+    ['1 < sum(rate({a="b"}[1m]))', ">"],
+    ['(2 * 0.5) >= rate({a="b"}[1m])', "<"],
     ['topk(3, bytes_rate({a="b"}[1m]) == 0)', "="],
     ['sum(count_over_time({a="b"} | json | status >= 500 [1m]))', undefined],
     ['rate(({a="b"})[1m] | logfmt | n < 2) / 2 # > 1', undefined],

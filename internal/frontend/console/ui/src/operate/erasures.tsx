@@ -64,7 +64,7 @@ export function Erasures({ params, members }: { params: Params; members: Member[
         <Await loaded={erasures}>{(all) => <ErasureTable all={all} filter={params.find ?? ""} members={members} />}</Await>
       </Card>
       <div class="stack tight">
-        <p class="hint">An erasure deletes events, and then removes their copies and bytes from the members' files. Backups need an erasure of their own. This command begins an erasure:</p>
+        <p class="hint">An erasure deletes events, and then removes their copies and bytes from the members' files. Backups need an erasure of their own. This command shows what an erasure would delete, and begins it without --dry-run:</p>
         <Code text="dunlin stream erase STREAM --dry-run" />
       </div>
     </>

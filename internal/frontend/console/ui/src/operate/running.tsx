@@ -116,7 +116,7 @@ function StopDialog({ query, onDone, onClose }: { query: RunningQuery; onDone: (
   const stop = useAction(async () => {
     await request(`v1/queries/${encodeURIComponent(query.id)}`, { method: "DELETE" });
     onDone();
-  });
+  }, () => `Stop the query ${query.id}`);
   const submit = administrator && (
     <button class="primary" aria-busy={stop.busy}>
       Stop the query

@@ -45,7 +45,7 @@ export function UndoDialog({ table, onDone, onClose }: { table: OfflineTable; on
     setTried(way);
     setMerged(0);
     onDone(await (way === "Merge" ? merge(table, setMerged, leaving.signal) : undrop(table, way === "Rename" ? name.trim() : undefined)));
-  });
+  }, () => `Bring back ${table.table}`);
 
   const mergeable = table.reason === "truncate" || table.reason === "replace";
   const offered = Object.keys(ways).filter((w) => w !== "Merge" || mergeable);

@@ -115,7 +115,7 @@ function Converged({ convergence: { until, age_seconds: age = 0, obstacle } }: {
 }
 
 function Obstacle({ convergence: { until, obstacle } }: { convergence: Convergence }) {
-  return <Notice tone="info">{until ? `Replicas have converged up to ${toSecond(until)}, and no further while ${obstacle}.` : `It is unknown up to what time replicas have converged, because ${obstacle}.`}</Notice>;
+  return <Notice tone="info">{until ? `Replicas have converged up to ${toSecond(until)}, and no further, because ${obstacle}.` : `It is unknown up to what time replicas have converged, because ${obstacle}.`}</Notice>;
 }
 
 const phases: Record<string, string> = {

@@ -4,7 +4,7 @@ import { Form, refocus, Segments, Select } from "../components/controls";
 import { Icon } from "../components/icon";
 import { Card, PageHeader } from "../components/layout";
 import { Notice } from "../components/states";
-import { type Loaded, useAction, useLoad } from "../load";
+import { type Loaded, useAction, useIsShown, useLoad } from "../load";
 import { useSession } from "../permissions";
 import { type Params, updateView, useDraft } from "../router";
 import type { Status } from "../types";
@@ -21,12 +21,15 @@ const linkable = (text: string) => !/password/i.test(text) && text.length <= 800
 /** The editor loses the focus, and a result may arrive, after the user has left this view. */
 const remember = (changes: Params) => updateView("query", changes, "replace");
 
+const textOf = ({ statement }: Statement) => statement;
+
 export function QueryView({ params, status }: { params: Params; status: Loaded<Status> }) {
   const { table, keyspace, consistency = "quorum" } = params;
   const example = exampleFor(useSession());
   const [unconfirmed, setUnconfirmed] = useState<{ request: Statement; loss: Loss }>();
   const [notRun, setNotRun] = useState<string>();
   const [text, setText] = useDraft(params.q);
+  const isShown = useIsShown();
   const editor = useRef<HTMLTextAreaElement>(null);
   // Choosing a table shows its schema, until a statement is run.
   const [resultOver, setResultOver] = useState<string>();
@@ -38,7 +41,7 @@ export function QueryView({ params, status }: { params: Params; status: Loaded<S
   const tables = useLoad([], listTables);
   const [schemaChanges, setSchemaChanges] = useState(0);
 
-  const execution = useAction(async (statement: Statement, cursors: string[]): Promise<Page> => {
+  const execution = useAction<Page, [Statement, string[]]>(async (statement, cursors) => {
     const started = performance.now();
     const result = await cql({ ...statement, cursor: cursors.at(-1) });
     if (result.keyspace) {
@@ -50,7 +53,7 @@ export function QueryView({ params, status }: { params: Params; status: Loaded<S
       setSchemaChanges((n) => n + 1);
     }
     return { statement, cursors, result, seconds: (performance.now() - started) / 1000 };
-  });
+  }, textOf);
 
   const keepInUrl = (statement: string) => {
     if (linkable(statement)) {
@@ -69,12 +72,14 @@ export function QueryView({ params, status }: { params: Params; status: Loaded<S
   // The request is fixed before the check, so that what runs is what was checked.
   const check = useAction(async (request: Statement) => {
     const loss = await lossOf(request.statement, request.keyspace, primaryKey);
-    if (loss) {
+    if (!loss) {
+      execute(request);
+    } else if (isShown()) {
       setUnconfirmed({ request, loss });
     } else {
-      execute(request);
+      throw new Error("It was not run, because it needs a confirmation.");
     }
-  });
+  }, textOf);
   const run = (typed: string) => {
     const statement = typed.trim() === "" ? example : typed;
     setText(statement);

@@ -28,8 +28,10 @@ export const isLogQuery = (query: string) => tokens(query).find(({ text }) => te
 
 const comparisons = [">", "<", "!=", "="];
 
+const mirrored: Record<string, string> = { "<": ">", ">": "<" };
+
 /**
- * Returns how a metric query's first threshold begins, such as ">" for ">= 1". The label filters within a
+ * Returns how a metric query's first threshold begins, such as ">" for "… >= 1" and for "1 <= …". The label filters within a
  * range function, such as rate, compare single events, and do not count.
  */
 export function thresholdOf(query: string): string | undefined {
@@ -41,7 +43,8 @@ export function thresholdOf(query: string): string | undefined {
     } else if (text === ")" && depth > 0) {
       depth--;
     } else if (depth === 0 && comparisons.includes(text)) {
-      return text;
+      const numberIsFirst = !all.slice(0, i).some((before) => before.text === "{");
+      return numberIsFirst ? (mirrored[text] ?? text) : text;
     }
   }
   return undefined;

@@ -22,7 +22,7 @@ export function SendButton({ stream, onSent }: Props) {
     const id = await append(name, type, data);
     close();
     onSent(name, id);
-  });
+  }, () => `Send an event to ${name}`);
   return (
     <>
       <button class="primary" onClick={() => setOpen(true)}>
