@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/ianaindex"
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/runes"
 	"golang.org/x/text/transform"
 )
 
@@ -28,6 +31,9 @@ func Encoding(name string) (encoding.Encoding, error) {
 		return ianaindex.IANA.Encoding("us-ascii")
 	}
 	for _, spelling := range spellings {
+		if enc, _ := ianaindex.IANA.Encoding(spelling); enc == charmap.ISO8859_1 {
+			return latin1{enc}, nil
+		}
 		if enc := registered(spelling); enc != nil {
 			return enc, nil
 		}
@@ -42,6 +48,20 @@ func registered(name string) encoding.Encoding {
 		enc, _ = ianaindex.IANA.Encoding(strings.TrimSpace(name)) // nil if it is unknown or unsupported
 	}
 	return enc
+}
+
+// latin1 is ISO-8859-1 as browsers read it. Text of that name is often Windows-1252, which has letters
+// in place of most control characters. The five bytes that Windows-1252 lacks are valid too.
+type latin1 struct{ encoding.Encoding }
+
+func (l latin1) NewDecoder() *encoding.Decoder {
+	asWindows := runes.Map(func(r rune) rune {
+		if letter := charmap.Windows1252.DecodeByte(byte(r)); letter != utf8.RuneError {
+			return letter
+		}
+		return r
+	})
+	return &encoding.Decoder{Transformer: transform.Chain(l.Encoding.NewDecoder(), asWindows)}
 }
 
 func unknownEncoding(name string) error {

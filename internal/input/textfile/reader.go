@@ -14,7 +14,6 @@ import (
 	"errors"
 	"io"
 	"sync/atomic"
-	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
@@ -77,19 +76,13 @@ func (r *Reader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Transcoded reports, after the first Read, whether the source is not UTF-8. Then
-// U+FFFD in the text stands for bytes that are invalid in the source's encoding.
+// Transcoded reports, after the first Read, whether the source is not UTF-8. In a body,
+// U+FFFD then stands for bytes that are invalid in the source's encoding.
 func (r *Reader) Transcoded() bool { return r.transcoded }
 
-// HasLost reports whether the decoder has replaced bytes in a part of the text. That is certain only
-// if the named encoding lacks U+FFFD. In UTF-16, that character may be the text's own.
-func (r *Reader) HasLost(text []byte) bool {
-	if !r.transcoded || r.named == nil || !bytes.Contains(text, []byte(string(utf8.RuneError))) { // the text may end inside a character
-		return false
-	}
-	_, err := r.named.NewEncoder().String(string(utf8.RuneError))
-	return err != nil
-}
+// HasLost reports whether a part of the text stands for bytes that are invalid in the source's encoding.
+// It is not for a body.
+func (r *Reader) HasLost(text []byte) bool { return r.transcoded && bytes.Contains(text, []byte(lost)) }
 
 // Zeros returns how many NUL bytes were skipped. It may be called during a Read.
 func (r *Reader) Zeros() int64 { return r.zeros.Load() }
@@ -144,7 +137,11 @@ func (r *Reader) decode(in *bufio.Reader) *bufio.Reader {
 	if !r.transcoded {
 		return in
 	}
-	return buffered(transform.NewReader(in, unicode.BOMOverride(named.NewDecoder())), in.Size())
+	decoder := unicode.BOMOverride(named.NewDecoder())
+	if !r.body {
+		decoder = lossMarker{decoder}
+	}
+	return buffered(transform.NewReader(in, decoder), in.Size())
 }
 
 // needsEncoding reports whether decoded text begins like UTF-16 that was not decoded.
