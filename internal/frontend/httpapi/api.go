@@ -210,7 +210,7 @@ func (a *API) dispatch(out *answer, r *http.Request) {
 		stranger := a.env.Logins.Anonymous(r.RemoteAddr)
 		a.fail(out, r, stranger.Refuse("request", "", err))
 	case !canonical(path):
-		a.fail(out, r, &problem.NotFoundError{Detail: `the path has an empty, "." or ".." segment: pass such a name in ?stream=`})
+		a.fail(out, r, &problem.NotFoundError{Detail: `the path has an empty, "." or ".." segment: pass such a name in ?stream=, or in ?bucket= and ?key=`})
 	case out.level != "":
 		http.StripPrefix("/r/"+out.level, a.mux).ServeHTTP(out, r)
 	default:

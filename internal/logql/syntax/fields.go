@@ -68,8 +68,14 @@ func expectsLabel(tokens []Token, from, end int) bool {
 	return false
 }
 
+// fieldAdvice recommends no label for a field with other letters than those of ASCII. Each such letter
+// becomes _, so other fields of the same length have that label too.
 func fieldAdvice(before []Token, field, label string) string {
 	switch {
+	case !isASCII(field) && unclosed(before) == "{":
+		return fmt.Sprintf("a pushed label of this name is called %.100s. For a field of the data, write | json %s=%s | %[2]s=… after the selector", label, initial(field), Show(field))
+	case !isASCII(field):
+		return fmt.Sprintf("choose a name for the field, as in | json %s=%s", initial(field), Show(field))
 	case unclosed(before) == "{":
 		return fmt.Sprintf("a pushed label of this name is called %.100s. For a field of the data, write | json | %.100[1]s=… after the selector", label)
 	case strings.Contains(field, "."): // in a path, a dot always means a nested object
@@ -77,6 +83,10 @@ func fieldAdvice(before []Token, field, label string) string {
 	}
 	return fmt.Sprintf("as a pushed label or metadata, or after a plain | json, it is the label %.100s. For a field, you may choose a name, as in | json %s=%s",
 		label, initial(field), Show(field))
+}
+
+func isASCII(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxASCII })
 }
 
 // initial returns a short name of a label for a field.
