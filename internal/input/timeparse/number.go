@@ -1,6 +1,7 @@
 package timeparse
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"regexp"
@@ -8,6 +9,9 @@ import (
 	"strings"
 	"time"
 )
+
+// ErrAmbiguousNumber is wrapped by the error for a number that may be something else than a Unix time.
+var ErrAmbiguousNumber = errors.New("is ambiguous")
 
 // numberForm says what a number counts.
 type numberForm uint8
@@ -153,8 +157,12 @@ func (p *Parser) number(n decimal, s string) (time.Time, error) {
 		if inRange(t) {
 			asUnix = t.UTC().Format(time.RFC3339)
 		}
-		return time.Time{}, fmt.Errorf("is ambiguous: %s is %s as Unix time, but %s as %s; give %[5]s%[6]s or %[5]sunix",
-			quote(s), asUnix, other.UTC().Format(time.RFC3339), rival.what, p.option("time_format"), rival.name)
+		return time.Time{}, fmt.Errorf("%w: %s is %s as Unix time, but %s as %s; give %[6]s%[7]s or %[6]sunix",
+			ErrAmbiguousNumber, quote(s), asUnix, other.UTC().Format(time.RFC3339), rival.what, p.option("time_format"), rival.name)
+	}
+	if p.RecentNumbers && t.Unix() < recentFromUnix {
+		return time.Time{}, fmt.Errorf("%w: %s is %s as Unix time; give %[4]sunix if that is meant, or else %[4]sLAYOUT",
+			ErrAmbiguousNumber, quote(s), t.UTC().Format(time.RFC3339), p.option("time_format"))
 	}
 	if p.isBound && mayBeDate(strings.Clone(s)) { // a copy, so that s can stay on the caller's stack
 		return time.Time{}, fmt.Errorf("is ambiguous: %s is %s as Unix time, but may be a date in digits; give a date such as 2026-01-02, or %sunix",

@@ -23,6 +23,9 @@ type Parser struct {
 	Flags bool
 	// Exact keeps every nanosecond, for the times of pushed lines and the bounds of queries.
 	Exact bool
+	// RecentNumbers refuses a number that is a Unix time before 2000, unless a format is named. In a column
+	// of a table, such a number is rather a duration, a time of day or a date in digits.
+	RecentNumbers bool
 	// Now is the clock for times without a year; nil means time.Now.
 	Now func() time.Time
 	// Sequence, unless nil, learns from each time what later ones leave out.

@@ -120,6 +120,7 @@ func TestRefusalsShowTheValueAndTheFix(t *testing.T) {
 		{"", "", "Mar 14", "is no time"},
 		{"", "", "2026-03-14-05:00", "is no time"},
 		{"", "", "14-03-26", "is no time"},
+		{"", "", "3/14/26", "time_format=mdy"},
 		{"", "", "2026-03-14 06:30:00 01:00", "is no time"},
 		{"", "", "2026-03-14 06:30:00 +0100 +0200", "is no time"},
 		{"", "", "2026-02-30", "calendar"},

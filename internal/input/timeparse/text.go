@@ -1,6 +1,7 @@
 package timeparse
 
 import (
+	"fmt"
 	"strings"
 	"time"
 )
@@ -45,6 +46,9 @@ func (p *Parser) text(text string) (time.Time, error) {
 	if found && (s.rest == "" || s.remark(&f)) {
 		return p.resolve(&f, text)
 	}
+	if p.layout == "" && p.order == unknownOrder && hasShortYear(text) {
+		return time.Time{}, fmt.Errorf("is no time: %s may begin with its day, month or year; give %[2]sdmy, %[2]smdy or %[2]sLAYOUT", quote(text), p.option("time_format"))
+	}
 	if p.layout == "" {
 		return time.Time{}, p.unreadable(text)
 	}
@@ -52,6 +56,19 @@ func (p *Parser) text(text string) (time.Time, error) {
 		return t, nil
 	}
 	return time.Time{}, p.misfit(text)
+}
+
+// hasShortYear recognizes a time that only lacks the order of its date, such as 3/14/26.
+func hasShortYear(text string) bool {
+	for _, order := range []dateOrder{dayFirst, monthFirst} {
+		p := Parser{order: order}
+		s := scanner{rest: strings.TrimSpace(text)}
+		var f fields
+		if p.head(&s, &f) && f.hasYear && f.valid() && s.rest == "" {
+			return true
+		}
+	}
+	return false
 }
 
 // head reads a time up to the end of its clock, or of the user's layout.

@@ -43,11 +43,7 @@ func (s *Source) plainText(record loosejson.Record) (text, stored []byte, err er
 		s.countRepair()
 		return valid, loosejson.EscapeInvalid(text), nil
 	}
-	replaced, err := s.checkDecoded(text)
-	if replaced {
-		s.countRepair()
-	}
-	return text, text, err
+	return text, text, s.checkDecoded(text)
 }
 
 func tooLong(record loosejson.Record) error {
@@ -68,13 +64,12 @@ func (s *Source) textEvent(data []byte, at time.Time) []byte {
 	return s.encode(&ev)
 }
 
-// checkDecoded refuses a record of which the decoder has replaced bytes. In an encoding that has U+FFFD,
-// such as UTF-16, that character may be the text's own, and is only reported.
-func (s *Source) checkDecoded(text []byte) (replaced bool, err error) {
+// checkDecoded refuses a record of which the decoder has replaced bytes.
+func (s *Source) checkDecoded(text []byte) error {
 	if s.text.HasLost(text) {
-		return false, errors.New("has bytes that are invalid in its encoding: give the right --encoding, or utf-8, which keeps every byte")
+		return errors.New("has bytes that are invalid in its encoding: give the right --encoding, or utf-8, which keeps every byte")
 	}
-	return s.text.Transcoded() && bytes.ContainsRune(text, utf8.RuneError), nil
+	return nil
 }
 
 // errExpired is an event whose TTL has ended. It is left out, as a read would leave it out.
@@ -94,8 +89,7 @@ func (s *Source) jsonEvent(text, written []byte) ([]byte, error) {
 	if !ev.Expires.IsZero() && !ev.Expires.After(time.Now()) {
 		return nil, errExpired
 	}
-	replaced, err := s.checkDecoded(text)
-	if err != nil {
+	if err := s.checkDecoded(text); err != nil {
 		return nil, err
 	}
 	ev.Data = s.compact(ev.Data)
@@ -111,7 +105,7 @@ func (s *Source) jsonEvent(text, written []byte) ([]byte, error) {
 	if ev.InRepeatedHour {
 		s.countRepeatedHour()
 	}
-	if mended != nil || replaced {
+	if mended != nil {
 		s.countRepair()
 	}
 	return s.encode(&ev), nil
@@ -203,6 +197,7 @@ func (s *Source) identify(ev *event.Event, text, data []byte) error {
 		}
 		ev.Key = key
 		ev.HasKey = true
+		s.noteKeyedRow(ev)
 		return s.claimID(ev)
 	}
 	ev.HasID = true

@@ -92,8 +92,10 @@ func (o *opening) diagnose(name string) error {
 			"\nor each line as text, at its own time:\n  " + asLines + " --key line"
 	case strings.HasPrefix(first, "<?xml") || strings.HasPrefix(strings.ToLower(first), "<!doctype"):
 		reason = "this is XML or HTML, not JSON. Convert it, or store its lines as text:\n  " + asLines
+	case delimiter == '\t':
+		reason = "this is TSV, not JSON. To store each row as an event, give --format tsv"
 	case delimiter != 0:
-		reason = "this is CSV or TSV, not JSON. To store each row as an event, give " + table.FormatFlags(delimiter)
+		reason = "this is CSV, not JSON. To store each row as an event, give --format csv"
 	default:
 		reason = "this is plain text, such as a log, not JSON. To store each line as an event:\n  " + asLines
 	}

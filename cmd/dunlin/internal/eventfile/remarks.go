@@ -20,8 +20,10 @@ func (s *Source) Remarks() (remarks []string) {
 	if c.Wrapper != "" {
 		add("warning: each line is one event, but %s", c.Wrapper)
 	}
-	if c.Formatted != "" {
-		add("warning: cells such as %.40q on line %d are stored as text, not as numbers. To compute with them, export them without a format, as in -1234.5", c.Formatted, c.FirstFormatted)
+	remarks = append(remarks, s.remarksOfTable()...)
+	if c.FirstTied > 0 {
+		add("warning: line %d has the time of the row before it. With a column as --key, such rows are read back in another order than the table's. "+
+			"--key line keeps their order, but makes other ids: delete the stored events before you load the table with it", c.FirstTied)
 	}
 	if c.Zeros > 0 {
 		add("note: skipped %s, such as copytruncate or a power cut leaves", text.Count(int(c.Zeros), "NUL byte", "NUL bytes"))

@@ -85,9 +85,8 @@ type Counts struct {
 	Unterminated bool
 	// HeldBack is the number of a last line that was left out, because it may not be whole; else 0.
 	HeldBack int
-	// Formatted is the first cell of a table that looks like a number and is stored as text, on the line FirstFormatted.
-	Formatted      string
-	FirstFormatted int
+	// FirstTied is the first line of a table whose row has a key, and the time of the row before it; else 0.
+	FirstTied int
 	// Wrapper is the advice for a first line of text that is an array of records inside an object.
 	Wrapper string
 }
@@ -118,8 +117,12 @@ type Source struct {
 	ids     idTable
 	log     logTimes
 
-	mu     sync.Mutex // guards counts
+	keyedRows map[string]keyedRow // by stream
+
+	mu     sync.Mutex // guards the fields below
 	counts Counts
+	// tableRemarks are the notes and warnings of a table's reader.
+	tableRemarks []string
 }
 
 // New returns a source that has not read anything yet. The error is an unknown format.
@@ -136,7 +139,7 @@ func New(in io.Reader, o Options) (*Source, error) {
 		s.split = loosejson.Lines(recordMax)
 	case CSV, TSV:
 		s.split = loosejson.Lines(recordMax)
-		s.table = s.newTable()
+		s.table = table.NewReader(s.tableLine, s.tableOptions())
 	default:
 		return nil, fmt.Errorf("--format is %q: give ndjson, json, csv, tsv or lines", o.Format)
 	}
@@ -182,6 +185,9 @@ func (s *Source) next() ([]byte, error) {
 		return s.nextLogLine()
 	}
 	record, written, err := s.eventRecord()
+	if s.table != nil && len(s.table.Doubts()) > 0 {
+		err = s.refuseDoubts(s.table.Doubts())
+	}
 	if bad, ok := errors.AsType[*client.BadLine](err); ok {
 		return nil, bad
 	}
@@ -212,13 +218,19 @@ func (s *Source) next() ([]byte, error) {
 	return nil, &client.BadLine{Line: s.line, Reason: err.Error()}
 }
 
+// open precedes the first record. The next record has its error.
+func (s *Source) open() {
+	if s.text != nil {
+		return
+	}
+	s.text = textfile.NewReader(s.in, s.o.Encoding)
+	s.text.HolesEndLines = s.o.Stream != "" || s.o.Format == Lines || s.o.Key != "line" // the ids of a load have line numbers
+	s.err = s.prepare()
+}
+
 // record returns the next record of the text. What a read error has cut off is no record.
 func (s *Source) record() (loosejson.Record, error) {
-	if s.text == nil {
-		s.text = textfile.NewReader(s.in, s.o.Encoding)
-		s.text.HolesEndLines = s.o.Stream != "" || s.o.Format == Lines || s.o.Key != "line" // the ids of a load have line numbers
-		s.err = s.prepare()
-	}
+	s.open()
 	for {
 		if record, ok := s.split.Next(); ok {
 			s.onLine++

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/text/encoding"
 	"pgregory.net/rapid"
 
 	"github.com/dunlindb/dunlin/client"
@@ -149,8 +150,16 @@ func TestForgottenIDsAreAdmitted(t *testing.T) {
 	}
 }
 
+func named(name string) encoding.Encoding {
+	enc, err := textfile.Encoding(name)
+	if err != nil {
+		panic(err)
+	}
+	return enc
+}
+
 func TestFormats(t *testing.T) {
-	cp1252, _ := textfile.Encoding("windows-1252")
+	cp1252 := named("windows-1252")
 	for _, c := range []struct {
 		in       string
 		o        Options
@@ -161,9 +170,12 @@ func TestFormats(t *testing.T) {
 		{"\ufeffplain \"text\"\r\n\r\n  more", Options{Format: Lines}, `"plain \"text\""|""|"  more"`, 0, 0},
 		{"ok\nGr\xfc\xdfe\n", Options{Format: Lines}, `"ok"|"Gr\\xFC\\xDFe"`, 1, 0},
 		{"Gr\xfc\xdfe\n", Options{Format: Lines, Encoding: cp1252}, `"Grüße"`, 0, 0},
+		{"\x80\x81\xfc", Options{Format: Lines, Encoding: named("iso-8859-1")}, "\"€\u0081ü\"", 0, 0},
+		{"a\x81 b\n\x84\x31\xa4\x37", Options{Format: Lines, Encoding: named("gb18030")}, "\"\ufffd\"", 0, 1},
 		{"\xfc\n\x81\n", Options{Format: Lines, Encoding: cp1252}, `"ü"`, 0, 1},
 		{"{\"data\":\"\x81\"}", Options{Encoding: cp1252}, "", 0, 1},
-		{"\xff\xfea\x00\n\x00\x00\xd8b\x00", Options{Format: Lines}, "\"a\"|\"\ufffdb\"", 1, 0},
+		{"\xff\xfea\x00\n\x00\x00\xd8b\x00", Options{Format: Lines}, `"a"`, 0, 1},
+		{"\xff\xfe\xfd\xff\n\x00\x00\xd8b\x00\n\x00c\x00\xfd\xff", Options{Format: Lines}, "\"\ufffd\"|\"c\ufffd\"", 0, 1},
 		{strings.Repeat("x", 50) + "\na\x00b\x00", Options{Format: Lines}, `"` + strings.Repeat("x", 50) + `"`, 0, 1},
 		{"a\n" + strings.Repeat("x", recordMax+1) + "\nb", Options{Format: Lines}, `"a"|"b"`, 0, 1},
 		{"{\n  \"data\": {\n \"a\": [1,\n 2]}\n}\n", Options{Format: JSON}, `{"a":[1,2]}`, 0, 0},
@@ -231,7 +243,7 @@ func TestEveryRecordIsAnEventOrOneRefusal(t *testing.T) {
 func TestForeignInputIsRefusedByName(t *testing.T) {
 	for text, want := range map[string]string{
 		"stream,time,ship\r\nquay,2026-03-14,Alpina\r\n":                 "CSV",
-		"Ships\nstream;time\nquay;2026-03-14\nquay;2026-03-15\n":         "--format csv --delimiter ';'",
+		"Ships\nstream;time\nquay;2026-03-14\nquay;2026-03-15\n":         "--format csv",
 		"2026-03-14 06:30:00,000 INFO a\n2026-03-14 06:30:01,000 INFO b": "plain text",
 		"[warn] rope is slack\n[info] {\"data\":1}\n":                    "--format lines",
 		`{"level":"info"}` + "\n" + `{"level":"warn"}`:                   "/v1/ingest",

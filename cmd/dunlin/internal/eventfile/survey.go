@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cmd/dunlin/internal/eventfile/table"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
 	"github.com/dunlindb/dunlin/internal/input/textfile"
@@ -48,13 +47,29 @@ func (s *Source) prepare() error {
 			return err
 		}
 	}
-	return s.survey(whole(), lastChange(info.ModTime()))
+	var doubts []string
+	if s.table != nil {
+		if doubts, err = s.surveyTable(whole); err != nil {
+			return err
+		}
+	}
+	err = s.survey(whole(), lastChange(info.ModTime()))
+	if len(doubts) == 0 {
+		return err
+	}
+	if aboutTimes, ok := errors.AsType[*UnreadableError](err); ok {
+		doubts = append(doubts, aboutTimes.Reason)
+	}
+	return s.refuseDoubts(doubts)
 }
 
 // pass returns a source that reads the input again, with what is known of it.
 func (s *Source) pass(file io.Reader) *Source {
 	pass, _ := New(file, s.o) // the options have been checked
 	pass.log = s.log
+	if s.table != nil {
+		pass.table = s.table.Reopen(pass.tableLine, pass.isGarbled)
+	}
 	return pass
 }
 
@@ -103,17 +118,14 @@ func (s *Source) readOpening(file io.Reader) error {
 	return err
 }
 
-// survey reads the times of a file. It ends after the opening, unless later times say more of earlier ones,
-// or a later number may leave a table half stored.
+// survey reads the times of a file. It ends after the opening, unless later times say more of earlier ones.
 func (s *Source) survey(file io.Reader, changed time.Time) (err error) {
 	pass := s.pass(file)
 	sequence := pass.o.Times.Sequence
 	var found findings
-	for records := 0; records < openingMax || sequence.Learns() || (s.table != nil && s.o.Table.Decimal == table.UnknownDecimal); records++ {
+	for records := 0; records < openingMax || sequence.Learns(); records++ {
 		record, _, err := pass.eventRecord()
-		if bad, ok := errors.AsType[*client.BadLine](err); ok && errors.Is(err, table.ErrAmbiguousNumber) {
-			return &UnreadableError{Reason: fmt.Sprintf("line %d %s", bad.Line, bad.Reason)}
-		} else if ok {
+		if _, ok := errors.AsType[*client.BadLine](err); ok {
 			continue
 		}
 		if err != nil {
@@ -121,7 +133,7 @@ func (s *Source) survey(file io.Reader, changed time.Time) (err error) {
 		}
 		if s.o.Format == Lines {
 			found.addLine(pass, record)
-		} else if records < openingMax || sequence.Learns() {
+		} else {
 			found.addEvent(pass, record)
 		}
 	}

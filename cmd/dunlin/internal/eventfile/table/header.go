@@ -5,84 +5,92 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/format/jsonwalk"
 )
 
-const (
-	noColumn = -1
-	// titleLinesMax is how far below a wrong header the right one is looked for.
-	titleLinesMax = 20
-	// Delimiters are those that tables usually have.
-	Delimiters = ",;\t|"
-)
-
-// HeaderError is a table of which no row can be read.
-type HeaderError struct {
-	Reason string
-}
-
-func (e *HeaderError) Error() string { return e.Reason }
+const noColumn = -1
 
 // header says what the cells of a row mean.
 type header struct {
+	delimiter           rune
+	firstLine, lastLine int
+	hasTitle            bool // lines with text were found above it, and left out
+
 	names    []string // empty for a column without a name
-	isPadded bool     // it has spaces beside a delimiter
+	unnamed  int      // how many such columns are at the end, where a row may leave them out
+	isPadded bool     // it has spaces beside its delimiters
+	// surplus is how many empty cells the first row has beyond the header's, as where each row ends with
+	// a delimiter. In other tables, one cell more means that a cell contains the delimiter.
+	surplus int
 
 	time         []int
 	kind, stream int
 	key          string
 }
 
-// newHeader reads a header. The error continues "the header".
-func newHeader(cells []string, o Options) (*header, error) {
-	h := &header{stream: noColumn}
+func canBePadded(delimiter rune) bool { return !unicode.IsSpace(delimiter) }
+
+// name gives the columns their names.
+func (h *header) name(cells []string) {
+	for _, cell := range cells {
+		h.names = append(h.names, strings.TrimSpace(cell))
+	}
+	for i := len(h.names) - 1; i >= 0 && h.names[i] == ""; i-- {
+		h.unnamed++
+	}
+}
+
+// checkNames returns an error that continues "the header".
+func (h *header) checkNames() error {
 	seen := map[string]bool{}
-	padded := 0
-	for i, cell := range cells {
-		name := strings.TrimSpace(cell)
-		if name != cell {
-			padded++
-		}
-		h.names = append(h.names, name)
-		if name = h.field(i); seen[name] {
-			return nil, fmt.Errorf("has two columns %q: rename one", name)
+	for i := range h.names {
+		name := h.field(i)
+		if seen[name] {
+			return fmt.Errorf("has two columns %q: rename one", name)
 		}
 		seen[name] = true
 	}
-	h.isPadded = padded > 0 && padded >= len(cells)-1
-	if err := h.findParts(o); err != nil {
-		return nil, err
+	// A query that names such a column would get the cells of the other one.
+	isLabel := func(i int) bool { return jsonwalk.Name(h.field(i)) == h.field(i) }
+	if first, second, found := h.sharedLabel(isLabel); found {
+		return fmt.Errorf("has the columns %s, which a query cannot tell apart: rename one", h.list([]int{first, second}))
 	}
-	named := slices.DeleteFunc(slices.Clone(h.names), func(name string) bool { return name == "" })
-	if len(named) == 1 && o.NoTime && (len(cells) > 1 || strings.ContainsAny(named[0], Delimiters)) {
-		return nil, errors.New("names only one column")
-	}
-	return h, nil
+	return nil
 }
 
+// sharedLabel finds two columns that are the same label in a query, and of which one matters.
+func (h *header) sharedLabel(matters func(column int) bool) (first, second int, found bool) {
+	byLabel := map[string]int{}
+	for i := range h.names {
+		label := jsonwalk.Name(h.field(i))
+		if earlier, seen := byLabel[label]; seen && (matters(earlier) || matters(i)) {
+			return earlier, i, true
+		}
+		byLabel[label] = i
+	}
+	return 0, 0, false
+}
+
+// findParts finds the columns that the options name. The error continues "the header".
 func (h *header) findParts(o Options) error {
-	var errs []error
+	var missing []string
 	need := func(name, advice string) int {
 		i := h.column(name)
 		if i == noColumn {
-			errs = append(errs, fmt.Errorf("has no column %q: %s", name, advice))
+			missing = append(missing, fmt.Sprintf("has no column %q: %s", name, advice))
 		}
 		return i
 	}
-	times := []string{cmp.Or(o.Time, "time")}
-	if o.NoTime {
-		times = nil
-	} else if h.column(times[0]) == noColumn {
-		times = strings.Split(times[0], ",")
+	if h.time == nil && !o.NoTime {
+		need(cmp.Or(o.Time, "time"), "name the column of the times with --time-field, or give --no-time to store the rows at the present time")
 	}
-	for _, name := range times {
-		h.time = append(h.time, need(name, "name the column of the times with --time-field, or give --no-time to store the rows at the present time"))
-	}
-	if o.HasStreams {
+	if h.stream = noColumn; o.HasStreams {
 		h.stream = need(cmp.Or(o.Stream, "stream"), `name the column of the streams with --stream-field, or store all rows in one with "event append STREAM"`)
 	}
 	if h.kind = h.column("type"); o.Type != "" {
@@ -90,18 +98,27 @@ func (h *header) findParts(o Options) error {
 	}
 	if o.Key != "" {
 		if i := need(o.Key, "correct --key"); i != noColumn {
-			h.key = h.names[i]
+			h.key = h.field(i)
 		}
 	}
-	return cmp.Or(errs...)
+	if missing != nil {
+		return errors.New(strings.Join(missing, ". It also "))
+	}
+	return nil
 }
 
-// column finds a name, in another letter case if no column is spelled as it is.
+// column finds a field, in another letter case if none is spelled as it is.
 func (h *header) column(name string) int {
-	if i := slices.Index(h.names, name); i >= 0 {
-		return i
+	found := noColumn
+	for i := range slices.Backward(h.names) {
+		if h.field(i) == name {
+			return i
+		}
+		if strings.EqualFold(h.field(i), name) {
+			found = i
+		}
 	}
-	return slices.IndexFunc(h.names, func(own string) bool { return strings.EqualFold(own, name) })
+	return found
 }
 
 // field is the name that a column has in an event's data.
@@ -112,12 +129,63 @@ func (h *header) field(i int) string {
 	return h.names[i]
 }
 
+// list names some columns in a message.
+func (h *header) list(columns []int) string {
+	var names []string
+	for _, i := range columns[:min(len(columns), listedMax)] {
+		names = append(names, strconv.Quote(h.field(i)))
+	}
+	if more := len(columns) - listedMax; more > 0 {
+		names = append(names, fmt.Sprint(more, " more"))
+	}
+	last := len(names) - 1
+	if last == 0 {
+		return names[0]
+	}
+	return strings.Join(names[:last], ", ") + " and " + names[last]
+}
+
+// split returns the cells of a line in which a quote is text.
+func (h *header) split(line string) []string { return strings.Split(line, string(h.delimiter)) }
+
+func (h *header) beginsWithQuote(cell string) bool {
+	if h.isPadded && canBePadded(h.delimiter) {
+		cell = strings.TrimSpace(cell)
+	}
+	return strings.HasPrefix(cell, `"`)
+}
+
+func (h *header) noteFirstRow(cells []string) {
+	beyond := cells[min(len(h.names), len(cells)):]
+	if h.surplus = 0; !slices.ContainsFunc(beyond, hasText) {
+		h.surplus = len(beyond)
+	}
+}
+
+// fit returns a cell for each column, if a row has the right number of cells.
+func (h *header) fit(cells []string) (row []string, ok bool) {
+	width := len(h.names)
+	switch {
+	case len(cells) < width-h.unnamed || len(cells) > width+h.surplus:
+		return nil, false
+	case len(cells) < width:
+		return slices.Concat(cells, make([]string, width-len(cells))), true
+	}
+	return cells[:width], !slices.ContainsFunc(cells[width:], hasText)
+}
+
+// isWhole reports whether some cells are a row that can be stored.
+func (h *header) isWhole(cells []string, o Options) bool {
+	row, fits := h.fit(cells)
+	return fits && (h.time == nil || isTime(h.timeOf(row, o.Decimal), o))
+}
+
 func (h *header) equals(cells []string) bool {
 	return slices.EqualFunc(h.names, cells, func(name, cell string) bool { return name == strings.TrimSpace(cell) })
 }
 
 // isOtherHeader recognizes the header of a table with other columns, as where files were joined.
-func (h *header) isOtherHeader(cells []string, o Options) bool {
+func (h *header) isOtherHeader(cells []string) bool {
 	if len(cells) != len(h.names) { // each of its rows is refused
 		return false
 	}
@@ -129,37 +197,14 @@ func (h *header) isOtherHeader(cells []string, o Options) bool {
 	} else if time := cells[h.time[0]]; !hasText(time) || strings.ContainsAny(time, "0123456789") {
 		return false
 	}
-	_, err := newHeader(cells, o)
-	return err == nil
-}
-
-var (
-	clockAlone  = regexp.MustCompile(`^\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?(?: ?[AaPp][Mm])?$`)
-	clockDigits = regexp.MustCompile(`^\d{1,6}$`) // would be a Unix time of January 1970
-)
-
-// checkTime refuses the time of day of a table that has its dates in another column.
-func (h *header) checkTime(text string, o Options) error {
-	if len(h.time) > 1 || len(text) > len("12:00:00.000000 PM") {
-		return nil
-	}
-	date := h.column("date")
-	if !clockAlone.MatchString(text) && (date == noColumn || o.Time != "" || !clockDigits.MatchString(text)) {
-		return nil
-	}
-	name := "DATE_COLUMN"
-	if date != noColumn {
-		name = h.names[date]
-	}
-	return fmt.Errorf("has the time %q, which lacks a date: name both columns, as in --time-field '%s,%s'", text, name, h.names[h.time[0]])
+	var other header
+	other.name(cells)
+	lacksTime := slices.ContainsFunc(h.time, func(i int) bool { return other.column(h.field(i)) == noColumn })
+	return !lacksTime && other.checkNames() == nil
 }
 
 // appendEvent appends the event of a row. Its data has all columns, as that of /v1/ingest has all fields.
-func (h *header) appendEvent(dst []byte, cells []string, o Options) (_ []byte, err error) {
-	if len(cells) != len(h.names) {
-		return dst, fmt.Errorf("has %d cells, but the header has %d: give each row a cell for each column, "+
-			"and put quotes around a cell that contains %q", len(cells), len(h.names), o.Delimiter)
-	}
+func (h *header) appendEvent(dst []byte, cells []string, types columns, decimal Decimal) []byte {
 	dst = append(dst, '{')
 	part := func(name, value string) {
 		if value = strings.TrimSpace(value); value != "" || name != "type" {
@@ -173,11 +218,7 @@ func (h *header) appendEvent(dst []byte, cells []string, o Options) (_ []byte, e
 		part("type", cells[h.kind])
 	}
 	if h.time != nil {
-		time := h.timeOf(cells, o.Decimal)
-		if err := h.checkTime(time, o); err != nil {
-			return dst, err
-		}
-		part("time", time)
+		part("time", h.timeOf(cells, decimal))
 	}
 	dst = append(dst, `"data":{`...)
 	for i, cell := range cells {
@@ -187,73 +228,10 @@ func (h *header) appendEvent(dst []byte, cells []string, o Options) (_ []byte, e
 		if h.names[i] == "" && cell == "" { // spreadsheets export columns that only have a format
 			continue
 		}
-		if dst, err = o.appendCell(append(appendString(dst, h.field(i)), ':'), cell); err != nil {
-			return dst, err
-		}
+		dst = types[i].appendCell(append(appendString(dst, h.field(i)), ':'), cell)
 		dst = append(dst, ',')
 	}
-	return append(bytes.TrimSuffix(dst, []byte(",")), "}}"...), nil
-}
-
-// timeOf joins the cells of a row's time. A number, such as a spreadsheet's days, has the table's decimal mark.
-func (h *header) timeOf(cells []string, decimal Decimal) string {
-	var parts []string
-	for _, i := range h.time {
-		parts = append(parts, strings.TrimSpace(cells[i]))
-	}
-	text := strings.Join(parts, " ")
-	return cmp.Or(decimal.plain(text), text)
+	return append(bytes.TrimSuffix(dst, []byte(",")), "}}"...)
 }
 
 func appendString(dst []byte, s string) []byte { return event.AppendString(dst, []byte(s)) }
-
-// explain refuses a table whose header has a fault. If another line or another delimiter gives a sound
-// header, that is the cause.
-func (r *Reader) explain(fault error) error {
-	line, text := r.in.first, string(bytes.TrimSpace(r.in.row))
-	for r.in.lines < line+titleLinesMax {
-		for _, delimiter := range string(r.o.Delimiter) + Delimiters {
-			if advice := r.adviceFor(delimiter, line); advice != "" {
-				return &HeaderError{Reason: advice}
-			}
-		}
-		r.in.row = r.in.row[:0]
-		if r.in.take() != nil {
-			break
-		}
-	}
-	return &HeaderError{Reason: fmt.Sprintf("the header %v. It is line %d, %.200q. If that is a title, give --skip-lines %[2]d. "+
-		"If its columns are not separated by %[4]q, give --delimiter. If it is a row, add a header", fault, line, text, r.o.Delimiter)}
-}
-
-// adviceFor returns the flags with which the line at hand is a sound header, or "".
-func (r *Reader) adviceFor(delimiter rune, firstLine int) string {
-	cells, err := newCSV(bytes.NewReader(r.in.row), delimiter).Read()
-	if err != nil || len(cells) < 2 {
-		return ""
-	}
-	if _, err := newHeader(cells, r.o); err != nil {
-		return ""
-	}
-	var causes, flags []string
-	if r.in.first > firstLine {
-		causes = append(causes, fmt.Sprintf("the header is on line %d, below a title", r.in.first))
-		flags = append(flags, fmt.Sprint("--skip-lines ", r.in.first-1))
-	}
-	if delimiter != r.o.Delimiter {
-		causes = append(causes, fmt.Sprintf("the columns are separated by %q, not by %q", delimiter, r.o.Delimiter))
-		flags = append(flags, FormatFlags(delimiter))
-	}
-	return strings.Join(causes, ", and ") + ": give " + strings.Join(flags, " ")
-}
-
-// FormatFlags returns the flags for a table with a delimiter.
-func FormatFlags(delimiter rune) string {
-	switch delimiter {
-	case ',':
-		return "--format csv"
-	case '\t':
-		return "--format tsv"
-	}
-	return fmt.Sprintf("--format csv --delimiter '%c'", delimiter)
-}

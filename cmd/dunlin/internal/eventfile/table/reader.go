@@ -1,151 +1,141 @@
-// Package table turns the rows of CSV and TSV into events in JSON.
-//
-// It detects nothing. The header must have the column of the time, which shows that the header and the
-// delimiter are the right ones. Whatever has two readings is refused with the flag that decides.
 package table
 
 import (
-	"bytes"
 	"encoding/csv"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/input/textfile"
 )
-
-// Options say how a table is written.
-type Options struct {
-	Delimiter rune
-	SkipLines int // above the header
-	Decimal   Decimal
-
-	// The names of the columns that fill those parts of an event, in any letter case. Empty means
-	// the part's own name. Time may name several columns, such as "date,time".
-	Time, Type, Stream string
-	NoTime             bool   // the rows have no time
-	HasStreams         bool   // each row names its stream
-	Key                string // a column that must exist; may be empty
-
-	RowBytes int // limits a row, which an open quote would extend to the end of the input
-}
 
 // Row is a row of a table. Its slices are valid until the next one.
 type Row struct {
 	Line    int    // where it begins, from 1
 	Event   []byte // in JSON, with the invalid bytes of the input
 	Written []byte // its lines as they stand, without the last line end
-	// Formatted is the table's first cell that looks like a number and is kept as text, if this row has it.
-	Formatted string
+	// Remarks are notes and warnings for the user. Each comes with only one row.
+	Remarks []string
 }
 
 // Reader reads rows, each as soon as its last line has come.
 type Reader struct {
-	o      Options
-	in     lineReader
-	csv    *csv.Reader
-	header *header // nil until it has been read
-	event  []byte
+	o   Options
+	in  lineReader
+	csv *csv.Reader
 
-	hadFormatted bool
+	reading
+	doubts   doubts
+	evidence evidence
+	event    []byte
+
+	rows int // examined so far
+
+	hadRemarks, hadFormatted bool
 }
 
-// NewReader returns a reader of the lines that next returns, which have no line ends.
-func NewReader(next func() ([]byte, error), o Options) *Reader {
-	r := &Reader{o: o, in: lineReader{next: next, rowBytes: o.RowBytes}}
-	r.csv = newCSV(&r.in, o.Delimiter)
-	return r
+// reading is how a table is read, as far as that is known.
+type reading struct {
+	header  *header // nil until it has been found
+	quotes  Quotes
+	columns columns
 }
 
-func newCSV(in io.Reader, delimiter rune) *csv.Reader {
-	r := csv.NewReader(in)
-	r.Comma = delimiter
-	r.FieldsPerRecord = -1
-	r.ReuseRecord = true
+// NewReader returns a reader that knows nothing of its table yet.
+func NewReader(lines Lines, o Options) *Reader {
+	r := &Reader{o: o, in: lineReader{next: lines, rowBytes: o.RowBytes}, reading: reading{quotes: o.Quotes}}
+	r.csv = newCSV(&r.in, o.UsualDelimiter)
 	return r
 }
 
 // Key returns Options.Key as the header spells it. A row must have been read.
 func (r *Reader) Key() string { return r.header.key }
 
+// Doubts returns the doubts so far. Each is a sentence that ends with what the user can do.
+func (r *Reader) Doubts() []string { return r.doubts.messages }
+
 // Next returns the next row that is not empty. After a *client.BadLine it goes on. Any other error
 // is a *HeaderError, a row above the limit, a second header, or that of the lines.
 func (r *Reader) Next() (Row, error) {
-	if r.header == nil {
-		if err := r.readHeader(); err != nil {
-			return Row{}, err
-		}
+	cells, err := r.examineRow()
+	if err != nil {
+		return Row{}, err
+	}
+	r.settleColumns()
+	r.event = r.header.appendEvent(r.event[:0], cells, r.columns, r.o.Decimal)
+	return Row{Line: r.in.first, Event: r.event, Written: r.in.written(), Remarks: r.remarksOn(cells)}, nil
+}
+
+// examineRow returns a cell for each column, and learns from them.
+func (r *Reader) examineRow() ([]string, error) {
+	if err := r.passHeader(); err != nil {
+		return nil, err
 	}
 	cells, err := r.cells()
 	for err == nil && r.header.equals(cells) { // as where files were joined
 		cells, err = r.cells()
 	}
 	if err != nil {
-		return Row{}, err
+		return nil, err
 	}
-	if r.header.isOtherHeader(cells, r.o) {
-		return Row{}, fmt.Errorf("line %d is a header with other columns than the first one: load the table that begins there as a file of its own", r.in.first)
+	if r.header.isOtherHeader(cells) {
+		return nil, fmt.Errorf("line %d is a header with other columns than the first one: load the table that begins there as a file of its own", r.in.first)
 	}
-	if r.event, err = r.header.appendEvent(r.event[:0], cells, r.o); err != nil {
-		return Row{}, errors.Join(&client.BadLine{Line: r.in.first, Reason: err.Error()}, err)
+	r.checkEncoding(r.in.row, r.in.first)
+	if r.rows++; r.rows == 1 {
+		r.header.noteFirstRow(cells)
 	}
-	row := Row{Line: r.in.first, Event: r.event, Written: bytes.TrimSuffix(r.in.row, []byte("\n"))}
-	if r.hadFormatted || r.o.Decimal == NoNumbers {
-		return row, nil
+	row, fits := r.header.fit(cells)
+	if !fits {
+		return nil, r.refuseRow("has %d cells, but the header has %d: give each row a cell for each column, "+
+			"and put quotes around a cell that contains %q", len(cells), len(r.header.names), r.header.delimiter)
 	}
-	if i := slices.IndexFunc(cells, isFormattedNumber); i >= 0 {
-		row.Formatted, r.hadFormatted = cells[i], true
+	hasTime, err := r.checkTime(row)
+	if err != nil {
+		return nil, err
+	}
+	if hasTime { // a row of units or of sums is refused for its time, and must not change the type of a column
+		r.columns.add(row, r.in.first)
 	}
 	return row, nil
 }
 
-func (r *Reader) readHeader() error {
-	for r.in.lines < r.o.SkipLines {
-		r.in.row = r.in.row[:0]
-		switch err := r.in.take(); {
-		case err == io.EOF:
-			return &HeaderError{Reason: fmt.Sprintf("--skip-lines is %d, but the input ends after line %d", r.o.SkipLines, r.in.lines)}
-		case err != nil:
+// passHeader finds the header unless a survey has done so, and moves to the line after it.
+func (r *Reader) passHeader() (err error) {
+	if r.header == nil {
+		if err = r.findHeader(); err != nil {
 			return err
 		}
-		r.in.unread = nil
 	}
-	cells, err := r.cells()
-	if bad, ok := errors.AsType[*client.BadLine](err); ok {
-		return r.explain(errors.New(bad.Reason))
+	if r.in.lines >= r.header.lastLine {
+		return nil
 	}
-	if err != nil {
-		return err
+	r.csv.Comma = r.header.delimiter
+	r.csv.TrimLeadingSpace = r.header.isPadded && canBePadded(r.header.delimiter)
+	return r.in.skipThrough(r.header.lastLine)
+}
+
+func (r *Reader) checkEncoding(text []byte, line int) {
+	if r.o.IsGarbled(text) {
+		r.doubts.add(aboutEncoding, "line %d has bytes that are invalid in the table's encoding: name the right one, such as --encoding windows-1252. "+
+			`--encoding utf-8 stores such bytes as text, such as \xFC`, line)
 	}
-	if r.header, err = newHeader(cells, r.o); err != nil {
-		return r.explain(err)
-	}
-	// Spaces belong to a cell, unless the header shows that they only align the columns.
-	r.csv.TrimLeadingSpace = r.header.isPadded && r.o.Delimiter != '\t'
-	return nil
+}
+
+// refuseRow returns the error of the row at hand.
+func (r *Reader) refuseRow(format string, args ...any) error {
+	r.countFault()
+	return &client.BadLine{Line: r.in.first, Reason: fmt.Sprintf(format, args...)}
 }
 
 // cells returns the next row that has any text.
 func (r *Reader) cells() ([]string, error) {
 	for {
-		r.in.row = r.in.row[:0]
-		cells, err := r.csv.Read()
-		if errors.Is(err, csv.ErrBareQuote) {
-			// Databases write TSV without quoting. For the whole input, LazyQuotes would let an open quote swallow rows.
-			lazy := newCSV(bytes.NewReader(r.in.row), r.o.Delimiter)
-			lazy.LazyQuotes = true
-			lazy.TrimLeadingSpace = r.csv.TrimLeadingSpace
-			if cells, err = lazy.Read(); err == nil && strings.Contains(cells[len(cells)-1], "\n") {
-				err = &csv.ParseError{Err: csv.ErrQuote}
-			}
+		line, err := r.in.begin()
+		if err != nil {
+			return nil, err
 		}
-		if _, ok := errors.AsType[*csv.ParseError](err); ok {
-			return nil, &client.BadLine{Line: r.in.first, Reason: fmt.Sprintf("has a cell that begins with a quote, and does not end with one by line %d, "+
-				`up to which nothing is stored: close the quote, and write a quote inside the cell as ""`, r.in.lines)}
-		}
+		cells, err := r.splitRow(line)
 		if err != nil || slices.ContainsFunc(cells, hasText) {
 			return cells, err
 		}
@@ -153,47 +143,3 @@ func (r *Reader) cells() ([]string, error) {
 }
 
 func hasText(cell string) bool { return strings.TrimSpace(cell) != "" }
-
-// lineReader gives encoding/csv one line at a time, and keeps the lines of the row at hand.
-type lineReader struct {
-	next     func() ([]byte, error)
-	rowBytes int
-
-	lines  int // taken so far
-	first  int // the line on which row begins
-	row    []byte
-	unread []byte // the end of row
-}
-
-func (l *lineReader) Read(p []byte) (int, error) {
-	for len(l.unread) == 0 {
-		if err := l.take(); err != nil {
-			return 0, err
-		}
-	}
-	n := copy(p, l.unread)
-	l.unread = l.unread[n:]
-	return n, nil
-}
-
-// take adds the next line to the row. An empty line begins none.
-func (l *lineReader) take() error {
-	line, err := l.next()
-	if err != nil {
-		return err
-	}
-	l.lines++
-	from := len(l.row)
-	if from == 0 {
-		l.first = l.lines
-		line = bytes.TrimPrefix(line, []byte(textfile.BOM)) // of a file that was appended
-	}
-	if from+len(line) > l.rowBytes {
-		return fmt.Errorf("the row of line %d is above the maximum event size, or has a quote that is never closed", l.first)
-	}
-	if from+len(line) > 0 {
-		l.row = append(append(l.row, line...), '\n')
-	}
-	l.unread = l.row[from:]
-	return nil
-}

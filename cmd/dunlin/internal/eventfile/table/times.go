@@ -1,0 +1,176 @@
+package table
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/input/timeparse"
+)
+
+var (
+	clockAlone  = regexp.MustCompile(`^\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?(?: ?[AaPp][Mm])?$`)
+	clockDigits = regexp.MustCompile(`^(?:\d{1,6}|\d\d?\.\d\d)$`)
+	hasClock    = regexp.MustCompile(`\d:\d\d`)
+)
+
+// timeOf joins the cells of a row's time.
+func (h *header) timeOf(cells []string, flag Decimal) string {
+	if len(h.time) == 1 {
+		return timeText(cells[h.time[0]], flag)
+	}
+	var parts []string
+	for _, i := range h.time {
+		parts = append(parts, strings.TrimSpace(cells[i]))
+	}
+	return strings.Join(parts, " ")
+}
+
+// timeText writes a number, such as a spreadsheet's days, with a point.
+func timeText(cell string, flag Decimal) string {
+	cell = strings.TrimSpace(cell)
+	if strings.Count(cell, ",") != 1 && flag != Comma {
+		return cell
+	}
+	return cmp.Or(flag.plain(cell), Comma.plain(cell), cell)
+}
+
+// isTime also accepts a date whose order of day and month other rows must show.
+func isTime(text string, o Options) bool {
+	_, err := o.Times.Parse(text)
+	return err == nil || errors.Is(err, timeparse.ErrAmbiguousOrder)
+}
+
+// showsTime reports whether a cell is evidence that its column has times. A number of the future is rather an id.
+func showsTime(cell string, o Options) bool {
+	text := timeText(cell, o.Decimal)
+	if Point.plain(text) == "" && !isDigits(text) {
+		return isTime(text, o)
+	}
+	at, err := o.Times.Parse(text)
+	return err == nil && at.Before(time.Now().AddDate(1, 0, 0))
+}
+
+func isClock(cell string) bool { return clockAlone.MatchString(strings.TrimSpace(cell)) }
+
+// isDate recognizes a time without a time of day.
+func isDate(cell string, o Options) bool {
+	return showsTime(cell, o) && !hasClock.MatchString(cell) && !isDigits(strings.TrimSpace(cell))
+}
+
+// columnsWhere returns the columns in which most rows have a kind of cell, and how many rows those are.
+// It leaves out a column if another has more such cells.
+func columnsWhere(rows [][]string, is func(cell string) bool) (best []int, most int) {
+	if len(rows) == 0 {
+		return nil, 0
+	}
+	for i := range rows[0] {
+		count := 0
+		for _, row := range rows {
+			if is(row[i]) {
+				count++
+			}
+		}
+		switch {
+		case 2*count < len(rows) || count < most:
+		case count == most:
+			best = append(best, i)
+		default:
+			best, most = []int{i}, count
+		}
+	}
+	return best, most
+}
+
+// namedTime returns the columns that the options name for the time, or nil unless the header has them all.
+func (h *header) namedTime(o Options) (found []int) {
+	name := cmp.Or(o.Time, "time")
+	if i := h.column(name); i != noColumn {
+		return []int{i}
+	}
+	for part := range strings.SplitSeq(name, ",") {
+		found = append(found, h.column(part))
+	}
+	if slices.Contains(found, noColumn) {
+		return nil
+	}
+	return found
+}
+
+// findTime chooses the columns of the time, by the header's first rows. The result is a doubt, or "".
+func (h *header) findTime(rows [][]string, o Options) (doubt string) {
+	if o.NoTime {
+		return ""
+	}
+	if h.time = h.namedTime(o); o.Time != "" {
+		return ""
+	}
+	clocks, _ := columnsWhere(rows, isClock)
+	dates, _ := columnsWhere(rows, func(cell string) bool { return isDate(cell, o) })
+	if h.time != nil {
+		if slices.Contains(clocks, h.time[0]) && len(dates) == 1 {
+			h.time = []int{dates[0], h.time[0]}
+		}
+		return ""
+	}
+	found, _ := columnsWhere(rows, func(cell string) bool { return showsTime(cell, o) })
+	if found == nil {
+		return ""
+	}
+	h.time = found[:1]
+	name := h.field(found[0])
+	switch {
+	case len(found) > 1:
+		return fmt.Sprintf("the columns %s have times: name that of the events, as in --time-field '%s'", h.list(found), name)
+	case clocks != nil && slices.Contains(dates, found[0]): // they may be durations
+		return fmt.Sprintf("the column %q has dates, and %q may have their times of day: give --time-field '%[1]s,%[2]s', or --time-field '%[1]s'", name, h.field(clocks[0]))
+	}
+	return ""
+}
+
+// checkTime reports whether a row has a time, or needs none. If not, its event is refused later, by the reason that
+// the parser gives. The error is for a time of day without its date.
+func (r *Reader) checkTime(row []string) (hasTime bool, err error) {
+	h := r.header
+	if h.time == nil {
+		return true, nil
+	}
+	text := h.timeOf(row, r.o.Decimal)
+	_, err = r.o.Times.Parse(text)
+	switch {
+	case len(h.time) == 1 && isClock(text):
+		return false, r.refuseRow("has the time %q, which lacks a date: name both columns, as in --time-field '%s,%s'",
+			text, cmp.Or(r.otherColumn(row, isDate), "DATE_COLUMN"), h.field(h.time[0]))
+	case err == nil || errors.Is(err, timeparse.ErrAmbiguousOrder):
+		return true, nil
+	case errors.Is(err, timeparse.ErrAmbiguousNumber):
+		r.doubts.add(aboutTimeFormat, "the time on line %d %v%s", r.in.first, err, r.adviseOtherColumn(row, text))
+	}
+	r.countFault()
+	return false, nil
+}
+
+// otherColumn returns the name of the first column, besides that of the time, whose cell is of a kind. It may return "".
+func (r *Reader) otherColumn(row []string, is func(string, Options) bool) string {
+	for i, cell := range row {
+		if !slices.Contains(r.header.time, i) && is(cell, r.o) {
+			return r.header.field(i)
+		}
+	}
+	return ""
+}
+
+// adviseOtherColumn continues the doubt about a number that stands for a row's time.
+func (r *Reader) adviseOtherColumn(row []string, number string) string {
+	if date := r.otherColumn(row, isDate); date != "" && clockDigits.MatchString(number) {
+		return fmt.Sprintf(". If it is a time of day, name both columns, as in --time-field '%s,%s'", date, r.header.field(r.header.time[0]))
+	}
+	if other := r.otherColumn(row, showsTime); other != "" {
+		return fmt.Sprintf(". If the times are in another column, name it, as in --time-field '%s'", other)
+	}
+	return ""
+}
