@@ -17,11 +17,12 @@ if [ ! -x "$into/debian/usr/bin/prometheus" ]; then
   cd "$into/packages"
   apt-get update -qq
   # What they need beside what every Debian has is unpacked with them.
-  apt-get download -qq syslog-ng-core syslog-ng-mod-http libivykis0 libnet1 libwrap0 libpcre3 libjson-c5 libcurl4 \
-    rsyslog libestr0 libfastjson4 liblognorm5 prometheus 2>/dev/null
+  apt-get download -qq syslog-ng-core syslog-ng-mod-http libivykis0 libnet1 libwrap0 libpcre3 libjson-c5 libcurl4 prometheus 2>/dev/null
   for package in *.deb; do dpkg -x "$package" "$into/debian"; done
   cd - >/dev/null
 fi
+
+./unstable.sh "$into/unstable" rsyslog rsyslog-http # the stable suite lacks omhttp
 
 [ -x "$into/python/bin/python" ] || python3 -m venv "$into/python"
 "$into/python/bin/pip" install -q --disable-pip-version-check -r requirements.txt

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -20,37 +21,21 @@ const (
 	sdkPatience = 10 * time.Second
 )
 
-// collectorRecipe returns the manual's configuration, with the placeholders of sender.start.
-func collectorRecipe(t *testing.T) string {
-	_, section, _ := strings.Cut(contents("../../../docs/shippers.md"), "\n## OpenTelemetry\n")
-	_, recipe, _ := strings.Cut(section, "```yaml\n")
-	recipe, _, _ = strings.Cut(recipe, "```")
-	for documented, local := range map[string]string{
-		"/var/lib/otelcol": "DIR", "https://node:7480": "URL", "LOGIN": "BASIC", "/etc/dunlin/ca.pem": "TRUST",
-		"http: {}":   `http: {endpoint: "` + collectorAddress + `"}`,
-		"service:\n": "service:\n  telemetry: {metrics: {level: none}}\n", // it would listen on a port of localhost
-	} {
-		if !strings.Contains(recipe, documented) {
-			t.Fatalf("the recipe lacks %q:\n%s", documented, recipe)
-		}
-		recipe = strings.ReplaceAll(recipe, documented, local)
-	}
-	return recipe
-}
-
 // collectThroughAnOutage sends more requests than the collector's default queue holds while its node is
-// down, and then kills the collector too. Every record is stored, and once.
+// down, and then restarts and kills the collector. Every record is stored, and once.
 func collectThroughAnOutage(t *testing.T, bin string, n *node, others *client.Client, s sender) {
-	s.config = collectorRecipe(t)
+	s.config = recipe(t, "OpenTelemetry", "/var/lib/otelcol", "DIR", "https://node:7480", "URL", "LOGIN", "BASIC",
+		"http: {}", `http: {endpoint: "`+collectorAddress+`"}`,
+		"service:\n", "service:\n  telemetry: {metrics: {level: none}}\n") // it would listen on a port of localhost
 	s.command = "BIN/collector --config file:CONFIG"
 	dir, sent := t.TempDir(), 0
-	start := func() (kill func()) {
-		kill = s.start(t, bin, dir, "", "https://"+n.host+":7480")
+	start := func() (stop func(syscall.Signal)) {
+		stop = s.start(t, bin, dir, "", "https://"+n.host+":7480")
 		await(t, time.Minute, "the collector to listen", func() bool {
 			status, _ := get("http://" + collectorAddress + "/v1/logs")
 			return status == http.StatusMethodNotAllowed
 		})
-		return kill
+		return stop
 	}
 	send := func(requests int) {
 		for range requests {
@@ -61,13 +46,16 @@ func collectThroughAnOutage(t *testing.T, bin string, n *node, others *client.Cl
 		await(t, 3*time.Minute, "the collector to send its queue", func() bool { return len(events(t, others, "collector")) >= sent })
 	}
 
-	kill := start()
+	stop := start()
 	send(100)
 	awaitStored()
 	send(100)
 	n.kill()
 	send(requestsInOutage)
-	kill()
+	stop(syscall.SIGTERM)
+	stop = start()
+	send(100)
+	stop(syscall.SIGKILL)
 	n.start()
 	n.awaitReady()
 	start()

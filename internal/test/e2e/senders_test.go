@@ -11,8 +11,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -31,77 +31,65 @@ type sender struct {
 	ca, secret string // of the user "shipper"
 }
 
-const debian = "BIN/debian/usr/"
+// The folders of Debian's packages. Those of its unstable suite need their own loader.
+const (
+	debian      = "BIN/debian/usr/"
+	unstable    = "BIN/unstable/usr/"
+	unstableLib = unstable + "lib/x86_64-linux-gnu"
+)
 
-var senders = map[string]sender{
-	"telegraf": {
-		line: `harbour,tug=ada text="event-%06d" %d`,
-		config: `
-[agent]
+// recipe returns the first configuration in a section of the manual, with the placeholders of sender.start.
+// changes are pairs of a text that it must have, and what replaces that.
+func recipe(t *testing.T, heading string, changes ...string) string {
+	t.Helper()
+	_, text, _ := strings.Cut(contents("../../../docs/shippers.md"), "\n## "+heading+"\n")
+	_, text, _ = strings.Cut(text, "```")
+	_, text, _ = strings.Cut(text, "\n")
+	text, _, _ = strings.Cut(text, "```")
+	for change := range slices.Chunk(append(changes, "/etc/dunlin/ca.pem", "TRUST"), 2) {
+		if !strings.Contains(text, change[0]) {
+			t.Fatalf("the recipe for %s lacks %q:\n%s", heading, change[0], text)
+		}
+		text = strings.ReplaceAll(text, change[0], change[1])
+	}
+	return text
+}
+
+// shippers are the manual's recipes, each with a source that follows a file, and with its name as its stream.
+func shippers(t *testing.T, host string) map[string]sender {
+	return map[string]sender{
+		"telegraf": {
+			line: `telegraf,tug=ada text="event-%06d" %d`,
+			config: recipe(t, "Telegraf", "https://node:7480", "URL", "/var/lib/telegraf", "DIR", "[agent]", `[agent]
   interval = "200ms"
-  flush_interval = "200ms"
-  omit_hostname = true
-  metric_buffer_limit = 1000000
-  metric_batch_size = 5000
+  flush_interval = "200ms"`) + `
 [[inputs.tail]]
   files = ["FILE"]
   initial_read_offset = "beginning"
   data_format = "influx"
-[[outputs.http]]
-  url = "URL/v1/ingest?stream=telegraf&time=timestamp&key=name,tags,fields"
-  data_format = "json"
-  json_timestamp_units = "1ns"
-  json_transformation = "metrics"
-  content_encoding = "gzip"
-  username = "shipper"
-  password = "SECRET"
-  tls_ca = "TRUST"
 `,
-		command: "BIN/telegraf CONFIG",
-	},
-	"syslog-ng": {
-		line: `Jan  2 03:04:05 web-1 harbour: event-%06d %d`,
-		config: `
+			command: "BIN/telegraf CONFIG",
+		},
+		"syslog-ng": {
+			line: `Jan  2 03:04:05 web-1 harbour: event-%06d %d`,
+			config: `
 @version: 3.38
-options { use-rcptid(yes); time-reopen(1); };
-source logs { file("FILE" follow-freq(0.1)); };
-destination dunlin {
-  http(
-    url("URL/v1/ingest?stream=syslog-ng&time=time&type=program&key=id")
-    method("POST")
-    user("shipper") password("SECRET") tls(ca-file("TRUST"))
-    body("$(format-json time=${R_ISODATE} id=${UNIQID} host=${HOST} program=${PROGRAM} message=${MESSAGE})")
-    delimiter("\n")
-    batch-lines(1000) batch-timeout(500)
-    response-action(502 => disconnect 503 => disconnect 504 => disconnect)
-  );
-};
-log { source(logs); destination(dunlin); flags(flow-control); };
-`,
-		command: debian + "sbin/syslog-ng -F --no-caps -f CONFIG -R DIR/persist -p DIR/pid -c DIR/ctl --module-path=" + debian + "lib/syslog-ng/3.38",
-	},
-	"rsyslog": {
-		line: `Jan  2 03:04:05 web-1 harbour: event-%06d %d`,
-		config: `
+options { time-reopen(1); };
+source s_src { file("FILE" follow-freq(0.1)); };
+` + recipe(t, "syslog-ng", "https://node:7480", "URL", "stream=syslog", "stream=syslog-ng", "disk-buffer(", `disk-buffer(dir("DIR") `),
+			command: debian + "sbin/syslog-ng -F --no-caps -f CONFIG -R DIR/persist -p DIR/pid -c DIR/ctl --module-path=" + debian + "lib/syslog-ng/3.38",
+		},
+		"rsyslog": {
+			line: `Jan  2 03:04:05 web-1 harbour: event-%06d %d`,
+			config: `
 global(workDirectory="DIR")
 module(load="imfile" mode="polling" pollingInterval="1")
-module(load="omprog")
 input(type="imfile" file="FILE" tag="harbour" freshStartTail="off")
-template(name="event" type="list") {
-  constant(value="{\"time\":\"") property(name="timegenerated" dateFormat="rfc3339")
-  constant(value="\",\"key\":\"") property(name="uuid")
-  constant(value="\",\"data\":{\"host\":\"") property(name="hostname" format="json")
-  constant(value="\",\"message\":\"") property(name="msg" format="json")
-  constant(value="\"}}\n")
+` + recipe(t, "rsyslog", `"node"`, `"`+host+`" action.resumeInterval="1"`, "stream=syslog", "stream=rsyslog"),
+			command: unstableLib + "/ld-linux-x86-64.so.2 --library-path " + unstableLib + " " + unstable + "sbin/rsyslogd -n -iNONE -f CONFIG -M " + unstableLib + "/rsyslog",
+		},
+	}
 }
-action(type="omprog" binary="DUNLIN event append rsyslog - --http URL" template="event"
-       action.resumeRetryCount="-1" queue.type="Disk" queue.filename="dunlin" queue.saveOnShutdown="on")
-`,
-		command: debian + "sbin/rsyslogd -n -iNONE -f CONFIG -M " + debian + "lib/x86_64-linux-gnu/rsyslog",
-	},
-}
-
-const senderLines = 3000
 
 // sendersBin is where the programs are.
 func sendersBin(t *testing.T) string {
@@ -128,33 +116,10 @@ func TestSenders(t *testing.T) {
 	ca := protect(t, nodes)
 	secret, url := addUser(t, nodes[0], "shipper", "--append", "table:dunlin.events"), "https://"+nodes[0].host+":7480"
 	others := connect(t, 1, nodes[1:]...)
-	for name, s := range senders {
+	for name, s := range shippers(t, nodes[0].host) {
 		t.Run(name, func(t *testing.T) {
-			dir := t.TempDir()
-			log, err := os.Create(filepath.Join(dir, "app.log"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer log.Close()
-			write := func(from, to int) {
-				for i := from; i < to; i++ {
-					fmt.Fprintf(log, s.line+"\n", i, time.Now().UnixNano())
-				}
-			}
-			write(0, senderLines/3)
 			s.ca, s.secret = ca, secret
-			s.start(t, bin, dir, log.Name(), url)
-			sent := func() int { return len(events(t, others, name)) }
-			await(t, time.Minute, name+" to send", func() bool { return sent() > 0 })
-			write(senderLines/3, senderLines/2)
-			nodes[0].kill()
-			killed := time.Now()
-			write(senderLines/2, senderLines)
-			await(t, time.Minute, name+" to try in vain", func() bool { return time.Since(killed) > 2*time.Second })
-			nodes[0].start()
-			nodes[0].awaitReady()
-			await(t, 2*time.Minute, name+" to send the rest", func() bool { return sent() >= senderLines })
-			once(t, events(t, others, name), senderLines)
+			s.shipThroughAnOutage(t, bin, nodes[0], func() []string { return events(t, others, name) })
 		})
 	}
 	t.Run("collector", func(t *testing.T) {
@@ -201,6 +166,49 @@ func TestSenders(t *testing.T) {
 	}
 }
 
+// shipThroughAnOutage restarts a shipper, and then kills it, while its node is down. Each start follows a
+// new file, so only the shipper's buffer has the earlier lines.
+func (s *sender) shipThroughAnOutage(t *testing.T, bin string, n *node, stored func() []string) {
+	const lines = 300
+	dir, written := t.TempDir(), 0
+	var log *os.File
+	write := func() {
+		for range lines {
+			fmt.Fprintf(log, s.line+"\n", written, time.Now().UnixNano())
+			written++
+		}
+	}
+	start := func() (stop func(syscall.Signal)) {
+		var err error
+		if log, err = os.Create(filepath.Join(t.TempDir(), "app.log")); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = log.Close() })
+		write()
+		return s.start(t, bin, dir, log.Name(), "https://"+n.host+":7480")
+	}
+	awaitBuffered := func() {
+		last := fmt.Sprintf("event-%06d", written-1)
+		await(t, 2*time.Minute, "the buffer to have "+last, func() bool { return exec.Command("grep", "-qr", last, dir).Run() == nil })
+		time.Sleep(2 * time.Second) // the shipper writes its index, and tries to send in vain
+	}
+
+	stop := start()
+	await(t, 2*time.Minute, "the first line", func() bool { return len(stored()) > 0 })
+	write()
+	n.kill()
+	write()
+	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
+		awaitBuffered()
+		stop(signal)
+		stop = start()
+	}
+	n.start()
+	n.awaitReady()
+	await(t, 3*time.Minute, "all lines", func() bool { return len(stored()) >= written })
+	once(t, stored(), written)
+}
+
 const scrapes = `
 global: {scrape_interval: 1s}
 scrape_configs:
@@ -213,11 +221,11 @@ func basic(secret string) string {
 	return base64.StdEncoding.EncodeToString([]byte("shipper:" + secret))
 }
 
-// start writes the configuration and starts the program.
-func (s *sender) start(t *testing.T, bin, dir, log, node string) (kill func()) {
+// start writes the configuration and starts the program. stop waits for its end.
+func (s *sender) start(t *testing.T, bin, dir, log, node string) (stop func(syscall.Signal)) {
 	t.Helper()
 	config := filepath.Join(dir, "config")
-	replace := strings.NewReplacer("FILE", log, "DIR", dir, "URL", node, "DUNLIN", binary, "CONFIG", config, "BIN", bin,
+	replace := strings.NewReplacer("FILE", log, "DIR", dir, "URL", node, "CONFIG", config, "BIN", bin,
 		"TRUST", s.ca, "SECRET", s.secret, "BASIC", basic(s.secret)).Replace
 	if err := os.WriteFile(config, []byte(replace(s.config)), 0o600); err != nil {
 		t.Fatal(err)
@@ -226,23 +234,29 @@ func (s *sender) start(t *testing.T, bin, dir, log, node string) (kill func()) {
 	cmd, out := exec.Command(args[0], args[1:]...), &buffer{}
 	libraries := bin + "/debian/usr/lib/"
 	if strings.Contains(s.command, debian) {
-		cmd.Env = append(os.Environ(), "DUNLIN_USER=shipper", "DUNLIN_PASSWORD="+s.secret, "DUNLIN_CA="+s.ca,
-			"LD_LIBRARY_PATH="+libraries+"x86_64-linux-gnu:"+libraries+"syslog-ng:"+bin+"/debian/lib/x86_64-linux-gnu")
+		cmd.Env = append(os.Environ(), "LD_LIBRARY_PATH="+libraries+"x86_64-linux-gnu:"+libraries+"syslog-ng:"+bin+"/debian/lib/x86_64-linux-gnu")
 	}
 	cmd.Stdout, cmd.Stderr, cmd.Dir = out, out, dir
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	kill = sync.OnceFunc(func() {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // and what it has started
-		_ = cmd.Wait()                                      // it was killed
+	stop = func(signal syscall.Signal) {
+		if cmd.ProcessState != nil {
+			return
+		}
+		_ = syscall.Kill(-cmd.Process.Pid, signal) // and what it has started
+		// As systemd does, for a shipper that waits for its node.
+		defer time.AfterFunc(90*time.Second, func() { _ = cmd.Process.Kill() }).Stop()
+		_ = cmd.Wait() // the exit code says nothing of the buffer
+	}
+	t.Cleanup(func() {
+		stop(syscall.SIGKILL)
 		if t.Failed() {
 			t.Logf("%s", out)
 		}
 	})
-	t.Cleanup(kill)
-	return kill
+	return stop
 }
 
 // events reads a whole stream.
