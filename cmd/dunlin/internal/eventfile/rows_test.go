@@ -45,6 +45,14 @@ func TestAPipeStopsAtItsFirstDoubt(t *testing.T) {
 	}
 }
 
+func TestAPipeWarnsOfAColumnThatItsFirstCellHasMadeText(t *testing.T) {
+	s := open(t, strings.NewReader("time,n\n2026-03-14,NA\n2026-03-14,1\n2026-03-14,2\n2026-03-14,3\n"), Options{Format: CSV, Stream: "s"})
+	drain(t, s)
+	if remarks := strings.Join(s.Remarks(), "\n"); strings.Count(remarks, `because of "NA" on line 2`) != 1 {
+		t.Errorf("the remarks are:\n%s", remarks)
+	}
+}
+
 // TestARowOfAPipeWaitsForNoLaterLine: the input fails if it is read beyond the first row.
 func TestARowOfAPipeWaitsForNoLaterLine(t *testing.T) {
 	for _, text := range []string{"time,n\n2026-03-14,1\n", "Title\n\"time\";n\n2026-03-14;1\n", "n,m\nx,1\n"} {

@@ -29,6 +29,7 @@ type column struct {
 	possible    marks // under which each cell is a number; 0: the column is text
 	hasFraction bool  // a cell is a number under only one mark, and has that mark
 	mayBePhones bool
+	hasQuantity bool
 	// undecided are the separators of the cells that have another value under each mark, such as 1.234.
 	undecided      marks
 	firstUndecided sample
@@ -77,6 +78,9 @@ func (c *column) add(cell sample) {
 		c.firstText = cell
 		return
 	}
+	if possible == commaMark {
+		c.firstText = cmp.Or(c.firstText, cell) // if settle finds the comma unlikely
+	}
 	switch {
 	case possible != bothMarks:
 		c.hasFraction = c.hasFraction || strings.Contains(withPoint+withComma, ".")
@@ -91,6 +95,7 @@ func (c *column) add(cell sample) {
 	if !c.mayBePhones && mayBePhoneNumber(cell.text) {
 		c.mayBePhones, c.firstText = true, cell
 	}
+	c.hasQuantity = c.hasQuantity || isQuantity(cell.text)
 }
 
 // decimal is how the column's cells are read. It must have been settled.
@@ -110,6 +115,8 @@ type convention struct {
 	shown marks // by the fractions of its columns
 	// mayHaveCommas says that 1.234 may be over a thousand. Semicolons separate the columns where the comma is the decimal mark.
 	mayHaveCommas bool
+	// hasOnlyCommas says that 1,234 is a fraction. Where commas separate the columns, 8,10 may be a list, and shows nothing.
+	hasOnlyCommas bool
 }
 
 func (all columns) convention(flag Decimal, delimiter rune) convention {
@@ -119,7 +126,11 @@ func (all columns) convention(flag Decimal, delimiter rune) convention {
 			table.shown |= all[i].possible
 		}
 	}
-	table.mayHaveCommas = flag == Comma || table.shown&commaMark != 0 || (delimiter == ';' && table.shown == 0)
+	table.mayHaveCommas = flag == Comma
+	if flag == UnknownDecimal {
+		table.mayHaveCommas = table.shown&commaMark != 0 || (delimiter == ';' && table.shown == 0)
+		table.hasOnlyCommas = table.shown == commaMark && delimiter != ','
+	}
 	return table
 }
 
@@ -129,13 +140,13 @@ func (all columns) convention(flag Decimal, delimiter rune) convention {
 // a table with fares such as 12,50 may have latitudes such as 52.517.
 func (c *column) settle(table convention) bool {
 	switch {
-	case c.possible == 0 || c.hasFraction:
-	case c.mayBePhones:
+	case c.possible == commaMark && !table.mayHaveCommas: // such as the version 1.100.200, or the list 8,10 under --decimal point
 		c.possible = 0
-	case c.possible == commaMark && !table.mayHaveCommas: // such as the version 1.100.200
+	case c.possible == 0 || c.hasFraction:
+	case c.mayBePhones && !c.hasQuantity:
 		c.possible = 0
 	case c.possible != bothMarks || c.undecided == 0:
-	case table.flag == Comma, table.flag == UnknownDecimal && c.undecided == commaMark && table.shown == commaMark:
+	case table.flag == Comma, c.undecided == commaMark && table.hasOnlyCommas:
 		c.possible = commaMark
 	default:
 		c.possible = pointMark
@@ -149,9 +160,10 @@ func (r *Reader) settleColumns() {
 	table := r.columns.convention(r.o.Decimal, r.header.delimiter)
 	for i := range r.columns {
 		c := &r.columns[i]
-		if !c.settle(table) {
-			r.doubts.add(aboutNumbers, "the numbers in the column %q have two readings, such as %.40q on line %d: give --decimal comma for numbers such as 1.234,5, "+
-				"--decimal point for 1,234.5, or --decimal none to keep all cells as text", r.header.field(i), c.firstUndecided.text, c.firstUndecided.line)
+		if cell := c.firstUndecided; !c.settle(table) {
+			r.doubts.add(aboutNumbers, "the numbers in the column %q have two readings, such as %q on line %d: give --decimal point if that is %s, or --decimal comma if it is %s. "+
+				"Columns that show their own mark keep it, and --decimal none keeps all cells as text",
+				r.header.field(i), cell.text, cell.line, Point.plain(cell.text), Comma.plain(cell.text))
 		}
 		if c.isSettled && c.possible == 0 {
 			r.doubts.add(aboutNumbers, "line %d contradicts the earlier cells of the column %q, which were read as numbers, and with one decimal mark. "+

@@ -10,6 +10,8 @@ type subject int
 
 const (
 	aboutEncoding subject = iota
+	aboutTitle
+	aboutWidth
 	aboutQuotes
 	aboutTimeColumn
 	aboutTimeFormat

@@ -19,6 +19,8 @@ const (
 	titleLinesMax = 20
 	// sampleLines is how many lines below a header show whether it is one.
 	sampleLines = 30
+	// peekedLinesMax bounds the search, also in a table that has thousands of empty rows.
+	peekedLinesMax = 200
 	// Delimiters are those that tables usually have.
 	Delimiters = ",;\t|"
 )
@@ -38,6 +40,8 @@ type candidate struct {
 	rows  [][]string // of those below it, the ones that have a cell for each column
 	below int        // the rows with text below it
 	doubt string     // about its column of times
+
+	hasOpenQuoteBelow bool // the sample ends inside a row
 }
 
 func (r *Reader) findHeader() error {
@@ -54,6 +58,10 @@ func (r *Reader) findHeader() error {
 	r.checkEncoding([]byte(c.text), c.firstLine)
 	if err := r.checkHeader(c); err != nil {
 		return err
+	}
+	if c.titleMayBeData(r.o) {
+		r.doubts.add(aboutTitle, "the header seems to be line %d, but the lines above it may be a table too. If they are a title, give --skip-lines %d. "+
+			"Otherwise load each table as a file of its own, or give --skip-lines 0", c.firstLine, c.firstLine-1)
 	}
 	if c.doubt != "" {
 		r.doubts.add(aboutTimeColumn, "%s", c.doubt)
@@ -90,7 +98,7 @@ func (r *Reader) evidentHeader() *candidate {
 				return c
 			}
 		case c.namesTime(r.o) && c.hasColumns() && !c.hasTimeAsName(r.o):
-			if r.sample(c, 1); !c.hasRowInTitle(r.o) {
+			if r.sample(c, 1); len(c.rows) > 0 || c.hasOpenQuoteBelow {
 				return c
 			}
 		}
@@ -98,28 +106,24 @@ func (r *Reader) evidentHeader() *candidate {
 	return nil
 }
 
-// likeliestHeader returns nil if there is no line with text.
+// likeliestHeader returns the first candidate if none explains any row, and nil if there is no line with text.
 func (r *Reader) likeliestHeader() (best *candidate) {
-	var highest []int
+	highest := make([]int, 3)
 	for c := range r.candidates {
+		if r.o.NoTime && best != nil && c.firstLine > best.firstLine && slices.Max(highest) > 0 {
+			break // without times, no later line is more certain
+		}
+		// Under a delimiter that a text lacks, any text would be a table of one column.
+		isPossible := c.hasColumns() && (best == nil || len(c.names) > 1) && (c.namesTime(r.o) || !c.hasWideTitle())
+		if best != nil && !isPossible {
+			continue
+		}
 		r.sample(c, sampleLines)
-		if rank := c.rank(r.o); best == nil || slices.Compare(rank, highest) > 0 {
-			best, highest = c, rank
+		if best = cmp.Or(best, c); isPossible && slices.Compare(c.fitness(r.o), highest) > 0 {
+			best, highest = c, c.fitness(r.o)
 		}
 	}
 	return best
-}
-
-// rank orders candidates. Of equal ones, the first is taken.
-func (c *candidate) rank(o Options) []int {
-	hidesRows := c.hasWideTitle()
-	if c.namesTime(o) {
-		hidesRows = c.hasRowInTitle(o)
-	}
-	if hidesRows || !c.hasColumns() {
-		return nil
-	}
-	return c.fitness(o)
 }
 
 // candidates yields each line that may be the header, with each delimiter. It reads a line only when it yields it.
@@ -129,7 +133,7 @@ func (r *Reader) candidates(yield func(*candidate) bool) {
 		delimiters = string(r.o.Delimiter)
 	}
 	var title []string
-	for at := 0; len(title) <= titleLinesMax; at++ {
+	for at := 0; len(title) <= titleLinesMax && (len(title) == 0 || at < peekedLinesMax); at++ {
 		line, ok := r.in.peek(at)
 		if !ok {
 			return
@@ -204,7 +208,8 @@ func splitLines(text string, delimiter rune) (rows [][]string) {
 // sample reads some lines with text below a candidate, and finds its column of times by them.
 func (r *Reader) sample(c *candidate, count int) {
 	var lines []string
-	for at := c.lastLine - r.in.lines; len(lines) < count; at++ {
+	first := c.lastLine - r.in.lines
+	for at := first; len(lines) < count && at < first+peekedLinesMax; at++ {
 		line, ok := r.in.peek(at)
 		if !ok {
 			break
@@ -219,6 +224,7 @@ func (r *Reader) sample(c *candidate, count int) {
 	}
 	// A quote may be text, and would swallow the other rows if it were read as in CSV.
 	text := strings.Join(lines, "\n")
+	c.hasOpenQuoteBelow = strings.Count(text, `"`)%2 == 1
 	unquoted := splitLines(text, c.delimiter)
 	c.judge(unquoted, r.o)
 	if !strings.Contains(text, `"`) {
@@ -251,7 +257,7 @@ func (c *candidate) judge(below [][]string, o Options) {
 func (c *candidate) fitness(o Options) []int {
 	timed, named, fitting := 0, 0, 0
 	for _, row := range c.rows {
-		if c.time != nil && c.isWhole(row, o) {
+		if c.time != nil && isTime(c.timeOf(row, o.Decimal), o) {
 			timed += len(row)
 		}
 	}
@@ -268,10 +274,10 @@ func (c *candidate) namesTime(o Options) bool { return !o.NoTime && c.namedTime(
 
 // hasColumns reports whether a candidate names two columns, or is all that a table of one column has.
 func (c *candidate) hasColumns() bool {
-	if countTexts(c.names) > 1 {
+	if countTexts(c.names) > 1 || (len(c.names) > 1 && c.names[0] == "" && c.unnamed == 0) { // pandas gives its index no name
 		return true
 	}
-	return len(c.title) == 0 && !strings.ContainsAny(strings.Join(c.names, ""), Delimiters) && (c.unnamed == 0 || c.time != nil)
+	return len(c.title) == 0 && !strings.ContainsAny(strings.Join(c.names, ""), Delimiters) && (c.unnamed == 0 || c.column("time") != noColumn)
 }
 
 func countTexts(cells []string) (count int) {
@@ -288,8 +294,25 @@ func (c *candidate) hasWideTitle() bool {
 	return slices.ContainsFunc(c.title, func(line []string) bool { return countTexts(line) >= countTexts(c.names) })
 }
 
-func (c *candidate) hasRowInTitle(o Options) bool {
-	return slices.ContainsFunc(c.title, func(line []string) bool { return c.isWhole(line, o) })
+// titleMayBeData reports whether leaving out the lines above the candidate may lose rows. A title may have
+// a period, such as "From;1.3.2026" and "To;31.3.2026". Without times, only a spreadsheet's "Title,,," is certain.
+func (c *candidate) titleMayBeData(o Options) bool {
+	const timesMax = 2
+	timed := 0
+	for _, line := range c.title {
+		isHeading := countTexts(line) == 1
+		at := slices.IndexFunc(line, func(cell string) bool { return showsTime(cell, o) })
+		switch {
+		case o.NoTime && (!isHeading || len(line) == 1):
+			return true
+		case isHeading || at < 0:
+		case at == 0 || c.isWhole(line, o) && len(line) > 2:
+			return true
+		default:
+			timed++
+		}
+	}
+	return timed > timesMax
 }
 
 // hasTimeAsName recognizes a line of a title, such as "Time,10:00".
@@ -305,7 +328,6 @@ func (c *candidate) isRow(o Options) bool {
 	if c.time != nil {
 		return showsTime(c.names[c.time[0]], o) || (!c.namesTime(o) && isClock(c.names[c.time[0]]))
 	}
-	isNumber := func(cell string) bool { return Point.plain(cell)+Comma.plain(cell) != "" }
 	for i, name := range c.names {
 		below := ""
 		if len(c.rows) > 0 {
@@ -326,6 +348,8 @@ func (r *Reader) checkHeader(c *candidate) error {
 	var reason string
 	isRow := r.o.SkipLines == nil && c.isRow(r.o)
 	switch err := cmp.Or(c.checkNames(), c.findParts(r.o)); {
+	case isRow && len(c.title) > 0 && len(c.title[len(c.title)-1]) == len(c.names)-1: // as R writes row names
+		reason = fmt.Sprintf("the header above line %d has one name fewer than the rows have cells: add a name for the first column", c.firstLine)
 	case isRow:
 		reason = fmt.Sprintf("line %d, %.200q, looks like a row: add a header that names the columns. If that line is the header, give --skip-lines %d", c.firstLine, c.text, c.firstLine-1)
 	case err != nil:
@@ -337,8 +361,6 @@ func (r *Reader) checkHeader(c *candidate) error {
 	}
 	return &HeaderError{Reason: strings.Join(append(r.doubts.messages, reason), ". Besides, ")}
 }
-
-var namedAsTime = regexp.MustCompile(`(?i)time|dat[eu]|zeit|_at$`)
 
 // advise continues the refusal of a header. It blames the layout only if the rows below do not fit.
 func (c *candidate) advise(o Options) string {

@@ -25,9 +25,8 @@ type header struct {
 	names    []string // empty for a column without a name
 	unnamed  int      // how many such columns are at the end, where a row may leave them out
 	isPadded bool     // it has spaces beside its delimiters
-	// surplus is how many empty cells the first row has beyond the header's, as where each row ends with
-	// a delimiter. In other tables, one cell more means that a cell contains the delimiter.
-	surplus int
+	// width is how many cells each row has. It differs from the header's if only one of them ends with a delimiter.
+	width int
 
 	time         []int
 	kind, stream int
@@ -41,6 +40,7 @@ func (h *header) name(cells []string) {
 	for _, cell := range cells {
 		h.names = append(h.names, strings.TrimSpace(cell))
 	}
+	h.width = len(cells)
 	for i := len(h.names) - 1; i >= 0 && h.names[i] == ""; i-- {
 		h.unnamed++
 	}
@@ -155,23 +155,25 @@ func (h *header) beginsWithQuote(cell string) bool {
 	return strings.HasPrefix(cell, `"`)
 }
 
+// noteFirstRow lets the rows differ from the header in the empty cells at their end, as the first one does.
 func (h *header) noteFirstRow(cells []string) {
-	beyond := cells[min(len(h.names), len(cells)):]
-	if h.surplus = 0; !slices.ContainsFunc(beyond, hasText) {
-		h.surplus = len(beyond)
+	h.width = len(h.names)
+	beyond := cells[min(h.width, len(cells)):]
+	if len(cells) >= h.width-h.unnamed && !slices.ContainsFunc(beyond, hasText) {
+		h.width = len(cells)
 	}
 }
 
 // fit returns a cell for each column, if a row has the right number of cells.
 func (h *header) fit(cells []string) (row []string, ok bool) {
-	width := len(h.names)
+	named := len(h.names)
 	switch {
-	case len(cells) < width-h.unnamed || len(cells) > width+h.surplus:
+	case len(cells) != h.width:
 		return nil, false
-	case len(cells) < width:
-		return slices.Concat(cells, make([]string, width-len(cells))), true
+	case len(cells) < named:
+		return slices.Concat(cells, make([]string, named-len(cells))), true
 	}
-	return cells[:width], !slices.ContainsFunc(cells[width:], hasText)
+	return cells[:named], !slices.ContainsFunc(cells[named:], hasText)
 }
 
 // isWhole reports whether some cells are a row that can be stored.

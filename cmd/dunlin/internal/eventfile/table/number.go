@@ -45,6 +45,7 @@ func (d Decimal) plain(cell string) string {
 	if d == Comma {
 		pattern, mark = withComma, ','
 	}
+	cell = withUsualMinus(cell)
 	// The first two cases spare most cells the expression.
 	switch {
 	case cell == "" || !strings.ContainsRune("0123456789-+.,", rune(cell[0])):
@@ -76,11 +77,29 @@ func (d Decimal) plain(cell string) string {
 	return digits
 }
 
+// withUsualMinus rewrites the minus of typography, and the one that accounting programs put after a fraction.
+func withUsualMinus(cell string) string {
+	if digits, ok := strings.CutPrefix(cell, "−"); ok {
+		return "-" + digits
+	}
+	if digits, ok := strings.CutSuffix(cell, "-"); ok && strings.ContainsAny(digits, ".,") {
+		return "-" + digits
+	}
+	return cell
+}
+
 func isDigits(text string) bool { return text != "" && strings.Trim(text, "0123456789") == "" }
 
 // mayBePhoneNumber is for a cell that is a number. It recognizes +4930123456 and 555 123 456.
 func mayBePhoneNumber(cell string) bool {
-	return (cell[0] == '+' || strings.ContainsAny(cell, spaces)) && !strings.ContainsAny(cell, ".,")
+	groups := strings.FieldsFunc(cell, func(r rune) bool { return strings.ContainsRune(spaces, r) })
+	return (cell[0] == '+' || len(groups) > 2) && !strings.ContainsAny(cell, ".,-−")
+}
+
+// isQuantity is for a cell that is a number. It reports whether no column of phone numbers would have that cell.
+func isQuantity(cell string) bool {
+	const phoneDigitsMin = 7
+	return strings.ContainsAny(cell, ".,-−") || (isDigits(cell) && len(cell) < phoneDigitsMin)
 }
 
 var formatted = regexp.MustCompile(`^[-−(]?\p{Sc}?\pZ?\p{Nd}+(?:[.,'’\pZ]\p{Nd}{3})*(?:[.,．]\p{Nd}+)?(?:[eE][-+]\d+)?\pZ?[-)%\p{Sc}]?$`)

@@ -102,13 +102,22 @@ func (r *Reader) quotedRow() ([]string, error) {
 	return cells, err
 }
 
-// hasSwallowedRows reports whether the first line of the row at hand, and a later one, are whole rows
-// by themselves. In CSV without times, the number of cells is too little evidence for that.
+// hasSwallowedRows reports whether the lines of the row at hand look like rows by themselves. Commas are
+// common in text, and tabs are not, so CSV needs more evidence than the number of cells in one line.
 func (r *Reader) hasSwallowedRows() bool {
-	if r.in.lines == r.in.first || (r.header.delimiter != '\t' && r.o.NoTime) {
+	h := r.header
+	lines := splitLines(string(r.in.written()), h.delimiter)
+	if len(lines) == 1 || !h.isWhole(lines[0], r.o) {
 		return false
 	}
-	isRow := func(line string) bool { return r.header.isWhole(r.header.split(line), r.o) }
-	lines := strings.Split(string(r.in.written()), "\n")
-	return isRow(lines[0]) && slices.ContainsFunc(lines[1:], isRow)
+	fitting, timed := 0, 0
+	for _, cells := range lines[1:] {
+		if _, fits := h.fit(cells); fits {
+			fitting++
+		}
+		if h.time != nil && h.isWhole(cells, r.o) {
+			timed++
+		}
+	}
+	return timed > 0 || (h.delimiter == '\t' && fitting > 0) || (h.time == nil && fitting == len(lines)-1)
 }

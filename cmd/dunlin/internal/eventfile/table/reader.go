@@ -32,6 +32,7 @@ type Reader struct {
 	rows int // examined so far
 
 	hadRemarks, hadFormatted bool
+	mixed                    []int // the columns that have had the warning of mixedColumns
 }
 
 // reading is how a table is read, as far as that is known.
@@ -86,6 +87,10 @@ func (r *Reader) examineRow() ([]string, error) {
 		r.header.noteFirstRow(cells)
 	}
 	row, fits := r.header.fit(cells)
+	if !fits && len(cells) == len(r.header.names) {
+		r.doubts.add(aboutWidth, "line %d has %d cells, as the header has, but the first row has %d. One of them has a cell that contains %q: put quotes around that cell",
+			r.in.first, len(cells), r.header.width, r.header.delimiter)
+	}
 	if !fits {
 		return nil, r.refuseRow("has %d cells, but the header has %d: give each row a cell for each column, "+
 			"and put quotes around a cell that contains %q", len(cells), len(r.header.names), r.header.delimiter)
@@ -117,8 +122,8 @@ func (r *Reader) passHeader() (err error) {
 
 func (r *Reader) checkEncoding(text []byte, line int) {
 	if r.o.IsGarbled(text) {
-		r.doubts.add(aboutEncoding, "line %d has bytes that are invalid in the table's encoding: name the right one, such as --encoding windows-1252. "+
-			`--encoding utf-8 stores such bytes as text, such as \xFC`, line)
+		r.doubts.add(aboutEncoding, "line %d has bytes that are invalid in the table's encoding: correct that line, or name the right encoding, such as --encoding windows-1252. "+
+			`If the table is UTF-8, --encoding utf-8 stores such bytes as text, such as \xFC`, line)
 	}
 }
 

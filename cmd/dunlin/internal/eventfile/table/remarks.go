@@ -15,9 +15,12 @@ const listedMax = 5
 func (r *Reader) remarksOn(cells []string) (remarks []string) {
 	if !r.hadRemarks {
 		r.hadRemarks = true
-		remarks = slices.DeleteFunc([]string{r.howItIsRead(), r.sharedLabel(), r.mixedColumn()}, func(remark string) bool { return remark == "" })
+		remarks = slices.DeleteFunc([]string{r.howItIsRead(), r.thousandsByFlag(), r.sharedLabel()}, func(remark string) bool { return remark == "" })
 	}
-	if r.hadFormatted || r.o.Decimal == NoNumbers {
+	if r.o.Decimal == NoNumbers {
+		return remarks
+	}
+	if remarks = append(remarks, r.mixedColumns()...); r.hadFormatted {
 		return remarks
 	}
 	for i, cell := range cells {
@@ -65,12 +68,27 @@ func (r *Reader) howItIsRead() string {
 	return "note: the table was read with " + strings.Join(found, "; ")
 }
 
-// mixedColumn warns of a column that a few cells, such as N/A, have made text. Padded and long ids are no surprise.
-func (r *Reader) mixedColumn() string {
+// mixedColumns warns of the columns that a few cells, such as N/A, have made text. Ids and phone numbers are no surprise.
+func (r *Reader) mixedColumns() (warnings []string) {
+	for i := range r.columns {
+		c := &r.columns[i]
+		isExpected := isDigits(c.firstText.text) || (c.mayBePhones && !c.hasQuantity)
+		if c.possible != 0 || c.numbers <= c.texts || isExpected || len(r.mixed) == listedMax || slices.Contains(r.mixed, i) {
+			continue
+		}
+		r.mixed = append(r.mixed, i)
+		warnings = append(warnings, fmt.Sprintf("warning: the column %q is stored as text, because of %.40q on line %d, although most of its cells look like numbers",
+			r.header.field(i), c.firstText.text, c.firstText.line))
+	}
+	return warnings
+}
+
+// thousandsByFlag names the first column in which only the flag has made a separator that of thousands.
+func (r *Reader) thousandsByFlag() string {
 	for i, c := range r.columns {
-		if c.possible == 0 && c.numbers > c.texts && c.firstText.line > 0 && !isDigits(c.firstText.text) && !c.mayBePhones {
-			return fmt.Sprintf("warning: the column %q is stored as text, because %.40q on line %d is no number like its other cells",
-				r.header.field(i), c.firstText.text, c.firstText.line)
+		cell := c.firstUndecided.text
+		if number := c.decimal().plain(cell); c.possible != 0 && !c.hasFraction && r.o.Decimal != UnknownDecimal && isDigits(strings.TrimPrefix(number, "-")) {
+			return fmt.Sprintf("note: with --decimal %s, %q in the column %q is %s", r.o.Decimal, cell, r.header.field(i), number)
 		}
 	}
 	return ""

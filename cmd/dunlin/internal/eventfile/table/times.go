@@ -13,9 +13,12 @@ import (
 )
 
 var (
-	clockAlone  = regexp.MustCompile(`^\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?(?: ?[AaPp][Mm])?$`)
+	clockAlone  = regexp.MustCompile(`^\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?(?: ?[AaPp][Mm])?(?:Z| ?UTC| ?[-+]\d\d(?::?\d\d)?)?$`)
 	clockDigits = regexp.MustCompile(`^(?:\d{1,6}|\d\d?\.\d\d)$`)
 	hasClock    = regexp.MustCompile(`\d:\d\d`)
+	// shortYear matches a date that no parser reads without a format, such as 14.03.26 or 3/14/26.
+	shortYear   = regexp.MustCompile(`^(?:[0-3]\d[.-][0-3]\d[.-]|[0-3]?\d/[0-3]?\d/)\d\d(?:$| )`)
+	namedAsTime = regexp.MustCompile(`(?i)time|dat[eu]|zeit|stamp|epoch|created|_at$|^(?:ts?|at|when)$`)
 )
 
 // timeOf joins the cells of a row's time.
@@ -39,51 +42,56 @@ func timeText(cell string, flag Decimal) string {
 	return cmp.Or(flag.plain(cell), Comma.plain(cell), cell)
 }
 
-// isTime also accepts a date whose order of day and month other rows must show.
+// isTime also accepts a date whose order of day and month other rows, or a flag, must show.
 func isTime(text string, o Options) bool {
 	_, err := o.Times.Parse(text)
-	return err == nil || errors.Is(err, timeparse.ErrAmbiguousOrder)
+	return err == nil || errors.Is(err, timeparse.ErrAmbiguousOrder) || shortYear.MatchString(text)
 }
 
 // showsTime reports whether a cell is evidence that its column has times. A number of the future is rather an id.
 func showsTime(cell string, o Options) bool {
 	text := timeText(cell, o.Decimal)
-	if Point.plain(text) == "" && !isDigits(text) {
-		return isTime(text, o)
+	if !isNumber(text) {
+		return strings.ContainsAny(text, "0123456789") && isTime(text, o)
 	}
 	at, err := o.Times.Parse(text)
 	return err == nil && at.Before(time.Now().AddDate(1, 0, 0))
+}
+
+func isNumber(cell string) bool {
+	return isDigits(cell) || Point.plain(cell) != "" || Comma.plain(cell) != ""
 }
 
 func isClock(cell string) bool { return clockAlone.MatchString(strings.TrimSpace(cell)) }
 
 // isDate recognizes a time without a time of day.
 func isDate(cell string, o Options) bool {
-	return showsTime(cell, o) && !hasClock.MatchString(cell) && !isDigits(strings.TrimSpace(cell))
+	return !hasClock.MatchString(cell) && isSpelledTime(cell, o)
 }
 
-// columnsWhere returns the columns in which most rows have a kind of cell, and how many rows those are.
-// It leaves out a column if another has more such cells.
-func columnsWhere(rows [][]string, is func(cell string) bool) (best []int, most int) {
-	if len(rows) == 0 {
-		return nil, 0
-	}
-	for i := range rows[0] {
-		count := 0
+func isSpelledTime(cell string, o Options) bool {
+	return !isNumber(strings.TrimSpace(cell)) && showsTime(cell, o)
+}
+
+// columnsWhere returns the columns in which most cells with text are of a kind.
+func (h *header) columnsWhere(rows [][]string, is func(column int, cell string) bool) (found []int) {
+	for i := range h.names {
+		lead, count := 0, 0
 		for _, row := range rows {
-			if is(row[i]) {
+			switch {
+			case !hasText(row[i]):
+			case is(i, row[i]):
+				lead++
 				count++
+			default:
+				lead--
 			}
 		}
-		switch {
-		case 2*count < len(rows) || count < most:
-		case count == most:
-			best = append(best, i)
-		default:
-			best, most = []int{i}, count
+		if count > 0 && lead >= 0 {
+			found = append(found, i)
 		}
 	}
-	return best, most
+	return found
 }
 
 // namedTime returns the columns that the options name for the time, or nil unless the header has them all.
@@ -109,15 +117,20 @@ func (h *header) findTime(rows [][]string, o Options) (doubt string) {
 	if h.time = h.namedTime(o); o.Time != "" {
 		return ""
 	}
-	clocks, _ := columnsWhere(rows, isClock)
-	dates, _ := columnsWhere(rows, func(cell string) bool { return isDate(cell, o) })
+	clocks := h.columnsWhere(rows, func(_ int, cell string) bool { return isClock(cell) })
+	dates := h.columnsWhere(rows, func(_ int, cell string) bool { return isDate(cell, o) })
 	if h.time != nil {
 		if slices.Contains(clocks, h.time[0]) && len(dates) == 1 {
 			h.time = []int{dates[0], h.time[0]}
 		}
 		return ""
 	}
-	found, _ := columnsWhere(rows, func(cell string) bool { return showsTime(cell, o) })
+	// An account's number may look like a Unix time, so a number needs the name of its column too.
+	hasName := make([]bool, len(h.names))
+	for i, name := range h.names {
+		hasName[i] = namedAsTime.MatchString(name)
+	}
+	found := h.columnsWhere(rows, func(i int, cell string) bool { return isSpelledTime(cell, o) || (hasName[i] && showsTime(cell, o)) })
 	if found == nil {
 		return ""
 	}
@@ -146,6 +159,9 @@ func (r *Reader) checkTime(row []string) (hasTime bool, err error) {
 		return false, r.refuseRow("has the time %q, which lacks a date: name both columns, as in --time-field '%s,%s'",
 			text, cmp.Or(r.otherColumn(row, isDate), "DATE_COLUMN"), h.field(h.time[0]))
 	case err == nil || errors.Is(err, timeparse.ErrAmbiguousOrder):
+		return true, nil
+	case shortYear.MatchString(text) && !r.o.Times.HasLayout():
+		r.doubts.add(aboutTimeFormat, "the time on line %d %v", r.in.first, err)
 		return true, nil
 	case errors.Is(err, timeparse.ErrAmbiguousNumber):
 		r.doubts.add(aboutTimeFormat, "the time on line %d %v%s", r.in.first, err, r.adviseOtherColumn(row, text))
