@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -59,8 +60,9 @@ func TestSendersToFollowers(t *testing.T) {
 	balancer := httptest.NewServer(w.balance(nodes))
 	t.Cleanup(balancer.Close)
 	send := func(batch int) (kill func()) {
-		s := sender{command: senders["telegraf"].command, config: fmt.Sprintf(positions, batch)}
-		return s.start(t, bin, dir, log, balancer.URL)
+		s := sender{command: telegrafCommand, config: fmt.Sprintf(positions, batch)}
+		stop := s.start(t, bin, dir, log, balancer.URL)
+		return func() { stop(syscall.SIGKILL) }
 	}
 	sent := func(n int) {
 		await(t, 2*time.Minute, fmt.Sprint(n, " events to be acknowledged"), func() bool { return w.count() >= n })

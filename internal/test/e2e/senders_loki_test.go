@@ -43,7 +43,7 @@ var lokiSenders = map[string]lokiSender{
   password = "SECRET"
   tls_ca = "TRUST"
 `,
-			command: "BIN/telegraf CONFIG",
+			command: telegrafCommand,
 		},
 	},
 	"winston": { // its times are in milliseconds, so hundreds of lines share an instant

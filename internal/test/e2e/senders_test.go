@@ -38,6 +38,8 @@ const (
 	unstableLib = unstable + "lib/x86_64-linux-gnu"
 )
 
+const telegrafCommand = "BIN/telegraf CONFIG"
+
 // recipe returns the first configuration in a section of the manual, with the placeholders of sender.start.
 // changes are pairs of a text that it must have, and what replaces that.
 func recipe(t *testing.T, heading string, changes ...string) string {
@@ -68,7 +70,7 @@ func shippers(t *testing.T, host string) map[string]sender {
   initial_read_offset = "beginning"
   data_format = "influx"
 `,
-			command: "BIN/telegraf CONFIG",
+			command: telegrafCommand,
 		},
 		"syslog-ng": {
 			line: `Jan  2 03:04:05 web-1 harbour: event-%06d %d`,
@@ -190,7 +192,8 @@ func (s *sender) shipThroughAnOutage(t *testing.T, bin string, n *node, stored f
 	awaitBuffered := func() {
 		last := fmt.Sprintf("event-%06d", written-1)
 		await(t, 2*time.Minute, "the buffer to have "+last, func() bool { return exec.Command("grep", "-qr", last, dir).Run() == nil })
-		time.Sleep(2 * time.Second) // the shipper writes its index, and tries to send in vain
+		buffered := time.Now()
+		await(t, time.Minute, "the shipper to try in vain", func() bool { return time.Since(buffered) > 2*time.Second })
 	}
 
 	stop := start()

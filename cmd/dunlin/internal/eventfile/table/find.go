@@ -347,7 +347,11 @@ func (c *candidate) isRow(o Options) bool {
 func (r *Reader) checkHeader(c *candidate) error {
 	var reason string
 	isRow := r.o.SkipLines == nil && c.isRow(r.o)
-	switch err := cmp.Or(c.checkNames(), c.findParts(r.o)); {
+	err := c.checkNames()
+	if err == nil {
+		err = c.findParts(r.o)
+	}
+	switch {
 	case isRow && len(c.title) > 0 && len(c.title[len(c.title)-1]) == len(c.names)-1: // as R writes row names
 		reason = fmt.Sprintf("the header above line %d has one name fewer than the rows have cells: add a name for the first column", c.firstLine)
 	case isRow:
