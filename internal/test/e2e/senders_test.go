@@ -63,11 +63,11 @@ func shippers(t *testing.T, host string) map[string]sender {
 		"telegraf": {
 			line: `telegraf,tug=ada text="event-%06d" %d`,
 			config: recipe(t, "Telegraf", "https://node:7480", "URL", "/var/lib/telegraf", "DIR", "[agent]", `[agent]
-  interval = "200ms"
-  flush_interval = "200ms"`) + `
-[[inputs.tail]]
+  interval = "3s"
+  flush_interval = "1s"`) + `
+# A polled input, as most are. After a restart, the metrics of tail must come from their file: see TestSendersToFollowers.
+[[inputs.file]]
   files = ["FILE"]
-  initial_read_offset = "beginning"
   data_format = "influx"
 `,
 			command: telegrafCommand,
