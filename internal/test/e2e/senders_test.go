@@ -120,6 +120,7 @@ func TestSenders(t *testing.T) {
 	others := connect(t, 1, nodes[1:]...)
 	for name, s := range shippers(t, nodes[0].host) {
 		t.Run(name, func(t *testing.T) {
+			defer nodes[0].startIfEnded() // for the next shipper, if this one fails in the outage
 			s.ca, s.secret = ca, secret
 			s.shipThroughAnOutage(t, bin, nodes[0], func() []string { return events(t, others, name) })
 		})
@@ -168,10 +169,17 @@ func TestSenders(t *testing.T) {
 	}
 }
 
+func (n *node) startIfEnded() {
+	if n.ended() {
+		n.start()
+		n.awaitReady()
+	}
+}
+
 // shipThroughAnOutage restarts a shipper, and then kills it, while its node is down. Each start follows a
 // new file, so only the shipper's buffer has the earlier lines.
 func (s *sender) shipThroughAnOutage(t *testing.T, bin string, n *node, stored func() []string) {
-	const lines = 300
+	const lines = 400 // the outage has more than the 1,000 lines of rsyslog's default queue
 	dir, written := t.TempDir(), 0
 	var log *os.File
 	write := func() {
