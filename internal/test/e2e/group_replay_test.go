@@ -102,7 +102,7 @@ func (w *workerCase) throughAnOutage() {
 	w.produce(3, 1)
 	worker := w.start("--park-code 65 --batch-size 1 --dead-letter failed/outage", `cat >>"$1"; echo "down $(wc -l <"$1")" >&2; exit 65`, "calls")
 	awaitCommittedBy(w.t, w.c, w.name)
-	w.wantCommand(0, "Dead letters: 3 waiting", "show")
+	w.awaitLetterCount("Dead letters: 3 waiting")
 	if got := outputOf(w.t, "", "group", "list", "--http", w.url); !strings.Contains(got, "3, oldest") {
 		w.t.Errorf("group list prints %s", got)
 	}
@@ -112,7 +112,7 @@ func (w *workerCase) throughAnOutage() {
 	w.wantCommand(0, "Nothing was changed", "dismiss", "--dry-run", "--yes")
 	w.wantCommand(0, "Dismissed 1 of 1", "dismiss", "--error", "down 2", "--yes")
 	w.wantCommand(0, "Replayed: 2.", "replay", "--exec", "cat >/dev/null")
-	w.wantCommand(0, "0 waiting (3 written to failed/outage, 2 replayed, 1 dismissed)", "show")
+	w.awaitLetterCount("0 waiting (3 written to failed/outage, 2 replayed, 1 dismissed)")
 
 	w.wantCommand(2, "at least 1s", "pause", "--for", "0s")
 	w.wantCommand(0, "is paused until", "pause", "--for", "30m")
