@@ -3,6 +3,7 @@ package membership
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -18,6 +19,9 @@ type table struct {
 	cluster uuid.UUID
 	metrics *metrics
 	changed chan struct{} // signal: take has something
+
+	// statuses is a copy of the entries' statuses, which is never changed. Each request reads it, without a lock.
+	statuses atomic.Pointer[map[uuid.UUID]Status]
 
 	mu       sync.Mutex // guards the fields below
 	entries  map[uuid.UUID]*entry
@@ -61,12 +65,19 @@ func newTable(self, cluster uuid.UUID, m *metrics) *table {
 }
 
 func (t *table) status(id uuid.UUID) Status {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if e := t.entries[id]; e != nil {
-		return e.status
+	if statuses := t.statuses.Load(); statuses != nil {
+		return (*statuses)[id]
 	}
 	return Status{}
+}
+
+// publishStatuses follows each change of a status. The caller holds mu.
+func (t *table) publishStatuses() {
+	statuses := make(map[uuid.UUID]Status, len(t.entries))
+	for id, e := range t.entries {
+		statuses[id] = e.status
+	}
+	t.statuses.Store(&statuses)
 }
 
 // forgetLiving makes the live nodes unknown, not dead. A new memberlist knows none of them, and only
@@ -80,6 +91,7 @@ func (t *table) forgetLiving() {
 			t.metrics.alive.Dec()
 		}
 	}
+	t.publishStatuses()
 }
 
 // take returns what changed since the last call.
@@ -135,6 +147,7 @@ func (t *table) note(n *memberlist.Node, alive bool) {
 		if !alive {
 			e.status.Start = e.deadStart(e.status.Since)
 		}
+		t.publishStatuses()
 		t.liveness = true
 		t.countTransition(alive)
 	}

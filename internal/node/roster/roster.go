@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/dunlindb/dunlin/internal/cluster/catalog"
 	"github.com/dunlindb/dunlin/internal/cluster/membership"
@@ -33,8 +34,7 @@ type Env struct {
 type Roster struct {
 	env Env
 
-	mu         sync.Mutex // guards membership, which exists once the node is a member
-	membership *membership.Membership
+	membership atomic.Pointer[membership.Membership] // nil until the node is a member
 
 	viewMu sync.Mutex // guards view, and orders the calls of Set
 	view   *schema.View
@@ -47,17 +47,11 @@ func New(env Env) *Roster { return &Roster{env: env} }
 
 // UseGossip adds gossip, which can start only once the node is a member.
 func (r *Roster) UseGossip(m *membership.Membership) {
-	r.mu.Lock()
-	r.membership = m
-	r.mu.Unlock()
+	r.membership.Store(m)
 	r.Set(r.env.Catalog.View())
 }
 
-func (r *Roster) gossip() *membership.Membership {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.membership
-}
+func (r *Roster) gossip() *membership.Membership { return r.membership.Load() }
 
 // Set tells transport and membership whom to be in touch with, by the newest view that it was
 // given. The catalog passes a view before it is visible, so the start of the node may pass an
