@@ -1,7 +1,7 @@
 // Package watchdog guards calls that run inline: on the goroutine of their request, without a timer.
 //
 // Go cannot interrupt a goroutine that waits for a disk. So an inline call names a Standby, which
-// can serve the whole request again on another goroutine. One timer watches all calls:
+// can serve the whole request again on another goroutine. A few timers watch all calls:
 //
 //	a call has run for         then
 //	over its hedge delay       Begin admits no further call, so other requests are hedged
@@ -15,8 +15,10 @@ package watchdog
 
 import (
 	"errors"
+	"math/rand/v2"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -51,27 +53,42 @@ type Call struct {
 	Deadline   time.Time
 	HedgeDelay time.Duration
 
-	// Watchdog.mu guards the fields below.
+	shard *shard
+	// shard.mu guards the fields below.
 	older, newer *Call
 	takenOver    chan struct{} // nil until the Standby starts; closed when it has returned
 }
 
 // Watchdog watches the inline calls of one node. It is safe for concurrent use. It needs no stop: its
-// timer runs at most Patience beyond the last call, and End waits for the goroutines that it starts.
+// timers run at most Patience beyond the last call, and End waits for the goroutines that they start.
 type Watchdog struct {
-	limit int
+	shards []shard      // so that no lock is shared by all cores
+	epoch  time.Time    // before all calls
+	spent  atomic.Int64 // tokens that late calls have taken from the bucket
+}
+
+// callsPerShard is enough that a shard is rarely full while others have room.
+const callsPerShard = 32
+
+// shard is a part of the calls, with a timer of its own.
+type shard struct {
+	limit  int
+	oldest atomic.Int64 // from Watchdog.epoch to the start of the oldest call; 0: there is none
 
 	mu    sync.Mutex // guards the fields below
 	calls Call       // a ring: newer is the oldest call, older the newest
 	count int
-	spent int  // tokens that late calls have taken from the bucket
 	armed bool // a timer will call check
 }
 
 // New returns a Watchdog that admits up to limit calls at once.
 func New(limit int) *Watchdog {
-	w := &Watchdog{limit: limit}
-	w.calls.older, w.calls.newer = &w.calls, &w.calls
+	w := &Watchdog{shards: make([]shard, max(1, limit/callsPerShard)), epoch: time.Now().Add(-time.Hour)}
+	for i := range w.shards {
+		s := &w.shards[i]
+		s.limit = (limit + i) / len(w.shards) // which adds up to limit
+		s.calls.older, s.calls.newer = &s.calls, &s.calls
+	}
 	return w
 }
 
@@ -80,34 +97,66 @@ func (w *Watchdog) Begin(c *Call) bool {
 	if c.HedgeDelay > Patience || c.Deadline.Sub(c.Start) < 2*Patience {
 		return false // the Standby would start before a hedge is due, or too late to be of use
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.spent = max(w.spent-1, 0)
-	overdue := w.count > 0 && c.Start.Sub(w.calls.newer.Start) > c.HedgeDelay
-	if overdue || w.count >= w.limit || w.spent > lateBurst {
+	if inDebt := w.earnToken(); inDebt || w.hasCallBefore(c.Start.Add(-c.HedgeDelay)) {
 		return false
 	}
-	c.older, c.newer = w.calls.older, &w.calls
+	s := &w.shards[rand.IntN(len(w.shards))]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.count >= s.limit {
+		return false
+	}
+	c.shard = s
+	c.older, c.newer = s.calls.older, &s.calls
 	c.older.newer, c.newer.older = c, c
-	w.count++
-	if !w.armed {
-		w.armed = true
-		time.AfterFunc(Patience, w.check)
+	s.count++
+	s.publishOldest(w.epoch)
+	if !s.armed {
+		s.armed = true
+		time.AfterFunc(Patience, s.check)
 	}
 	return true
 }
 
+// earnToken reports whether the bucket is still in debt. It writes nothing while the bucket is full.
+// Concurrent calls may overfill the bucket by a few tokens.
+func (w *Watchdog) earnToken() (inDebt bool) {
+	return w.spent.Load() > 0 && w.spent.Add(-1) > lateBurst
+}
+
+// hasCallBefore reports whether a call is in progress that has started before a time.
+func (w *Watchdog) hasCallBefore(t time.Time) bool {
+	before := int64(t.Sub(w.epoch))
+	for i := range w.shards {
+		if oldest := w.shards[i].oldest.Load(); oldest != 0 && oldest < before {
+			return true
+		}
+	}
+	return false
+}
+
+// publishOldest follows each change of the ring. The caller holds mu.
+func (s *shard) publishOldest(epoch time.Time) {
+	if s.count == 0 {
+		s.oldest.Store(0)
+		return
+	}
+	s.oldest.Store(int64(s.calls.newer.Start.Sub(epoch)))
+}
+
 // End ends a call that has taken so long. The error is ErrTakenOver.
 func (w *Watchdog) End(c *Call, took time.Duration) error {
-	w.mu.Lock()
+	if took > c.HedgeDelay {
+		w.spent.Add(lateCost)
+	}
+	s := c.shard
+	s.mu.Lock()
 	c.older.newer, c.newer.older = c.newer, c.older
 	c.older, c.newer = nil, nil
-	w.count--
-	if took > c.HedgeDelay {
-		w.spent += lateCost
-	}
+	s.count--
+	s.publishOldest(w.epoch)
 	takenOver := c.takenOver
-	w.mu.Unlock()
+	s.mu.Unlock()
 	if takenOver == nil {
 		return nil
 	}
@@ -120,21 +169,21 @@ func (w *Watchdog) End(c *Call, took time.Duration) error {
 const yields = 4
 
 // check starts the Standby of each call that has used up Patience, and sets a timer for the next call.
-func (w *Watchdog) check() {
+func (s *shard) check() {
 	now := time.Now()
 	for range yields {
 		runtime.Gosched()
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.armed = false
-	for c := w.calls.newer; c != &w.calls; c = c.newer {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.armed = false
+	for c := s.calls.newer; c != &s.calls; c = c.newer {
 		if c.takenOver != nil {
 			continue
 		}
 		if due := c.Start.Add(Patience); now.Before(due) {
-			w.armed = true
-			time.AfterFunc(time.Until(due), w.check)
+			s.armed = true
+			time.AfterFunc(time.Until(due), s.check)
 			return
 		}
 		c.takenOver = make(chan struct{})

@@ -29,7 +29,7 @@ func admits(w *Watchdog) bool {
 
 func TestAnOverdueCallStopsOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := New(10)
+		w := New(100 * callsPerShard) // the other calls are rarely in the same shard
 		stuck, _ := newCall()
 		w.Begin(stuck)
 		time.Sleep(hedgeDelay)
