@@ -60,10 +60,10 @@ func withBusyClient(t *testing.T, test func(*testing.T, *busyClient)) {
 		c := &busyClient{t: t}
 		c.Client = virtual(t, telling(c.receive))
 		c.cfg.Batching = BatchingOn
-		for range appendPermits {
+		for range lanePermits {
 			c.start(t.Context(), "holder", Event{}, "")
 		}
-		c.holders = c.received(appendPermits)
+		c.holders = c.received(lanePermits)
 		test(t, c)
 	})
 }
@@ -219,7 +219,7 @@ func TestAProgramsOwnTransportSeesEveryContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &busyClient{t: t}
 		c.Client = virtual(t, telling(c.receive))
-		const calls = 3 * appendPermits
+		const calls = 12
 		for i := range calls {
 			user := strconv.Itoa(i)
 			c.start(context.WithValue(t.Context(), userKey{}, user), user, Event{}, "")
@@ -310,8 +310,8 @@ func TestHangingRequestsLoseTheirPermits(t *testing.T) {
 			holder.acknowledge()
 		}
 		synctest.Wait()
-		c.startAll(slices.Repeat([]string{"s"}, appendPermits+1)...)
-		c.received(appendPermits)
+		c.startAll(slices.Repeat([]string{"s"}, lanePermits+1)...)
+		c.received(lanePermits)
 	})
 }
 

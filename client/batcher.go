@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"runtime"
 	"sync"
 	"time"
 
@@ -9,15 +10,13 @@ import (
 )
 
 const (
-	// appendPermits is how many append requests of one level are in flight before further appends
-	// wait, and share the next one. A caller waits for about 1/appendPermits of a round trip.
-	// Puts and deletes of values have as many again.
-	appendPermits = 4
-	// readPermits is the same for point reads. They wait for no sync, so their round trips are short.
-	readPermits = 2
-	// permitTimeout is how long a request keeps its permit. Without it, a few requests to a node
-	// that hangs would hold up all appends until they time out.
-	permitTimeout = 50 * time.Millisecond
+	// lanePermits is how many requests of one kind and level are in flight before further calls wait,
+	// and share the next one. A request costs the nodes as much as about ten of its items. With more
+	// permits, a few dozen callers would spread over so many requests that sharing saved little.
+	lanePermits = 1
+	// permitTimeout is how long a request keeps its permit, and so the longest wait for one. Without it,
+	// a node that hangs or is far away would hold up all calls.
+	permitTimeout = 20 * time.Millisecond
 
 	// A full batch is sent without a permit, so no more than one batch of a level ever waits.
 	//
@@ -36,7 +35,6 @@ type batcher struct {
 	// send writes a batch and completes it. It is called on a goroutine of its own, which ends
 	// with the request, or when the last caller has left.
 	send    func(*batch)
-	permits int // of each level
 	members int // the most calls of a batch
 	bytes   int // the most bytes of their lines
 
@@ -93,7 +91,7 @@ func (q *batcher) join(level string, m *member) (release func(), joined *batch) 
 		l = &lane{level: level}
 		q.lanes[level] = l
 	}
-	if l.permits < q.permits {
+	if l.permits < lanePermits {
 		l.permits++
 		return q.lease(l), nil
 	}
@@ -128,6 +126,9 @@ func (q *batcher) release(l *lane) {
 		go func() {
 			defer release()
 			q.send(b)
+			// The batch's callers can run now, and many of them call again at once. If they run first, they
+			// join the next batch. Otherwise they would miss it, or the first of them would be sent alone.
+			runtime.Gosched()
 		}()
 		return
 	}

@@ -52,9 +52,9 @@ type Config struct {
 	OnRateLimit func()
 }
 
-// Batching says whether appends, or writes of values, that find four requests of their kind and level in flight
-// share the next one, and point reads that find two. That costs the nodes far less. A shared request has none of
-// the values of its callers' contexts.
+// Batching says whether appends, writes of values, or point reads that find a request of their kind and level in
+// flight share the next one. That costs the nodes far less. The next request waits for the one in flight, but
+// for at most 20 ms. A shared request has none of the values of its callers' contexts.
 type Batching uint8
 
 const (
@@ -178,9 +178,9 @@ func New(cfg Config) (*Client, error) {
 		}
 		c.nodes = append(c.nodes, &node{url: strings.TrimSuffix(n, "/")})
 	}
-	c.batcher = batcher{send: c.sendBatch, permits: appendPermits, members: batchEvents, bytes: batchBytes, lanes: map[string]*lane{}}
-	c.readBatcher = batcher{send: c.sendReads, permits: readPermits, members: mergedReadsMax, bytes: mergedReadsBytes, lanes: map[string]*lane{}}
-	c.writeBatcher = batcher{send: c.sendWrites, permits: appendPermits, members: writesPerRequest, bytes: writesBytes, lanes: map[string]*lane{}}
+	c.batcher = batcher{send: c.sendBatch, members: batchEvents, bytes: batchBytes, lanes: map[string]*lane{}}
+	c.readBatcher = batcher{send: c.sendReads, members: mergedReadsMax, bytes: mergedReadsBytes, lanes: map[string]*lane{}}
+	c.writeBatcher = batcher{send: c.sendWrites, members: writesPerRequest, bytes: writesBytes, lanes: map[string]*lane{}}
 	c.next.Store(cfg.Rand.Uint32())
 	return c, nil
 }

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// mergedReadsMax is how many concurrent reads share a request. A node runs about this many at once.
-const mergedReadsMax = 32
+// mergedReadsMax is how many concurrent reads share a request. More would save the nodes little,
+// and a client with hundreds of callers would use only one node at a time.
+const mergedReadsMax = 64
 
 // readPoint reads an event or a value. While all permits of its level are taken, it shares a request.
 //

@@ -121,7 +121,7 @@ func (c *writingClient) putMany(keys ...string) chan error {
 // takePermits starts puts, of which none waits, and returns the function that ends them.
 func (c *writingClient) takePermits() (free func()) {
 	var holders []*sentWrite
-	for range appendPermits {
+	for range lanePermits {
 		c.put("holder")
 		holders = append(holders, c.expect("PUT holder")...)
 	}
