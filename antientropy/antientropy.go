@@ -39,6 +39,7 @@ type Leaves interface {
 	Activity(id token.RangeID) (changes uint64, dirty int)
 	// InRange lists a range's leaves that have rows, in order.
 	InRange(ctx context.Context, id token.RangeID) ([]record.LeafState, error)
+	DirtyInRange(id token.RangeID) []record.LeafState
 	// Parts cuts a damaged gap by the leaves that have rows in it.
 	Parts(ctx context.Context, g storage.Gap) ([]storage.Gap, error)
 	// MayHaveGarbage reports whether a leaf may have anything for tombstone GC, when data that had

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/ring/token"
 )
@@ -66,9 +67,22 @@ func (h *hasher) worthALook(ctx context.Context, v *schema.View, id token.RangeI
 	return true, nil
 }
 
+// candidates lists the leaves of a range that may be due. A clean leaf is due only if it has something to
+// purge. Otherwise the dirty ones are enough, and their records need not be read.
+func (h *hasher) candidates(ctx context.Context, v *schema.View, id token.RangeID) ([]record.LeafState, error) {
+	purgeable, err := h.purgeable(ctx, v, id)
+	switch {
+	case err != nil:
+		return nil, err
+	case purgeable:
+		return h.env.Leaves.InRange(ctx, id)
+	}
+	return h.env.Leaves.DirtyInRange(id), nil
+}
+
 // findDueLeaves adds to hasher.todo, which is empty.
 func (h *hasher) findDueLeaves(ctx context.Context, v *schema.View, id token.RangeID) error {
-	leaves, err := h.env.Leaves.InRange(ctx, id)
+	leaves, err := h.candidates(ctx, v, id)
 	if err != nil {
 		return err
 	}

@@ -150,7 +150,7 @@ func (s *Sums) SaveBaselines(ctx context.Context) error {
 			}
 			fingerprint := placementFingerprint(s.views.committers[i].view)
 			for id, all := range t.baselines {
-				if s.leaves.ranges[id].dirty.Load() > 0 {
+				if s.leaves.ranges[id].dirty.count.Load() > 0 {
 					b.Set(baselineKey(id), encodeBaselines(fingerprint, all))
 				}
 			}

@@ -72,10 +72,10 @@ func (b *atomicBits) has(r token.RangeID) bool { return b[r/64].Load()&(1<<(r%64
 func (b *atomicBits) put(r token.RangeID)      { b[r/64].Or(1 << (r % 64)) }
 func (b *atomicBits) drop(r token.RangeID)     { b[r/64].And(^uint64(1 << (r % 64))) }
 
-// rangeLeaves is what others may read of all committers' trackers, without a lock.
+// rangeLeaves is what others may read of all committers' trackers, without waiting for a committer.
 type rangeLeaves [token.Ranges]struct {
-	changes atomic.Uint64   // counts batches' changes of the range's records, once these can be read
-	dirty   atomic.Int64    // leaves
+	changes atomic.Uint64 // counts batches' changes of the range's records, once these can be read
+	dirty   dirtyLeaves
 	windows storage.Windows // of leaves with a record
 	heads   storage.Windows // the same of leaves of heads: their parts
 }
@@ -126,9 +126,10 @@ func (m *leafTracker) wasWritten(l record.Leaf) bool {
 	if !ok {
 		return false
 	}
-	s := found.(*leafSet)
-	return s.hot.has(r) || s.recent.has(r)
+	return found.(*leafSet).wasWritten(r)
 }
+
+func (s *leafSet) wasWritten(r token.RangeID) bool { return s.hot.has(r) || s.recent.has(r) }
 
 // markKnown notes that there is a record of a set's leaf.
 func (m *leafTracker) markKnown(s *leafSet, r token.RangeID) {
@@ -236,7 +237,7 @@ func (m *leafTracker) markDirty(b *storage.Batch, s *leafSet, r token.RangeID) {
 	m.markKnown(s, r)
 	s.dirty.put(r)
 	m.recordDirty(b, s, r)
-	m.ranges[r].dirty.Add(1)
+	m.ranges[r].dirty.add(s)
 	m.changed = append(m.changed, r)
 }
 
@@ -343,7 +344,7 @@ func (m *leafTracker) recordHash(b *storage.Batch, cut *record.LeafCut) bool {
 	s.newGarbage.drop(r)
 	s.newExpiring.drop(r)
 	if s.dirty.has(r) {
-		m.ranges[r].dirty.Add(-1)
+		m.ranges[r].dirty.remove(s)
 	}
 	s.dirty.drop(r)
 	m.replaceGarbage(b, s, cut)
@@ -427,7 +428,7 @@ func (m *leafTracker) forget(b *storage.Batch, v *schema.View) (dropped []uint32
 // forgetLeaf drops the record of a leaf whose set goes.
 func (m *leafTracker) forgetLeaf(b *storage.Batch, s *leafSet, r token.RangeID) {
 	if s.dirty.has(r) {
-		m.ranges[r].dirty.Add(-1)
+		m.ranges[r].dirty.remove(s)
 	}
 	delete(m.cuts, s.leaf(r))
 	m.changed = append(m.changed, r)

@@ -104,7 +104,7 @@ func newLeaves(engine *storage.Engine, views *views) *Leaves {
 func (ls *Leaves) Activity(id token.RangeID) (changes uint64, dirty int) {
 	m := &ls.ranges[id]
 	changes = m.changes.Load()
-	return changes, int(m.dirty.Load())
+	return changes, int(m.dirty.count.Load())
 }
 
 // InRange lists the leaves of a range that have rows, in order, as of one moment. The
@@ -319,7 +319,7 @@ func (ls *Leaves) readRecords() (whole bool, err error) {
 		}
 		s.loaded(leaf.Range, garbageInDirty(value))
 		s.dirty.put(leaf.Range)
-		ls.ranges[leaf.Range].dirty.Add(1)
+		ls.ranges[leaf.Range].dirty.add(s)
 	}
 	return whole, errors.Join(cursor.Err(), cursor.Close())
 }
