@@ -377,11 +377,21 @@ bench-deployment: bin/benchmark build ## an event's life, traffic, a large budge
 
 # BASELINE=binary adds an older Dunlin. OPEN=1m is the length of a load at a fixed rate, and WARMUP=4m the longest warm-up of a JVM.
 .PHONY: compare
-compare: bin/benchmark build ## beside Kafka, Cassandra, JetStream and etcd: ROUNDS=3 EACH=20s ARGS=-h (needs Java 25)
+compare: bin/benchmark bin/compare build ## beside Kafka, Cassandra, JetStream and etcd: ROUNDS=3 EACH=20s ARGS=-h (needs Java 25); compare-single: only single requests
 	bash scripts/drivers/get.sh cassandra kafka
-	cd scripts/compare && $(GO) build -o ../../bin/compare/ github.com/nats-io/nats-server/v2
-	cd scripts/compare && $(GO) build -o ../../bin/compare/etcd go.etcd.io/etcd/server/v3
 	bin/benchmark systems -rounds $(or $(ROUNDS),3) -each $(or $(EACH),20s) -open $(or $(OPEN),1m) -warmup $(or $(WARMUP),4m) $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
+	$(if $(ARGS),,$(COMPARE_SINGLE))
+
+# The two sub-commands have different flags, so "make compare ARGS=..." leaves this one out.
+COMPARE_SINGLE = bin/benchmark single $(if $(BASELINE),-baseline $(BASELINE))
+.PHONY: compare-single
+compare-single: bin/benchmark bin/compare build
+	$(COMPARE_SINGLE) $(ARGS)
+
+.PHONY: bin/compare
+bin/compare:
+	$(GO) build -C scripts/compare -o ../../bin/compare/ github.com/nats-io/nats-server/v2
+	$(GO) build -C scripts/compare -o ../../bin/compare/etcd go.etcd.io/etcd/server/v3
 
 # ADD=bin/compare/results.json first adds the results of "make compare".
 .PHONY: charts

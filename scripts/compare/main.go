@@ -19,6 +19,7 @@ import (
 	"github.com/dunlindb/dunlin/scripts/compare/deployment"
 	"github.com/dunlindb/dunlin/scripts/compare/query"
 	"github.com/dunlindb/dunlin/scripts/compare/scale"
+	"github.com/dunlindb/dunlin/scripts/compare/single"
 	"github.com/dunlindb/dunlin/scripts/compare/systems"
 	"github.com/dunlindb/dunlin/scripts/compare/wide"
 )
@@ -31,6 +32,7 @@ type command struct {
 
 var commands = []command{
 	{"systems", "the same loads on Dunlin, Kafka, Cassandra, NATS JetStream and etcd", systems.Command},
+	{"single", "requests for one key or event, beside NATS JetStream and etcd", single.Command},
 	{"query", "the CPU of queries, beside ClickHouse and VictoriaLogs", query.Command},
 	{"scale", "a node with many bytes, rows or files", scale.Command},
 	{"wide", "the CPU for an event as a cluster grows", wide.Command},

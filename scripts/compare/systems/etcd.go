@@ -4,35 +4,17 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
-
-	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 
 // startEtcd starts etcd, which keeps each event under a key of its own, and syncs each write.
 func startEtcd(ctx context.Context, s *system, o *options, dir string) error {
-	ports, err := servers.FreePorts(6)
+	endpoints, err := s.nodes.LaunchEtcd(filepath.Join(o.servers, "etcd"), dir)
 	if err != nil {
 		return err
-	}
-	url := func(i int) string { return fmt.Sprintf("http://127.0.0.1:%d", ports[i]) }
-	var members, endpoints []string
-	for i := range 3 {
-		members = append(members, fmt.Sprintf("e%d=%s", i+1, url(3+i)))
-		endpoints = append(endpoints, url(i))
-	}
-	for i := range 3 {
-		name := fmt.Sprintf("e%d", i+1)
-		err := s.nodes.Launch(dir, name, filepath.Join(o.servers, "etcd"), "--name", name, "--data-dir", filepath.Join(dir, name),
-			"--listen-client-urls", url(i), "--advertise-client-urls", url(i), "--listen-peer-urls", url(3+i), "--initial-advertise-peer-urls", url(3+i),
-			"--initial-cluster", strings.Join(members, ","), "--quota-backend-bytes", fmt.Sprint(8<<30), "--log-level", "error")
-		if err != nil {
-			return err
-		}
 	}
 	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop()})
 	if err != nil {
