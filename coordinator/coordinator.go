@@ -77,6 +77,11 @@ type Env struct {
 	Stalled func() error
 	// StalledReads takes the place of Stalled for reads, which need no sync. It may be nil.
 	StalledReads func() error
+	// StartRead is Peers.Read for another node, and does not block. It calls done once, unless abandon comes
+	// first: on any goroutine, or before it returns. Nil: each read of another node takes a goroutine.
+	StartRead func(to ring.NodeID, q *wire.ReadRequest, deadline time.Time, done func(wire.ReadAnswer, error)) (abandon func())
+	// ReadMany calls replica.Replica.ReadMany on a node, this one included. Nil: reads share no requests.
+	ReadMany func(ctx context.Context, to ring.NodeID, q *wire.ReadManyRequest) (wire.ReadManyAnswer, error)
 	// Vote carries a request of a conditional write to a replica's Vote. Nil: there are none.
 	Vote func(ctx context.Context, to ring.NodeID, q *cas.Request) (cas.Response, error)
 	// MaxSkew is that of Clock: how far the clocks of two nodes may differ.

@@ -22,6 +22,7 @@
 //	internal/fanout  decides whom to ask for data or a digest, and when to hedge or give up
 //	driver.go        sends that machine's requests, runs its timer, and measures latencies
 //	inline.go        runs a read that needs only this node on the caller's goroutine
+//	read_many.go     sends the reads of many partitions together, and serves those on which replicas agree
 //
 // What differs is how they merge. A read of a partition merges rows until its page is exact
 // (reader.go, package page). A scan goes in rounds, and lets replicas filter while they agree
@@ -55,6 +56,6 @@
 // # Goroutines
 //
 // A write has none of its own: acknowledgements arrive on the transport's. Each request of a driver
-// takes one from a pool, unless it is inline. All count as open work, and end by their deadline.
+// takes one from a pool, unless it is inline or a read of another node. All count as open work, and end by their deadline.
 // Run waits for them when it is stopped. The packages quorum, page, pace and internal/fanout do no I/O.
 package coordinator

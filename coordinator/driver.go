@@ -19,8 +19,8 @@ import (
 // the goroutines, the hedge timer, and what is learned about the replicas' latencies.
 //
 // A driver belongs to one goroutine. Each request runs on another until it returns or ctx ends,
-// even one to this node itself, so that a read can hedge when the local disk hangs. inline.go has
-// the exception.
+// even one to this node itself, so that a read can hedge when the local disk hangs. The exceptions
+// are inline.go and fanoutSpec.startCall.
 type driver[Q, A any] struct {
 	execution
 	fanoutSpec[Q, A]
@@ -44,6 +44,10 @@ type fanoutSpec[Q, A any] struct {
 	// build makes a request, on the driver's goroutine. send calls a node with it, on another.
 	build func(fanout.Request) Q
 	send  func(ctx context.Context, to ring.NodeID, request *Q) (A, error)
+	// startCall, unless it is nil, replaces send for other nodes, and needs no goroutine. See Env.StartRead.
+	startCall func(to ring.NodeID, request *Q, deadline time.Time, done func(A, error)) (abandon func())
+	// many marks the requests of ReadMany, which have a hedge delay of their own.
+	many bool
 	// hedgeDelay is for requests whose work varies so much that their latencies say nothing about
 	// replicas. 0: the delay is the recent p99 of the operation on the table.
 	hedgeDelay time.Duration
@@ -62,7 +66,8 @@ type call[Q, A any] struct {
 	to      ring.NodeID
 	request Q
 	sent    time.Time
-	done    bool // the driver has received it, and may read the fields below
+	abandon func() // of a call that fanoutSpec.startCall has sent
+	done    bool   // the driver has received it, and may read the fields below
 
 	response A
 	err      error
@@ -96,7 +101,9 @@ func (d *driver[Q, A]) init(ctx context.Context, e execution, t *target, spec fa
 	return nil
 }
 
-func (d *driver[Q, A]) operation() operation { return operation{Table: d.table.ID, Op: d.op} }
+func (d *driver[Q, A]) operation() operation {
+	return operation{Table: d.table.ID, Op: d.op, Many: d.many}
+}
 
 // wait returns when every replica set has its quorum, or the error of next. If inspect is not nil it
 // sees each response, and may reject it.
@@ -185,9 +192,24 @@ func (d *driver[Q, A]) dispatch(requests []fanout.Request) {
 			d.c.metrics.hedges.WithLabelValues(opNames[d.op], string(r.Reason)).Inc()
 		}
 		c := d.newCall(r, now)
+		if d.startCall != nil && c.to != d.c.env.Self {
+			d.startRemote(c)
+			continue
+		}
 		d.c.admission.BeginTask()
 		d.c.workers.Go(func() { d.run(c) })
 	}
+}
+
+// startRemote sends a call whose outcome comes straight from the connection's receiver, which must not block.
+func (d *driver[Q, A]) startRemote(c *call[Q, A]) {
+	deadline, _ := d.ctx.Deadline()
+	c.abandon = d.startCall(c.to, &c.request, deadline, func(response A, err error) {
+		c.response, c.err, c.latency = response, err, time.Since(c.sent)
+		if !d.tryFinish(c) {
+			go d.finish(c) // it ends with ctx
+		}
+	})
 }
 
 func (d *driver[Q, A]) newCall(r fanout.Request, now time.Time) *call[Q, A] {
@@ -215,11 +237,23 @@ func (d *driver[Q, A]) execute(c *call[Q, A]) {
 func (d *driver[Q, A]) run(c *call[Q, A]) {
 	defer d.c.admission.EndTask()
 	d.execute(c)
-	select {
-	case d.finished <- c: // there is almost always room, and this is much cheaper than the select below
-		return
-	default:
+	if !d.tryFinish(c) {
+		d.finish(c)
 	}
+}
+
+// tryFinish is finish without a wait. There is almost always room, and it is much cheaper.
+func (d *driver[Q, A]) tryFinish(c *call[Q, A]) bool {
+	select {
+	case d.finished <- c:
+		return true
+	default:
+		return false
+	}
+}
+
+// finish passes a call that has ended to the driver's goroutine.
+func (d *driver[Q, A]) finish(c *call[Q, A]) {
 	select {
 	case d.finished <- c:
 	case <-d.ctx.Done(): // the driver has stopped, with more calls in flight than it first sent
@@ -290,6 +324,9 @@ func (d *driver[Q, A]) stop() {
 	for _, c := range d.calls {
 		if c.done {
 			continue
+		}
+		if c.abandon != nil {
+			c.abandon()
 		}
 		now := time.Now()
 		if waited := now.Sub(c.sent); d.hedgeDelay == 0 {

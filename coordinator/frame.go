@@ -32,7 +32,7 @@ type execution struct {
 func (c *Coordinator) serveRead(ctx context.Context, o op, table *schema.TableView, options ReadOptions,
 	try func(context.Context, execution) (rows int, err error),
 ) (err error) {
-	e := execution{c: c, op: o, table: table, tracer: tracerOf(ctx), start: time.Now()}
+	e := execution{c: c, op: o, table: table, tracer: tracerOf(ctx), start: time.Now().Add(-options.spent)}
 	rows := 0
 	defer func() {
 		if err != watchdog.ErrTakenOver { // the standby's read was recorded in its place
@@ -49,10 +49,7 @@ func (c *Coordinator) serveRead(ctx context.Context, o op, table *schema.TableVi
 	}
 	defer c.admission.EndRead()
 
-	timeout := options.Timeout
-	if timeout <= 0 {
-		timeout = c.cfg.ReadTimeout
-	}
+	timeout := c.readTimeout(&options)
 	if options.BulkTimeout > timeout {
 		e.extension = extension{ctx: ctx, deadline: e.start.Add(options.BulkTimeout)}
 	}
@@ -60,6 +57,13 @@ func (c *Coordinator) serveRead(ctx context.Context, o op, table *schema.TableVi
 		rows, err = try(ctx, e)
 		return err
 	})
+}
+
+func (c *Coordinator) readTimeout(options *ReadOptions) time.Duration {
+	if options.Timeout <= 0 {
+		return c.cfg.ReadTimeout
+	}
+	return options.Timeout
 }
 
 // withView calls try with the current view, and again with each newer one that replicas ask for:

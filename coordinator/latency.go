@@ -24,10 +24,17 @@ type latencies struct {
 type operation struct {
 	Table uint32
 	Op    op
+	Many  bool // it is a request of ReadMany, which takes longer than one of Read
 }
 
 // key is much cheaper to hash than the struct, which has padding.
-func (o operation) key() uint64 { return uint64(o.Table)<<8 | uint64(o.Op) }
+func (o operation) key() uint64 {
+	key := uint64(o.Table)<<9 | uint64(o.Op)<<1
+	if o.Many {
+		key++
+	}
+	return key
+}
 
 // newLatencies remembers nothing yet. Hedge returns initial until enough was observed, and
 // never less than least afterwards.

@@ -49,6 +49,7 @@ type metrics struct {
 	rowsWritten prometheus.Counter
 	rowsRead    prometheus.Counter
 	mismatches  prometheus.Counter
+	manyReads   *prometheus.CounterVec
 	shortReads  prometheus.Counter
 	scanRounds  prometheus.Counter
 	rawRounds   prometheus.Counter
@@ -93,6 +94,8 @@ func newMetrics(r prometheus.Registerer, a *admission, p *pace.Pacer) (*metrics,
 	m.bundled = set.Counter("bundled_groups_total", "Mutation batches that shared a request to a replica with those of other replica sets, counted for each replica.")
 	m.rowsRead = set.Counter("rows_read_total", "Rows returned by the reads that this node coordinated.")
 	m.mismatches = set.Counter("digest_mismatches_total", "Reads for which replicas returned different data.")
+	m.manyReads = set.Counters("shared_reads_total", "Reads of POST /v1/read and of CQL's IN that were sent to replicas together, by consistency level and outcome: "+
+		"served, or repeated by itself, mostly because the replicas differed or the response was full.", "level", "outcome")
 	m.shortReads = set.Counter("short_read_requests_total", "Follow-up requests to replicas whose rows did not fill a page after merging (short-read protection).")
 	m.scanRounds = set.Counter("scan_legs_total", "Rounds of requests to replicas made by table scans. A page takes one or more.")
 	m.rawRounds = set.Counter("scan_raw_legs_total", "Scan rounds that the coordinator had to merge and filter itself, because replicas disagreed.")

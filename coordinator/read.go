@@ -27,6 +27,8 @@ type ReadOptions struct {
 	// Serial makes a Read at Quorum or LocalQuorum linearizable with the conditional writes of its
 	// partition, page by page. It has no receipt, and may also fail as Update does.
 	Serial bool
+
+	spent time.Duration // in ReadMany, which counts toward the timeout and the latency of the read
 }
 
 // ReadRequest asks for a slice of one partition.
@@ -75,16 +77,21 @@ type ReadResult struct {
 	// Newest is the largest timestamp of what an update has read, deletions included; else 0.
 	Newest int64
 
-	reader *reader
+	c      *Coordinator
+	page   *page.Page
+	reader *reader // nil for a result of ReadMany
 }
 
 // Release gives back the memory of all that the result refers to, for other reads. Without
 // it, that is left to the garbage collector.
 func (r *ReadResult) Release() {
-	if r.reader == nil {
+	if r.page == nil {
 		return
 	}
-	r.reader.free()
+	r.c.pages.Put(r.page.Free())
+	if r.reader != nil {
+		r.reader.free()
+	}
 	*r = ReadResult{}
 }
 
@@ -119,11 +126,18 @@ func (c *Coordinator) read(ctx context.Context, req *ReadRequest) (*ReadResult, 
 	return result, err
 }
 
+// fill takes over a page that is done.
+func (r *ReadResult) fill(c *Coordinator, p *page.Page) {
+	r.c, r.page = c, p
+	r.Rows, r.More = p.Rows()
+	r.End, r.Deleted, r.Static = p.End(), p.Deleted(), p.Static()
+	r.Clock = c.SessionAfter(hlc.Timestamp(p.Newest()))
+}
+
 // result returns the page of a reader that has run.
 func (r *reader) result(withReceipt bool) *ReadResult {
-	result := &ReadResult{End: r.page.End(), Deleted: r.page.Deleted(), Static: r.page.Static(), reader: r}
-	result.Rows, result.More = r.page.Rows()
-	result.Clock = r.c.SessionAfter(hlc.Timestamp(r.page.Newest()))
+	result := &ReadResult{reader: r}
+	result.fill(r.c, r.page)
 	if withReceipt {
 		result.Receipt = r.receipt(&r.machine.Sets()[0])
 		result.Receipt.Repaired = r.repaired

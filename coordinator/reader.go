@@ -41,32 +41,43 @@ func newReader(ctx context.Context, e execution, req *ReadRequest) (_ *reader, e
 	}
 	r.token, r.born = token.Of(req.Partition), c.env.Clock.Begun()
 	err = r.init(ctx, e, &target{level: req.Options.Level, ranges: rangeOf(r.token), among: req.among},
-		fanoutSpec[wire.ReadRequest, wire.ReadAnswer]{Config: fanout.Config{Digests: true}, build: r.buildRequest, send: c.env.Peers.Read})
+		fanoutSpec[wire.ReadRequest, wire.ReadAnswer]{
+			Config: fanout.Config{Digests: true}, build: r.buildRequest, send: c.env.Peers.Read, startCall: c.env.StartRead,
+		})
 	if err != nil {
 		return nil, err
 	}
 	set := &r.machine.Sets()[0]
 	r.quorum = set.Quorum
-	r.request = wire.ReadRequest{
-		Version: e.view.ChangedAt(e.table, r.token.Range()), Table: e.table.ID, Partition: req.Partition,
-		Start: req.Start, End: req.End, Spans: req.Spans, Reverse: req.Reverse,
-		MaxRows: wire.AtMost(req.MaxRows, c.cfg.PageRows), MaxBytes: wire.AtMost(req.MaxBytes, c.cfg.PageBytes),
-		Now: c.env.Clock.Physical().Unix(), Tombstones: tombstoneScope(req, set.Quorum),
-	}
-	memory, _ := c.pages.Get().(*page.Memory)
-	r.page = page.New(page.Config{
-		Sets: set.Quorum, Sources: len(set.Replicas),
-		Reverse: req.Reverse, MaxRows: r.request.MaxRows, MaxBytes: r.request.MaxBytes, Now: r.request.Now,
-		Hidden: retiredIn(e.table), AppendOnly: e.table.AppendOnly, Stored: req.stored, Memory: memory,
-	})
+	r.request = e.replicaRequest(req, r.token, set, c.env.Clock.Physical().Unix())
+	r.page = e.newPage(&r.request, set, req.stored)
 	return r, nil
 }
 
-// free gives back the memory of the page and of the responses. The reader itself is used again if its
+// replicaRequest is what the replicas of a set are asked for a read, at a time in Unix seconds.
+func (e *execution) replicaRequest(req *ReadRequest, tok token.Token, set *fanout.Set, now int64) wire.ReadRequest {
+	return wire.ReadRequest{
+		Version: e.view.ChangedAt(e.table, tok.Range()), Table: e.table.ID, Partition: req.Partition,
+		Start: req.Start, End: req.End, Spans: req.Spans, Reverse: req.Reverse,
+		MaxRows: wire.AtMost(req.MaxRows, e.c.cfg.PageRows), MaxBytes: wire.AtMost(req.MaxBytes, e.c.cfg.PageBytes),
+		Now: now, Tombstones: tombstoneScope(req, set.Quorum),
+	}
+}
+
+// newPage begins the page for the responses to a request. Its memory may go back to Coordinator.pages.
+func (e *execution) newPage(q *wire.ReadRequest, set *fanout.Set, stored bool) *page.Page {
+	memory, _ := e.c.pages.Get().(*page.Memory)
+	return page.New(page.Config{
+		Sets: set.Quorum, Sources: len(set.Replicas),
+		Reverse: q.Reverse, MaxRows: q.MaxRows, MaxBytes: q.MaxBytes, Now: q.Now,
+		Hidden: retiredIn(e.table), AppendOnly: e.table.AppendOnly, Stored: stored, Memory: memory,
+	})
+}
+
+// free gives back the memory of the responses. The reader itself is used again if its
 // only call was inline: no other goroutine has then seen it.
 func (r *reader) free() {
 	c := r.c
-	c.pages.Put(r.page.Free())
 	for call := range r.responses() {
 		if call.response.Free != nil {
 			call.response.Free()

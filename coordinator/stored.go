@@ -24,7 +24,7 @@ func (c *Coordinator) ReadStored(ctx context.Context, t *schema.TableView, parti
 		if err != nil {
 			return record.Head{}, nil, err
 		}
-		record.MergeHead(&head, result.reader.page.Head())
+		record.MergeHead(&head, result.page.Head())
 		rows = append(rows, result.Rows...)
 		if result.More {
 			next := successor(result.End)

@@ -62,6 +62,7 @@ type Engine struct {
 	reclaimer         *reclaimer
 	openedRuns        atomic.Pointer[runs.Store] // runs, for Pebble's goroutines, which start earlier
 	hot               *hotKeys
+	earlyFlush        *earlyFlush // nil if the engine only reads
 	heads             *headCache
 	running           sync.WaitGroup
 	gate              *gate // around every call into the stores but the committers'
@@ -115,6 +116,7 @@ func newEngine(cfg Config, env Env) *Engine {
 	e.counts = newSyncedFile(env.FS, filepath.Join(cfg.Dir, metaDir), e.fault.raise)
 	e.reclaimer = newReclaimer(e)
 	e.hot = newHotKeys(e)
+	e.earlyFlush = newEarlyFlush(e)
 	e.heads = newHeadCache(e)
 	e.metadata = newMeta(e.gate, &e.fault)
 	e.files = pebblefs.New(pebblefs.Env{

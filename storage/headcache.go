@@ -57,6 +57,14 @@ func (c *headCache) wants(head []byte) bool {
 	return ranges >= cachedRangesMin && len(head)+4*ranges <= c.limit*7/8
 }
 
+// has reports whether a head is cached now.
+func (c *headCache) has(key []byte) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	h := c.heads[string(key)]
+	return h != nil && h.loaded
+}
+
 // pin calls open, which makes an iterator, and returns the runs of a head as of that moment;
 // nil if it is not cached. The errors are those of open and of ctx.
 func (c *headCache) pin(ctx context.Context, key []byte, open func() error) ([]*record.IndexedHead, error) {

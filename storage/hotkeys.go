@@ -144,6 +144,8 @@ func (h *hotKeys) start() {
 				return
 			case <-h.wake:
 				h.tend(ctx, h.drain())
+			case <-h.engine.earlyFlush.due:
+				h.engine.earlyFlush.flush()
 			}
 		}
 	})

@@ -34,7 +34,10 @@ func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options 
 		func() pebble.BlockPropertyCollector { return newestCollector{&e.newest} },
 		func() pebble.BlockPropertyCollector { return arrivalCollector{arrivals: &e.arrivals} },
 	}
-	o.EventListener.FlushBegin = func(pebble.FlushInfo) { e.unflushed.flushing.Store(e.unflushed.written.Load()) }
+	o.EventListener.FlushBegin = func(pebble.FlushInfo) {
+		e.unflushed.flushing.Store(e.unflushed.written.Load())
+		e.unflushed.reads.Store(0)
+	}
 	o.EventListener.FlushEnd = func(pebble.FlushInfo) {
 		e.unflushed.flushed.Store(e.unflushed.flushing.Load())
 		e.bulkKeys.flushEnded()

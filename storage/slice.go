@@ -66,18 +66,25 @@ func (e *Engine) Slice(ctx context.Context, q *SliceRequest, out *Slice) error {
 	}
 	defer e.gate.leave()
 	*out = Slice{Head: out.Head[:0], Rows: out.Rows[:0]}
-	s, ok := e.readers.Get().(*slicer)
-	if !ok {
-		s = &slicer{}
-	}
-	defer func() {
-		_ = s.done() // read has closed the iterator, unless it has panicked
-		s.ctx, s.q, s.out = nil, nil, nil
-		s.digest, s.state.runs = nil, nil
-		e.readers.Put(s)
-	}()
+	s := e.takeSlicer()
+	defer e.releaseSlicer(s)
 	s.ctx, s.q, s.out = ctx, q, out
 	return s.read(e)
+}
+
+func (e *Engine) takeSlicer() *slicer {
+	if s, ok := e.readers.Get().(*slicer); ok {
+		return s
+	}
+	return new(slicer)
+}
+
+func (e *Engine) releaseSlicer(s *slicer) {
+	_ = s.done() // the iterator is still open only after a failure or a panic
+	s.ctx, s.q, s.out = nil, nil, nil
+	s.digest, s.state.runs = nil, nil
+	s.kept, s.wasHeadless = false, false
+	e.readers.Put(s)
 }
 
 // Slices reads slices of one moment, that of the first, with one iterator: of many small ones most of
@@ -132,16 +139,23 @@ type slicer struct {
 	end   []byte // suffix of the last entry, for the digest
 
 	digest *record.Digester // takes the rows as they are found; nil: the slice does
+	// wasHeadless says that the partition could have no head before a kept iterator was made.
+	wasHeadless bool
+	unreported  int // reads that earlyFlush has yet to hear of
 }
 
 func (s *slicer) read(e *Engine) error {
 	s.trim.dropped = s.q.Dropped
+	if s.q.Digest != nil {
+		s.q.Digest.Now = s.q.Now
+	}
 	err := s.head(e)
 	if err == nil && s.state.runs == nil {
 		err = s.behindWholeHead(e)
 	} else if err == nil {
 		err = s.behindPartialHead(e)
 	}
+	s.countRead(e)
 	if !s.kept {
 		if closing := s.done(); err == nil {
 			err = closing

@@ -11,7 +11,8 @@ import (
 //
 // Where there may be one is looked up before the iterator is made and after it: it must not show
 // rows without a head that came with them, nor without one that was purged meanwhile, which hid
-// them. One that is kept is older, so the head is always looked for.
+// them. A kept iterator is older than both lookups here, so its owner makes the first one, or else
+// the head is always looked for.
 func (s *slicer) head(e *Engine) (err error) {
 	s.state.runs = nil
 	s.lower = s.q.Shape.AppendHeadKey(s.lower[:0], s.q.Token, s.q.Partition)
@@ -20,7 +21,7 @@ func (s *slicer) head(e *Engine) (err error) {
 	}
 	s.upper = append(append(s.upper[:0], s.lower...), 0)
 	open := func() error { return s.bound(e, Span{Lower: s.lower, Upper: s.upper}) }
-	before := s.mayHaveHead()
+	before := !s.wasHeadless && (s.kept || s.q.mayHaveHead())
 	partial := s.q.Tombstones != record.AllTombstones
 	if before && partial && !s.kept {
 		s.state.runs, err = e.heads.pin(s.ctx, s.lower, open)
@@ -30,7 +31,7 @@ func (s *slicer) head(e *Engine) (err error) {
 	if err != nil || s.state.runs != nil {
 		return err
 	}
-	if (before || s.kept || s.mayHaveHead()) && s.iter.SeekPrefixGE(s.lower) {
+	if (before || s.q.mayHaveHead()) && s.iter.SeekPrefixGE(s.lower) {
 		value, err := s.iter.ValueAndErr()
 		if err != nil {
 			return corruptedAt("storage: slice", s.lower, err)
@@ -48,8 +49,8 @@ func (s *slicer) head(e *Engine) (err error) {
 	return s.state.setHead(s.out.Head)
 }
 
-func (s *slicer) mayHaveHead() bool {
-	return s.q.Heads == nil || s.q.Heads.Has(s.q.Shape.Table, uint32(record.PartOf(s.q.Token)))
+func (q *SliceRequest) mayHaveHead() bool {
+	return q.Heads == nil || q.Heads.Has(q.Shape.Table, uint32(record.PartOf(q.Token)))
 }
 
 // indexHead takes a head that is not cached, and has it cached for later reads if it is large.

@@ -14,6 +14,7 @@ type unflushed struct {
 	written  atomic.Uint64 // fragments staged since the start
 	flushing atomic.Uint64 // written, when the last flush began
 	flushed  atomic.Uint64 // flushing, when the last flush ended
+	reads    atomic.Uint64 // since the last flush began, for earlyFlush
 
 	mu          panics.Mutex // guards generations
 	generations []generation

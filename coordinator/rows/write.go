@@ -17,6 +17,7 @@ type Coordinator interface {
 	Commit(ctx context.Context, w *coordinator.Write) (*coordinator.Result, error)
 	Update(ctx context.Context, req *coordinator.UpdateRequest) (*coordinator.UpdateResult, error)
 	Read(ctx context.Context, req *coordinator.ReadRequest) (*coordinator.ReadResult, error)
+	ReadMany(ctx context.Context, requests []*coordinator.ReadRequest, bytesEach int) []*coordinator.ReadResult
 	Scan(ctx context.Context, req *coordinator.ScanRequest) (*coordinator.ScanResult, error)
 	List(ctx context.Context, req *coordinator.ListRequest) (*coordinator.ListResult, error)
 	// Clock is the node's present timestamp, and SessionAfter the session token for a response.

@@ -241,6 +241,8 @@ func (n *Node) openCoordinator() (err error) {
 		CatchUp: n.catalog.Learner.CatchUp, Unfit: n.Readiness.unfit, Stalled: n.Readiness.stalled, StalledReads: n.Readiness.stalledReads, Rand: n.env.random(2),
 		Logger: n.log, Registerer: n.metrics.traffic, TableMetrics: n.metrics.tables, Samples: n.staleness, Panics: n.panics,
 		Reads:        n.metrics.reads,
+		StartRead:    n.transport.StartRead,
+		ReadMany:     transport.Register(n.transport, readManyMethod, n.replica.ReadMany),
 		Increment:    n.registerIncrement(),
 		Query:        transport.Register(n.transport, queryMethod, n.replica.Query),
 		IndexEntries: n.replica.IndexEntries,

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/internal/process/elastic"
 	"github.com/dunlindb/dunlin/internal/process/panics"
@@ -45,21 +46,9 @@ func (r *Replica) read(ctx context.Context, from ring.NodeID, q *wire.ReadReques
 	if ctx.Err() != nil {
 		return wire.Verdict{Code: wire.Expired}
 	}
-	b, ok := r.slices.Get().(*sliceBuffer)
-	if !ok {
-		b = new(sliceBuffer)
-	}
-	s, leaves := &b.slice, &r.Leaves.ranges[tok.Range()]
-	request := &b.request
-	*request = storage.SliceRequest{
-		Shape: &t.Shape, Token: tok, Partition: q.Partition, Start: q.Start, End: q.End, Spans: q.Spans, Reverse: q.Reverse,
-		MaxRows: wire.AtMost(q.MaxRows, r.cfg.MaxRows), MaxBytes: wire.AtMost(q.MaxBytes, r.cfg.MaxBytes),
-		MaxLooked: r.cfg.MaxLooked, Now: q.Now, Floor: t.Floor, Windows: &leaves.windows, Heads: &leaves.heads, Dropped: t.Dropped,
-		Tombstones: q.Tombstones, Index: r.Directory,
-	}
-	if q.Digest {
-		b.digester.Now, request.Digest = q.Now, &b.digester
-	}
+	b := r.takeBuffer()
+	s, request := &b.slice, &b.request
+	*request = r.sliceRequest(t, tok, q, b)
 	err := r.reads.withGaps(&request.Gaps, func() error { return r.engine.Slice(ctx, request, s) })
 	*request = storage.SliceRequest{} // a kept buffer must not keep the client's request
 	r.metrics.lookedRows.Add(float64(s.Looked))
@@ -72,6 +61,21 @@ func (r *Replica) read(ctx context.Context, from ring.NodeID, q *wire.ReadReques
 	// the read.
 	_, verdict = tableOf(r.views.adopted.Load(), t.ID, tok.Range(), q.Version)
 	return verdict
+}
+
+// sliceRequest is a read in the terms of storage. A digest goes into the buffer's digester.
+func (r *Replica) sliceRequest(t *schema.TableView, tok token.Token, q *wire.ReadRequest, b *sliceBuffer) storage.SliceRequest {
+	leaves := &r.Leaves.ranges[tok.Range()]
+	request := storage.SliceRequest{
+		Shape: &t.Shape, Token: tok, Partition: q.Partition, Start: q.Start, End: q.End, Spans: q.Spans, Reverse: q.Reverse,
+		MaxRows: wire.AtMost(q.MaxRows, r.cfg.MaxRows), MaxBytes: wire.AtMost(q.MaxBytes, r.cfg.MaxBytes),
+		MaxLooked: r.cfg.MaxLooked, Now: q.Now, Floor: t.Floor, Windows: &leaves.windows, Heads: &leaves.heads, Dropped: t.Dropped,
+		Tombstones: q.Tombstones, Index: r.Directory,
+	}
+	if q.Digest {
+		request.Digest = &b.digester
+	}
+	return request
 }
 
 // growStack makes room on the stack for a read. Its goroutine is often new, and there is
@@ -92,6 +96,14 @@ type sliceBuffer struct {
 	request  storage.SliceRequest
 	slice    storage.Slice
 	digester record.Digester
+	many     wire.ReadManyAnswer
+}
+
+func (r *Replica) takeBuffer() *sliceBuffer {
+	if b, ok := r.slices.Get().(*sliceBuffer); ok {
+		return b
+	}
+	return new(sliceBuffer)
 }
 
 // fillAnswer puts what was read into an answer.
@@ -112,7 +124,7 @@ func (r *Replica) fillAnswer(from ring.NodeID, b *sliceBuffer, digest bool, a *w
 const sliceBufferMax = 256 << 10
 
 func (r *Replica) keepBuffer(b *sliceBuffer) {
-	if cap(b.slice.Head)+cap(b.slice.Rows) <= sliceBufferMax {
+	if cap(b.slice.Head)+cap(b.slice.Rows)+cap(b.many) <= sliceBufferMax {
 		r.slices.Put(b)
 	}
 }

@@ -96,6 +96,9 @@ func newCoordinator(t testing.TB, view func() *schema.View, peers coordinator.Pe
 		Query: func(ctx context.Context, _ ring.NodeID, call *round.Call) (round.Reply, error) {
 			return peers.(*onePeer).replica.Query(ctx, kit.Node(1), call)
 		},
+		ReadMany: func(ctx context.Context, _ ring.NodeID, q *wire.ReadManyRequest) (wire.ReadManyAnswer, error) {
+			return peers.(*onePeer).replica.ReadMany(ctx, kit.Node(1), q)
+		},
 		Vote: func(ctx context.Context, _ ring.NodeID, q *cas.Request) (cas.Response, error) {
 			return peers.(*onePeer).replica.Vote(ctx, kit.Node(1), q)
 		},
@@ -161,6 +164,14 @@ func (f *fakeStore) Read(ctx context.Context, req *coordinator.ReadRequest) (*co
 		}
 	}
 	return f.Coordinator.Read(ctx, req)
+}
+
+// ReadMany leaves all reads to Read if a test watches that.
+func (f *fakeStore) ReadMany(ctx context.Context, requests []*coordinator.ReadRequest, bytesEach int) []*coordinator.ReadResult {
+	if f.read != nil {
+		return make([]*coordinator.ReadResult, len(requests))
+	}
+	return f.Coordinator.ReadMany(ctx, requests, bytesEach)
 }
 
 func (f *fakeStore) List(ctx context.Context, req *coordinator.ListRequest) (*coordinator.ListResult, error) {

@@ -71,7 +71,7 @@ func (a *API) readMany(w *answer, r *http.Request) error {
 	}
 	runner := readRunner{
 		Coordinator: a.env.Coordinator, Workers: &a.workers, Panics: a.env.Panics,
-		AtOnce: atOnce, Bytes: pageBytes, BeginWithin: cmp.Or(q.timeout, readsBeginWithin),
+		SharedBytes: atOnce * each / 2, AtOnce: atOnce, Bytes: pageBytes, BeginWithin: cmp.Or(q.timeout, readsBeginWithin),
 	}
 	clock, size := runner.Run(r.Context(), reads)
 	w.seen(clock)

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,9 +15,10 @@ import (
 	"github.com/dunlindb/dunlin/internal/process/workers"
 )
 
-// This file runs the point reads of one request at the same time, within limits of memory and time.
+// This file runs the point reads of one request, within limits of memory and time. The reads of a table
+// first go to the replicas together. Those that this leaves out then run at the same time, each by itself.
 //
-// The reads run on other goroutines than the request's. So one that only this node must answer can run
+// These reads run on other goroutines than the request's. So one that only this node must answer can run
 // inline (ADR 66): if the disk holds it up, another goroutine takes its place, and the request goes on.
 //
 // Goroutines: readRunner.Run starts them, and they have finished their work when it returns. One that is stuck in
@@ -58,6 +60,7 @@ func countServed(reads []pointRead) (count, rows, bytes int) {
 // pointReader serves reads.
 type pointReader interface {
 	Read(context.Context, *coordinator.ReadRequest) (*coordinator.ReadResult, error)
+	ReadMany(ctx context.Context, requests []*coordinator.ReadRequest, bytesEach int) []*coordinator.ReadResult
 }
 
 // readRunner has the limits of one request.
@@ -66,7 +69,8 @@ type readRunner struct {
 	Workers     *workers.Pool
 	Panics      *panics.Guard
 
-	AtOnce      int           // reads that run at the same time
+	SharedBytes int           // of the rows that are read together
+	AtOnce      int           // reads that run by themselves at the same time
 	Bytes       int           // of results; the result that exceeds it is the last
 	BeginWithin time.Duration // no read begins later
 }
@@ -75,7 +79,7 @@ type readRunner struct {
 type readRun struct {
 	*readRunner
 	ctx   context.Context
-	reads []pointRead
+	reads []*pointRead // that run by themselves
 	began time.Time
 
 	taken atomic.Int64 // reads
@@ -86,9 +90,12 @@ type readRun struct {
 // Run gives each read its result or its error. It returns the latest clock value that a read has
 // reported, and the bytes of the results.
 func (r *readRunner) Run(ctx context.Context, reads []pointRead) (clock hlc.Timestamp, bytes int) {
-	all := &readRun{readRunner: r, ctx: ctx, reads: reads, began: time.Now()}
-	all.lanes.Add(r.AtOnce)
-	for range r.AtOnce {
+	all := &readRun{readRunner: r, ctx: ctx, began: time.Now()}
+	for _, ofTable := range groupByTable(reads) {
+		all.readTogether(ofTable)
+	}
+	for range min(r.AtOnce, len(all.reads)) {
+		all.lanes.Add(1)
 		l := &readLane{readRun: all}
 		r.Workers.Go(l.work)
 	}
@@ -98,6 +105,39 @@ func (r *readRunner) Run(ctx context.Context, reads []pointRead) (clock hlc.Time
 		bytes += len(reads[i].Result)
 	}
 	return clock, bytes
+}
+
+// groupByTable leaves out the reads that have an error.
+func groupByTable(reads []pointRead) (groups [][]*pointRead) {
+	for i := range reads {
+		read := &reads[i]
+		if read.Err != nil {
+			continue
+		}
+		at := slices.IndexFunc(groups, func(group []*pointRead) bool { return group[0].Request.Table == read.Request.Table })
+		if at < 0 {
+			at = len(groups)
+			groups = append(groups, make([]*pointRead, 0, len(reads)-i))
+		}
+		groups[at] = append(groups[at], read)
+	}
+	return groups
+}
+
+// readTogether serves reads of one table, or adds them to those that run by themselves.
+func (r *readRun) readTogether(reads []*pointRead) {
+	requests := make([]*coordinator.ReadRequest, len(reads))
+	for i, read := range reads {
+		requests[i] = &read.Request
+	}
+	for i, found := range r.Coordinator.ReadMany(r.ctx, requests, r.SharedBytes/len(reads)) {
+		if found == nil {
+			r.reads = append(r.reads, reads[i])
+			continue
+		}
+		reads[i].Err = r.Panics.Do(panics.HTTP, func() error { return r.keep(reads[i], found) })
+		found.Release()
+	}
 }
 
 // readLane serves one read after another, on one goroutine at a time.
@@ -113,9 +153,8 @@ func (l *readLane) work() {
 			l.lanes.Done()
 			return
 		}
-		l.current = &l.reads[next]
+		l.current = l.reads[next]
 		switch {
-		case l.current.Err != nil:
 		case l.bytes.Load() >= int64(l.Bytes):
 			l.current.Err = errResultsFull
 		case next >= l.AtOnce && time.Since(l.began) > l.BeginWithin:

@@ -18,6 +18,10 @@ func (f readFunc) Read(_ context.Context, q *coordinator.ReadRequest) (*coordina
 	return new(coordinator.ReadResult), f(q)
 }
 
+func (readFunc) ReadMany(_ context.Context, requests []*coordinator.ReadRequest, _ int) []*coordinator.ReadResult {
+	return make([]*coordinator.ReadResult, len(requests))
+}
+
 func runReads(t *testing.T, count int, read readFunc) []pointRead {
 	reads := make([]pointRead, count)
 	for i := range reads {

@@ -24,6 +24,7 @@ type caller struct {
 // call is a query that waits for its answer.
 type call struct {
 	done    chan struct{} // closed when verdict and answer are set
+	then    func()        // unless nil, is called in place of closing done, and must not block
 	verdict wire.Verdict
 	payload []byte // of an answer item; belongs to the call
 }
@@ -43,6 +44,10 @@ func (o caller) tell(v wire.Verdict, payload []byte) {
 	switch {
 	case o.call != nil:
 		o.call.verdict, o.call.payload = v, payload
+		if o.call.then != nil {
+			o.call.then()
+			return
+		}
 		close(o.call.done)
 	case o.sink != nil:
 		o.sink.Done(o.tag, v)

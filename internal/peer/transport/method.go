@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -79,6 +80,10 @@ type stub[Q, A any] struct {
 func Register[Q, A any](
 	t *Transport, m Method[Q, A], handle func(ctx context.Context, from ring.NodeID, request *Q) (A, error),
 ) func(ctx context.Context, to ring.NodeID, request *Q) (A, error) {
+	return register(t, m, handle).call
+}
+
+func register[Q, A any](t *Transport, m Method[Q, A], handle func(context.Context, ring.NodeID, *Q) (A, error)) *stub[Q, A] {
 	if m.Kind <= wire.KindApply || m.Kind >= kindsMax || t.endpoints[m.Kind] != nil {
 		panic(fmt.Sprintf("transport: kind %d of method %s is taken or out of range", m.Kind, m.Name))
 	}
@@ -102,7 +107,7 @@ func Register[Q, A any](
 		e.pool = t.queuers
 	}
 	t.endpoints[m.Kind] = e
-	return (&stub[Q, A]{Method: m, t: t, handle: handle}).call
+	return &stub[Q, A]{Method: m, t: t, handle: handle}
 }
 
 func decoder[Q any](decode func([]byte, *Q) error) func([]byte) (any, error) {
@@ -143,18 +148,9 @@ func (s *stub[Q, A]) callLocal(ctx context.Context, request *Q) (response A, err
 }
 
 func (s *stub[Q, A]) callRemote(ctx context.Context, p *peer, request *Q) (response A, err error) {
-	var size int
-	encode := func(b []byte) []byte { return s.AppendRequest(b, request) }
-	if s.RequestSize != nil {
-		size = s.RequestSize(request)
-	} else {
-		encoded := s.AppendRequest(make([]byte, 0, 512), request)
-		size = len(encoded)
-		encode = func(b []byte) []byte { return append(b, encoded...) }
-	}
 	deadline, _ := ctx.Deadline()
 	c := &call{done: make(chan struct{})}
-	l, id, refused := p.enter(p.readLane(), s.Kind, requestPayload{size: size}, deadline, caller{call: c}, encode)
+	l, id, refused := s.enqueue(p, request, deadline, c)
 	if refused.Code != wire.OK {
 		return response, notSent(refused)
 	}
@@ -164,6 +160,51 @@ func (s *stub[Q, A]) callRemote(ctx context.Context, p *peer, request *Q) (respo
 	}
 	response, err = s.DecodeResponse(payload)
 	return response, verdictOf(err).Err()
+}
+
+// start is call for another node, with a callback in place of the wait.
+func (s *stub[Q, A]) start(to ring.NodeID, request *Q, deadline time.Time, done func(A, error)) (abandon func()) {
+	var none A
+	p := s.t.peer(to)
+	if p == nil || p.local {
+		done(none, notSent(notPeer(to)))
+		return func() {}
+	}
+	c := new(call)
+	c.then = func() { done(s.outcomeOf(c)) }
+	l, id, refused := s.enqueue(p, request, deadline, c)
+	if refused.Code != wire.OK {
+		done(none, notSent(refused))
+		return func() {}
+	}
+	return func() { l.forget(id, caller{call: c}) }
+}
+
+// outcomeOf decodes the response of a call that has ended. It runs on a connection's receiver, which a
+// panic must not end.
+func (s *stub[Q, A]) outcomeOf(c *call) (response A, err error) {
+	if c.verdict.Code != wire.OK {
+		return response, c.verdict.Err()
+	}
+	err = s.t.env.Panics.Do(panics.Coordinator, func() (err error) {
+		response, err = s.DecodeResponse(c.payload)
+		return err
+	})
+	return response, verdictOf(err).Err()
+}
+
+// enqueue puts a request into the next frame to a peer.
+func (s *stub[Q, A]) enqueue(p *peer, request *Q, deadline time.Time, c *call) (on *line, id uint32, refused wire.Verdict) {
+	var size int
+	encode := func(b []byte) []byte { return s.AppendRequest(b, request) }
+	if s.RequestSize != nil {
+		size = s.RequestSize(request)
+	} else {
+		encoded := s.AppendRequest(make([]byte, 0, 512), request)
+		size = len(encoded)
+		encode = func(b []byte) []byte { return append(b, encoded...) }
+	}
+	return p.enter(p.readLane(), s.Kind, requestPayload{size: size}, deadline, caller{call: c}, encode)
 }
 
 // notSentError is a verdict on a request that never left this node.

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"time"
 
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 	"github.com/dunlindb/dunlin/ring"
@@ -9,7 +10,7 @@ import (
 
 // registerReads registers the methods that Env.Handler serves.
 func (t *Transport) registerReads() {
-	t.read = Register(t, Method[wire.ReadRequest, wire.ReadAnswer]{
+	t.read = register(t, Method[wire.ReadRequest, wire.ReadAnswer]{
 		Kind: wire.KindRead, Name: "read",
 		RequestSize: wire.ReadRequestSize, AppendRequest: wire.AppendReadRequest, DecodeRequest: wire.DecodeReadRequest,
 		EncodeResponse: func(a wire.ReadAnswer) []byte {
@@ -56,9 +57,15 @@ func (t *Transport) registerReads() {
 // Read asks a node for a slice of one partition, under the rules of Register. The error is nil
 // exactly if the response's verdict is OK. The response's slices belong to the caller.
 func (t *Transport) Read(ctx context.Context, to ring.NodeID, r *wire.ReadRequest) (wire.ReadAnswer, error) {
-	a, err := t.read(ctx, to, r)
+	a, err := t.read.call(ctx, to, r)
 	a.Verdict = verdictOf(err)
 	return a, err
+}
+
+// StartRead is Read for another node, and does not block. It calls done once, unless abandon comes first.
+// done may run before StartRead returns, or on a connection's receiver, and must not block.
+func (t *Transport) StartRead(to ring.NodeID, r *wire.ReadRequest, deadline time.Time, done func(wire.ReadAnswer, error)) (abandon func()) {
+	return t.read.start(to, r, deadline, done)
 }
 
 // List asks a node for names of partitions, under the rules of Read.

@@ -52,7 +52,7 @@ type Transport struct {
 	peers                     atomic.Pointer[peerSet]
 	askers                    askers
 
-	read func(context.Context, ring.NodeID, *wire.ReadRequest) (wire.ReadAnswer, error)
+	read *stub[wire.ReadRequest, wire.ReadAnswer]
 	list func(context.Context, ring.NodeID, *wire.ListRequest) (wire.ListAnswer, error)
 	scan func(context.Context, ring.NodeID, *wire.ScanRequest) (wire.ScanAnswer, error)
 

@@ -42,16 +42,20 @@ func refusesEveryCut(t *rapid.T, b []byte, decode func([]byte) error) {
 	}
 }
 
+func drawReadRequest(t *rapid.T) ReadRequest {
+	return ReadRequest{
+		Version: rapid.Uint64().Draw(t, "version"), Table: rapid.Uint32().Draw(t, "table"),
+		Partition: append([]byte{}, drawBytes(t, "partition")...),
+		Start:     drawBound(t, "start"), End: drawBound(t, "end"),
+		Reverse: rapid.Bool().Draw(t, "reverse"), Digest: rapid.Bool().Draw(t, "digest"),
+		MaxRows: rapid.IntRange(0, 1<<31-1).Draw(t, "rows"), MaxBytes: rapid.IntRange(0, 1<<31-1).Draw(t, "bytes"),
+		Now: rapid.Int64().Draw(t, "now"), Tombstones: record.TombstoneScope(rapid.IntRange(0, 2).Draw(t, "tombstones")),
+	}
+}
+
 func TestReadRequestRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		q := ReadRequest{
-			Version: rapid.Uint64().Draw(t, "version"), Table: rapid.Uint32().Draw(t, "table"),
-			Partition: append([]byte{}, drawBytes(t, "partition")...),
-			Start:     drawBound(t, "start"), End: drawBound(t, "end"),
-			Reverse: rapid.Bool().Draw(t, "reverse"), Digest: rapid.Bool().Draw(t, "digest"),
-			MaxRows: rapid.IntRange(0, 1<<31-1).Draw(t, "rows"), MaxBytes: rapid.IntRange(0, 1<<31-1).Draw(t, "bytes"),
-			Now: rapid.Int64().Draw(t, "now"), Tombstones: record.TombstoneScope(rapid.IntRange(0, 2).Draw(t, "tombstones")),
-		}
+		q := drawReadRequest(t)
 		b := AppendReadRequest(nil, &q)
 		if len(b) != ReadRequestSize(&q) {
 			t.Fatalf("%d bytes, size says %d", len(b), ReadRequestSize(&q))

@@ -158,6 +158,18 @@ func (r *releaseCluster) storeOnlyAsHints() {
 	}
 }
 
+// checkSharedReads reads many keys from all replicas. A node of 0.8 would drop a connection that carries a shared read.
+func (r *releaseCluster) checkSharedReads(while string, n *node, shared bool) {
+	values, err := connect(r.t, 31, n).GetMany(r.t.Context(), "b", []string{"overwritten", "deleted", "absent", "overwritten"}, "all")
+	r.must(err)
+	if values[0] == nil || string(values[0].Data) != "fresh" || values[1] != nil || values[2] != nil || values[3] == nil {
+		r.t.Errorf("%s: many keys have the values %+v", while, values)
+	}
+	if count := metric(n, "dunlin_coordinator_shared_reads_total"); (count > 0) != shared {
+		r.t.Errorf("%s: %s has shared %.0f reads", while, n.host, count)
+	}
+}
+
 // checkStored reads what the release has stored through each of some nodes, from all replicas.
 func (r *releaseCluster) checkStored(while string, through ...*node) {
 	var hinted []string

@@ -153,6 +153,7 @@ func (r *releaseCluster) upgradeNodeByNode() {
 	await(t, upgradePatience, "the hints to be replayed", func() bool { return r.countedHints() == 0 })
 	r.switchOver(r.nodes[2], r.release, false)
 	r.checkStored("both versions run", last, first)
+	r.checkSharedReads("both versions run", first, false)
 	r.checkPolicies("both versions run", first)
 	r.checkLines("both versions run", last, first)
 	r.checkErasures(first, last)
@@ -174,6 +175,7 @@ func (r *releaseCluster) upgradeNodeByNode() {
 	stopWriters()
 	programs.finish()
 	r.checkStored("all nodes are upgraded", last, first)
+	r.checkSharedReads("all nodes are upgraded", first, true)
 	r.checkStreamNamedAsBucket(first)
 	r.rollBackAfterUpgrade(first)
 

@@ -280,23 +280,7 @@ func (r *reading) partitions(keys [][]byte) error {
 		}
 		return r.partition(keys[0], first)
 	}
-	var (
-		first = make([]*coordinator.ReadResult, len(keys))
-		errs  = make([]error, len(keys))
-		each  = largeBytes / min(len(keys), readsAtOnce)
-		all   sync.WaitGroup
-	)
-	ask := func(i int) {
-		errs[i] = r.env.Panics.Do(panics.CQL, func() (err error) {
-			first[i], err = r.ask(keys[i], r.resumed(keys[i]).Suffix, each)
-			return err
-		})
-	}
-	for i := 1; i < len(keys); i++ {
-		all.Go(func() { ask(i) })
-	}
-	ask(0)
-	all.Wait()
+	first, errs := r.askMany(keys)
 	for i := 0; i < len(keys) && !r.page.Done(); i++ {
 		if errs[i] != nil {
 			return errs[i]
@@ -306,6 +290,32 @@ func (r *reading) partitions(keys [][]byte) error {
 		}
 	}
 	return nil
+}
+
+// askMany reads the beginnings of some partitions: together, and then by itself each that this has left out.
+func (r *reading) askMany(keys [][]byte) ([]*coordinator.ReadResult, []error) {
+	each := largeBytes / min(len(keys), readsAtOnce)
+	requests := make([]*coordinator.ReadRequest, len(keys))
+	for i, key := range keys {
+		requests[i] = r.sliceOf(key, r.resumed(key).Suffix, each)
+	}
+	results := r.env.Coordinator.ReadMany(r.ctx, requests, each)
+	errs := make([]error, len(keys))
+	var alone sync.WaitGroup
+	for i, result := range results {
+		if result != nil {
+			r.recordRead(result)
+			continue
+		}
+		alone.Go(func() {
+			errs[i] = r.env.Panics.Do(panics.CQL, func() (err error) {
+				results[i], err = r.send(requests[i])
+				return err
+			})
+		})
+	}
+	alone.Wait()
+	return results, errs
 }
 
 // resumed is where the page before has ended, if that is in this partition.
@@ -318,6 +328,16 @@ func (r *reading) resumed(key []byte) plan.Position {
 
 // ask reads rows of a partition after a suffix; nil is from the beginning.
 func (r *reading) ask(key, after []byte, maxBytes int) (*coordinator.ReadResult, error) {
+	request := r.sliceOf(key, after, maxBytes)
+	// A takeover starts the statement again, and would lose the earlier steps of a long one.
+	if request != nil && after == nil && r.mayInline() {
+		request.Standby = r.session.Standby
+	}
+	return r.send(request)
+}
+
+// sliceOf returns the request for ask, or nil if no row can match.
+func (r *reading) sliceOf(key, after []byte, maxBytes int) *coordinator.ReadRequest {
 	request := &coordinator.ReadRequest{Table: r.table, Partition: key, Reverse: r.page.Reverse, MaxBytes: maxBytes, Options: r.options}
 	if all, each := r.page.Wants(); !r.page.Filters() {
 		request.MaxRows = min(cmp.Or(all, each), cmp.Or(each, all))
@@ -334,18 +354,26 @@ func (r *reading) ask(key, after []byte, maxBytes int) (*coordinator.ReadResult,
 		}
 	}
 	if request.Start, request.End = span.Start, span.End; span.Empty() {
-		return &coordinator.ReadResult{}, nil
+		return nil
 	}
-	// A takeover starts the statement again, and would lose the earlier steps of a long one.
-	if after == nil && r.mayInline() {
-		request.Standby = r.session.Standby
+	return request
+}
+
+// send runs a request of sliceOf.
+func (r *reading) send(request *coordinator.ReadRequest) (*coordinator.ReadResult, error) {
+	if request == nil {
+		return &coordinator.ReadResult{}, nil
 	}
 	result, err := askReplicas(r, r.env.Coordinator.Read, request)
 	if err != nil {
 		return nil, err
 	}
-	r.account.RecordReads(1, len(result.Rows), cellBytes(&result.Static)+coordinator.RowBytes(result.Rows))
+	r.recordRead(result)
 	return result, nil
+}
+
+func (r *reading) recordRead(result *coordinator.ReadResult) {
+	r.account.RecordReads(1, len(result.Rows), cellBytes(&result.Static)+coordinator.RowBytes(result.Rows))
 }
 
 // mayInline reports whether the statement could be left behind in a stuck read: it has no permit of

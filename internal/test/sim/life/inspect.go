@@ -139,6 +139,7 @@ func (w *world) scrape(m *machine) {
 		w.violate(BrokenPromise, "a block of machine %d has failed its check", m.index)
 	}
 	m.work.current = work{sums["dunlin_antientropy_pulled_rows_total"], sums["dunlin_storage_pebble_wal_written_bytes_total"]}
+	w.noteSharedReads(sums)
 	for event, metric := range map[string]string{
 		"compressed message": "dunlin_transport_compression_saved_bytes_total",
 		"seal":               "dunlin_storage_sealed_rows_total", "merge": "dunlin_storage_merged_rows_total",

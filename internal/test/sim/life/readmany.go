@@ -3,10 +3,12 @@ package life
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"net/http"
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/quorum"
 )
 
 // readResult is an item of the response to POST /v1/read.
@@ -30,6 +32,13 @@ type plannedRead struct {
 // readMany reads events and values in one request. Each item must do what a request of its own must.
 func (w *world) readMany() {
 	reads := []plannedRead{w.planRead(), w.planRead(), w.planRead()}
+	for count := oneOf(w.extra, 3, 8, 32); len(reads) < count; {
+		if w.extra.IntN(4) == 0 {
+			reads = append(reads, oneOf(w.extra, reads...)) // a repeated key
+		} else {
+			reads = append(reads, w.planRead())
+		}
+	}
 	tenant := oneOf(w.extra, "", "", "a")
 	if tenant != "" {
 		reads = append(reads, w.planHiddenRead(tenant+"b"))
@@ -77,6 +86,22 @@ func (w *world) readMany() {
 		}
 		r.partition = reads[i].partition
 		w.explainResponse(got, result.Status)
+	}
+}
+
+// sharedRead names the event that an item went to its replicas together with others. Its outcome is served or repeated.
+func sharedRead(outcome, level string) string {
+	return "shared read that was " + outcome + " at " + level
+}
+
+// noteSharedReads takes a node's metrics by series.
+func (w *world) noteSharedReads(sums map[string]float64) {
+	for level := range quorum.Level(quorum.Levels) {
+		for _, outcome := range []string{"served", "repeated"} {
+			if sums[fmt.Sprintf(`dunlin_coordinator_shared_reads_total{level=%q,outcome=%q}`, level.String(), outcome)] > 0 {
+				w.happened(sharedRead(outcome, level.String()))
+			}
+		}
 	}
 }
 

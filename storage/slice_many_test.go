@@ -1,0 +1,51 @@
+package storage
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"github.com/dunlindb/dunlin/internal/model/record"
+)
+
+func TestSliceManyLeavesOutCachedHeads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newNumbered(t, openTest(t))
+		p.writeEach(cachedRangesMin, func(i int) [2][]byte { return p.deleteRows(10+2*i, 11+2*i, 1) })
+		p.read(p.request(1, 2))
+		synctest.Wait()
+		if p.cachedRuns() == 0 {
+			t.Fatal("the head is not cached")
+		}
+		cached, whole, other := *p.request(1, 2), *p.request(1, 2), *p.request(1, 2)
+		whole.Tombstones, other.Partition = record.AllTombstones, []byte("other")
+		var found []int
+		_, err := p.e.SliceMany(t.Context(), []SliceRequest{cached, whole, other, cached}, new(Slice), func(i int) bool {
+			found = append(found, i)
+			return true
+		})
+		if err != nil || !slices.Equal(found, []int{1, 2}) {
+			t.Errorf("the slices %v are read: %v", found, err)
+		}
+	})
+}
+
+// The head that hides a row is purged with it during the call. The iterator still has the row.
+func TestSliceManyFindsAHeadThatIsPurgedMeanwhile(t *testing.T) {
+	p := newNumbered(t, openTest(t))
+	p.write(p.row(1, 1), p.deleteRows(1, 2, 5))
+	q := *p.request(1, 2)
+	part := uint32(record.PartOf(q.Token))
+	q.Heads = new(Windows)
+	q.Heads.Add(q.Shape.Table, part)
+	var out Slice
+	var live []int
+	_, err := p.e.SliceMany(t.Context(), []SliceRequest{q, q}, &out, func(int) bool {
+		live = append(live, out.Live)
+		q.Heads.Remove(q.Shape.Table, part)
+		return true
+	})
+	if err != nil || !slices.Equal(live, []int{0, 0}) {
+		t.Errorf("the slices have %v live rows: %v", live, err)
+	}
+}
