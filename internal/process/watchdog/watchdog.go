@@ -15,7 +15,6 @@ package watchdog
 
 import (
 	"errors"
-	"math/rand/v2"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -100,7 +99,7 @@ func (w *Watchdog) Begin(c *Call) bool {
 	if inDebt := w.earnToken(); inDebt || w.hasCallBefore(c.Start.Add(-c.HedgeDelay)) {
 		return false
 	}
-	s := &w.shards[rand.IntN(len(w.shards))]
+	s := w.shardAt(c.Start)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.count >= s.limit {
@@ -116,6 +115,12 @@ func (w *Watchdog) Begin(c *Call) bool {
 		time.AfterFunc(Patience, s.check)
 	}
 	return true
+}
+
+// shardAt spreads calls by their start, since a shared counter would be written by all cores.
+func (w *Watchdog) shardAt(start time.Time) *shard {
+	const golden = 0x9e3779b97f4a7c15 // mixes the bits of a clock that ticks in round steps
+	return &w.shards[(uint64(start.Nanosecond())*golden>>32)%uint64(len(w.shards))]
 }
 
 // earnToken reports whether the bucket is still in debt. It writes nothing while the bucket is full.
