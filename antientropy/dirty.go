@@ -68,13 +68,14 @@ func (h *hasher) worthALook(ctx context.Context, v *schema.View, id token.RangeI
 }
 
 // candidates lists the leaves of a range that may be due. A clean leaf is due only if it has something to
-// purge. Otherwise the dirty ones are enough, and their records need not be read.
+// purge. The range's summary knows that, and reads the records once after each change, for comparisons too.
+// The end of cooldowns concerns all leaves.
 func (h *hasher) candidates(ctx context.Context, v *schema.View, id token.RangeID) ([]record.LeafState, error) {
 	purgeable, err := h.purgeable(ctx, v, id)
 	switch {
 	case err != nil:
 		return nil, err
-	case purgeable:
+	case purgeable || h.endCooldowns[id].Load():
 		return h.env.Leaves.InRange(ctx, id)
 	}
 	return h.env.Leaves.DirtyInRange(id), nil

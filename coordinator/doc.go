@@ -56,6 +56,8 @@
 // # Goroutines
 //
 // A write has none of its own: acknowledgements arrive on the transport's. Each request of a driver
-// takes one from a pool, unless it is inline or a read of another node. All count as open work, and end by their deadline.
-// Run waits for them when it is stopped. The packages quorum, page, pace and internal/fanout do no I/O.
+// takes one from a pool, unless it is inline or a read of another node. Those goroutines count as open
+// work, and end by their deadline. Run waits for them when it is stopped.
+//
+// The packages quorum, page, pace and internal/fanout do no I/O.
 package coordinator

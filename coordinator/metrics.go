@@ -94,7 +94,7 @@ func newMetrics(r prometheus.Registerer, a *admission, p *pace.Pacer) (*metrics,
 	m.bundled = set.Counter("bundled_groups_total", "Mutation batches that shared a request to a replica with those of other replica sets, counted for each replica.")
 	m.rowsRead = set.Counter("rows_read_total", "Rows returned by the reads that this node coordinated.")
 	m.mismatches = set.Counter("digest_mismatches_total", "Reads for which replicas returned different data.")
-	m.manyReads = set.Counters("shared_reads_total", "Reads of POST /v1/read and of CQL's IN that were sent to replicas together, by consistency level and outcome: "+
+	m.manyReads = set.Counters("shared_reads_total", "Reads of POST /v1/read and of CQL's IN that this node tried to send to replicas together, by consistency level and outcome: "+
 		"served, or repeated by itself, mostly because the replicas differed or the response was full.", "level", "outcome")
 	m.shortReads = set.Counter("short_read_requests_total", "Follow-up requests to replicas whose rows did not fill a page after merging (short-read protection).")
 	m.scanRounds = set.Counter("scan_legs_total", "Rounds of requests to replicas made by table scans. A page takes one or more.")

@@ -40,12 +40,14 @@ func (c *Coordinator) ReadMany(ctx context.Context, requests []*ReadRequest, byt
 	}
 	first := m.reads[0].request
 	options := first.Options
-	if !c.mayShareReads(&options) || c.admission.BeginRead() != nil {
+	wait := min(c.readTimeout(&options)/sharedWaitPart, sharedWaitMax)
+	// Where even single reads take nearly that long, a shared one would only use up their time.
+	isNear := 2*c.latencies.Hedge(operation{Table: first.Table.ID, Op: opRead}) <= wait
+	if !isNear || !c.mayShareReads(&options) || c.admission.BeginRead() != nil {
 		return results
 	}
 	defer c.admission.EndRead()
 	e := execution{op: opRead, table: first.Table, tracer: tracerOf(ctx), start: time.Now()}
-	wait := min(c.readTimeout(&options)/sharedWaitPart, sharedWaitMax)
 	_ = c.withView(ctx, e, wait, m.run) // Read finds the same failure for each read that it concerns
 
 	served, spent := 0, time.Since(e.start)
@@ -87,7 +89,7 @@ type sharedRead struct {
 	request *ReadRequest
 	token   token.Token
 
-	set    int // of the driver's replica sets, which only a failure for some ranges would change
+	set    int // index in machine.Sets(); it is stable, since no failure here splits a set
 	asked  wire.ReadRequest
 	result ReadResult // without a page unless the read was served
 }

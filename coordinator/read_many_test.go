@@ -155,6 +155,7 @@ func TestSomeReadsShareNoRequest(t *testing.T) {
 		s := newSharing(t, 3)
 		s.readAll(ReadOptions{Level: quorum.Quorum, Serial: true})
 		s.readAll(ReadOptions{Level: quorum.Quorum, Receipt: true})
+		s.readAll(ReadOptions{Level: quorum.Quorum, Timeout: 2 * s.c.cfg.HedgeDelay})
 		besideRelease08 := kit.Cluster(t, kit.Members(3), 3, kit.Rows, kit.Days)
 		besideRelease08.Origin.Features = schema.FeatureRelease09 - 1
 		view := besideRelease08.View()

@@ -28,6 +28,9 @@ func (e *Engine) SliceMany(ctx context.Context, requests []SliceRequest, out *Sl
 		headless[i] = !requests[i].mayHaveHead()
 	}
 	for last = range requests {
+		if err := ctx.Err(); err != nil { // a slice of few rows does not look
+			return last, err
+		}
 		s.q, s.wasHeadless = &requests[last], headless[last]
 		if !s.wasHeadless && s.wantsCachedHead(e) {
 			continue

@@ -1,6 +1,8 @@
 package storage
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -28,6 +30,20 @@ func TestSliceManyLeavesOutCachedHeads(t *testing.T) {
 			t.Errorf("the slices %v are read: %v", found, err)
 		}
 	})
+}
+
+func TestSliceManyEndsWithItsContext(t *testing.T) {
+	p := newNumbered(t, openTest(t))
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	q := *p.request(1, 2)
+	last, err := p.e.SliceMany(ctx, []SliceRequest{q, q, q}, new(Slice), func(int) bool {
+		cancel()
+		return true
+	})
+	if last != 1 || !errors.Is(err, context.Canceled) {
+		t.Errorf("at the slice %d: %v", last, err)
+	}
 }
 
 // The head that hides a row is purged with it during the call. The iterator still has the row.

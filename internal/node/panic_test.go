@@ -40,6 +40,11 @@ func (c *faultyCoordinator) fault() {
 	}
 }
 
+// ReadMany leaves each read to Read.
+func (*faultyCoordinator) ReadMany(_ context.Context, requests []*coordinator.ReadRequest, _ int) []*coordinator.ReadResult {
+	return make([]*coordinator.ReadResult, len(requests))
+}
+
 func (c *faultyCoordinator) Read(ctx context.Context, q *coordinator.ReadRequest) (*coordinator.ReadResult, error) {
 	c.fault()
 	return c.Coordinator.Read(ctx, q)

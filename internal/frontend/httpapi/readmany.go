@@ -71,7 +71,11 @@ func (a *API) readMany(w *answer, r *http.Request) error {
 	}
 	runner := readRunner{
 		Coordinator: a.env.Coordinator, Workers: &a.workers, Panics: a.env.Panics,
-		SharedBytes: atOnce * each / 2, AtOnce: atOnce, Bytes: pageBytes, BeginWithin: cmp.Or(q.timeout, readsBeginWithin),
+		AtOnce: atOnce, Bytes: pageBytes, BeginWithin: cmp.Or(q.timeout, readsBeginWithin),
+	}
+	// Each replica sends at least one row, so large rows that are read together could exceed the memory that is held.
+	if each == readBytes {
+		runner.SharedBytes = atOnce * each / 2
 	}
 	clock, size := runner.Run(r.Context(), reads)
 	w.seen(clock)

@@ -69,7 +69,7 @@ type readRunner struct {
 	Workers     *workers.Pool
 	Panics      *panics.Guard
 
-	SharedBytes int           // of the rows that are read together
+	SharedBytes int           // of the rows that are read together; 0: none are
 	AtOnce      int           // reads that run by themselves at the same time
 	Bytes       int           // of results; the result that exceeds it is the last
 	BeginWithin time.Duration // no read begins later
@@ -126,6 +126,10 @@ func groupByTable(reads []pointRead) (groups [][]*pointRead) {
 
 // readTogether serves reads of one table, or adds them to those that run by themselves.
 func (r *readRun) readTogether(reads []*pointRead) {
+	if r.SharedBytes == 0 || r.bytes.Load() >= int64(r.Bytes) {
+		r.reads = append(r.reads, reads...)
+		return
+	}
 	requests := make([]*coordinator.ReadRequest, len(reads))
 	for i, read := range reads {
 		requests[i] = &read.Request
