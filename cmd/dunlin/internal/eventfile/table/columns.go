@@ -30,6 +30,9 @@ type column struct {
 	hasFraction bool  // a cell is a number under only one mark, and has that mark
 	mayBePhones bool
 	hasQuantity bool
+
+	hasShortNumber, hasInternationalNumber bool
+
 	// undecided are the separators of the cells that have another value under each mark, such as 1.234.
 	undecided      marks
 	firstUndecided sample
@@ -96,6 +99,8 @@ func (c *column) add(cell sample) {
 		c.mayBePhones, c.firstText = true, cell
 	}
 	c.hasQuantity = c.hasQuantity || isQuantity(cell.text)
+	c.hasShortNumber = c.hasShortNumber || isShortNumber(cell.text)
+	c.hasInternationalNumber = c.hasInternationalNumber || isInternationalNumber(cell.text)
 }
 
 // decimal is how the column's cells are read. It must have been settled.
@@ -117,14 +122,18 @@ type convention struct {
 	mayHaveCommas bool
 	// hasOnlyCommas says that 1,234 is a fraction. Where commas separate the columns, 8,10 may be a list, and shows nothing.
 	hasOnlyCommas bool
+	// hasPointGroups says that a column has cells such as 1.234.567, beside which 1.234 may be over a thousand.
+	hasPointGroups bool
 }
 
-func (all columns) convention(flag Decimal, delimiter rune) convention {
-	table := convention{flag: flag}
+func (all columns) convention(flag Decimal, h *header) convention {
+	table, delimiter := convention{flag: flag}, h.delimiter
 	for i := range all {
-		if all[i].hasFraction {
+		isClock := len(h.time) > 1 && slices.Contains(h.time, i) // such as 10.30
+		if all[i].hasFraction && !isClock {
 			table.shown |= all[i].possible
 		}
+		table.hasPointGroups = table.hasPointGroups || (all[i].possible == commaMark && !all[i].hasFraction)
 	}
 	table.mayHaveCommas = flag == Comma
 	if flag == UnknownDecimal {
@@ -143,21 +152,22 @@ func (c *column) settle(table convention) bool {
 	case c.possible == commaMark && !table.mayHaveCommas: // such as the version 1.100.200, or the list 8,10 under --decimal point
 		c.possible = 0
 	case c.possible == 0 || c.hasFraction:
-	case c.mayBePhones && !c.hasQuantity:
+	case c.mayBePhones && !c.hasQuantity && (c.hasInternationalNumber || !c.hasShortNumber):
 		c.possible = 0
 	case c.possible != bothMarks || c.undecided == 0:
 	case table.flag == Comma, c.undecided == commaMark && table.hasOnlyCommas:
 		c.possible = commaMark
 	default:
 		c.possible = pointMark
-		return table.flag == Point || (c.undecided == pointMark && !table.mayHaveCommas)
+		mayBeThousands := table.mayHaveCommas || (table.hasPointGroups && table.shown == 0)
+		return table.flag == Point || (c.undecided == pointMark && !mayBeThousands)
 	}
 	return true
 }
 
 // settleColumns precedes the storing of rows. A later cell that contradicts them is a doubt.
 func (r *Reader) settleColumns() {
-	table := r.columns.convention(r.o.Decimal, r.header.delimiter)
+	table := r.columns.convention(r.o.Decimal, r.header)
 	for i := range r.columns {
 		c := &r.columns[i]
 		if cell := c.firstUndecided; !c.settle(table) {

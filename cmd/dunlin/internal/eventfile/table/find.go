@@ -17,8 +17,9 @@ import (
 const (
 	// titleLinesMax is how many lines may stand above the header, and how many the header may have.
 	titleLinesMax = 20
-	// sampleLines is how many lines below a header show whether it is one.
-	sampleLines = 30
+	// sampleLines is how many of the first lines show which of them is the header. All candidates are
+	// judged by the same lines: otherwise a row could beat the header, only because it sees one row more.
+	sampleLines = 50
 	// peekedLinesMax bounds the search, also in a table that has thousands of empty rows.
 	peekedLinesMax = 200
 	// Delimiters are those that tables usually have.
@@ -63,6 +64,9 @@ func (r *Reader) findHeader() error {
 		r.doubts.add(aboutTitle, "the header seems to be line %d, but the lines above it may be a table too. If they are a title, give --skip-lines %d. "+
 			"Otherwise load each table as a file of its own, or give --skip-lines 0", c.firstLine, c.firstLine-1)
 	}
+	if r.o.NoTime {
+		r.doubtUntimedHeader(c)
+	}
 	if c.doubt != "" {
 		r.doubts.add(aboutTimeColumn, "%s", c.doubt)
 	}
@@ -74,6 +78,26 @@ func (r *Reader) findHeader() error {
 	r.header = c.header
 	r.columns = newColumns(len(c.names), r.o.Decimal)
 	return nil
+}
+
+// doubtUntimedHeader looks for the other readings that a column of times would rule out.
+func (r *Reader) doubtUntimedHeader(c *candidate) {
+	if r.o.SkipLines == nil && c.lacksNames() && countTexts(c.rows[0]) == len(c.names) && !slices.ContainsFunc(c.rows[0], isNumber) {
+		r.doubts.add(aboutTitle, "line %d names only some of the columns, so it may be a title. If so, give --skip-lines %d. If it is the header, give --skip-lines %d",
+			c.firstLine, c.lastLine, c.firstLine-1)
+	}
+	if r.o.Delimiter != 0 || c.delimiter == '\t' { // no text has tabs by chance
+		return
+	}
+	for _, delimiter := range strings.ReplaceAll(Delimiters, string(c.delimiter), "") {
+		rival := r.candidateAt(c.firstLine-r.in.lines-1, delimiter, nil)
+		if countTexts(rival.names) < 2 || strings.Contains(strings.Join(rival.names, ""), `"`) {
+			continue
+		}
+		if r.sample(rival, c.below); len(rival.rows) > 0 && len(rival.rows) >= len(c.rows) {
+			r.doubts.add(aboutWidth, "both %q and %q may separate the columns: give --delimiter", c.delimiter, delimiter)
+		}
+	}
 }
 
 func (r *Reader) skipTitle() error {
@@ -108,7 +132,7 @@ func (r *Reader) evidentHeader() *candidate {
 
 // likeliestHeader returns the first candidate if none explains any row, and nil if there is no line with text.
 func (r *Reader) likeliestHeader() (best *candidate) {
-	highest := make([]int, 3)
+	highest := make([]int, 4)
 	for c := range r.candidates {
 		if r.o.NoTime && best != nil && c.firstLine > best.firstLine && slices.Max(highest) > 0 {
 			break // without times, no later line is more certain
@@ -118,7 +142,7 @@ func (r *Reader) likeliestHeader() (best *candidate) {
 		if best != nil && !isPossible {
 			continue
 		}
-		r.sample(c, sampleLines)
+		r.sample(c, sampleLines-1-len(c.title))
 		if best = cmp.Or(best, c); isPossible && slices.Compare(c.fitness(r.o), highest) > 0 {
 			best, highest = c, c.fitness(r.o)
 		}
@@ -252,10 +276,11 @@ func (c *candidate) judge(below [][]string, o Options) {
 }
 
 // fitness says how well a candidate explains the rows below it: by the cells of those that have a time,
-// by whether it names the time, and by the cells of all rows if most fit. It counts cells, because the
-// lines of a title may be a small table themselves, such as "From;1.3.2026" and "To;31.3.2026".
+// by whether it names the time, by whether it names all columns, and by the cells of all rows if most
+// fit. It counts cells, because the lines of a title may be a small table themselves, such as
+// "From;1.3.2026" and "To;31.3.2026".
 func (c *candidate) fitness(o Options) []int {
-	timed, named, fitting := 0, 0, 0
+	timed, named, complete, fitting := 0, 0, 0, 0
 	for _, row := range c.rows {
 		if c.time != nil && isTime(c.timeOf(row, o.Decimal), o) {
 			timed += len(row)
@@ -264,10 +289,20 @@ func (c *candidate) fitness(o Options) []int {
 	if c.namesTime(o) {
 		named = 1
 	}
+	if timed > 0 && !c.lacksNames() {
+		complete = 1
+	}
 	if 2*len(c.rows) > c.below {
 		fitting = len(c.rows) * len(c.names)
 	}
-	return []int{timed, named, fitting}
+	return []int{timed, named, complete, fitting}
+}
+
+// lacksNames reports whether a column with text has no name, as below a title that a spreadsheet has padded.
+// The first column does not count, since pandas gives its index no name.
+func (c *candidate) lacksNames() bool {
+	unnamed := c.columnsWhere(c.rows, func(i int, _ string) bool { return i > 0 && c.names[i] == "" })
+	return unnamed != nil
 }
 
 func (c *candidate) namesTime(o Options) bool { return !o.NoTime && c.namedTime(o) != nil }
@@ -306,7 +341,7 @@ func (c *candidate) titleMayBeData(o Options) bool {
 		case o.NoTime && (!isHeading || len(line) == 1):
 			return true
 		case isHeading || at < 0:
-		case at == 0 || c.isWhole(line, o) && len(line) > 2:
+		case at == 0, len(line) > 2 && c.isWhole(line, o), countTexts(line) > 2 && slices.ContainsFunc(line, isNumber):
 			return true
 		default:
 			timed++
@@ -322,12 +357,25 @@ func (c *candidate) hasTimeAsName(o Options) bool {
 
 var year = regexp.MustCompile(`^(19|20)\d\d$`)
 
-// isRow reports whether a candidate is like the row below it. Where the rows have times, the cell above those decides.
-// Years and dates may be names, above numbers.
+// isRow reports whether a candidate is like the row below it. A name such as "date" above the times settles that.
+// Dates may be names above numbers, and so may a year beside another period, and whole numbers after the unnamed index of pandas.
 func (c *candidate) isRow(o Options) bool {
-	if c.time != nil {
-		return showsTime(c.names[c.time[0]], o) || (!c.namesTime(o) && isClock(c.names[c.time[0]]))
+	mayBeName := func(string) bool { return false }
+	periods := slices.DeleteFunc(slices.Clone(c.names), func(name string) bool { return !year.MatchString(name) && !isDate(name, o) })
+	if len(periods) > 1 {
+		mayBeName = year.MatchString
 	}
+	if c.time != nil {
+		switch above := c.names[c.time[0]]; {
+		case showsTime(above, o), !c.namesTime(o) && isClock(above):
+			return true
+		case c.namesTime(o), isNameOfTime(above):
+			return false
+		case above == "":
+			mayBeName = isDigits
+		}
+	}
+	isAmount := func(cell string) bool { return isNumber(cell) || isFormattedNumber(cell) }
 	for i, name := range c.names {
 		below := ""
 		if len(c.rows) > 0 {
@@ -336,7 +384,7 @@ func (c *candidate) isRow(o Options) bool {
 		if showsTime(name, o) && (hasClock.MatchString(name) || showsTime(below, o)) {
 			return true
 		}
-		if isNumber(name) && isNumber(below) && !year.MatchString(name) {
+		if isAmount(name) && isAmount(below) && !mayBeName(name) {
 			return true
 		}
 	}
@@ -371,7 +419,7 @@ func (c *candidate) advise(o Options) string {
 	if len(c.rows) == 0 || len(c.names) == 1 {
 		return fmt.Sprintf(". If that is a title, give --skip-lines %d. If its columns are not separated by %q, give --delimiter", c.lastLine, c.delimiter)
 	}
-	if i := slices.IndexFunc(c.names, namedAsTime.MatchString); i >= 0 && c.time == nil && !o.NoTime {
+	if i := slices.IndexFunc(c.names, isNameOfTime); i >= 0 && c.time == nil && !o.NoTime {
 		if _, err := o.Times.Parse(timeText(c.rows[0][i], o.Decimal)); err != nil {
 			return fmt.Sprintf(". With --time-field '%s', the first time %v", c.field(i), err)
 		}

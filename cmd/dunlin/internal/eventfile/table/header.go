@@ -192,8 +192,12 @@ func (h *header) isOtherHeader(cells []string) bool {
 		return false
 	}
 	if h.time == nil {
-		isForeign := func(cell string) bool { return !slices.Contains(h.names, strings.TrimSpace(cell)) }
-		if slices.ContainsFunc(cells, isForeign) {
+		isForeign := func(cell string) bool { return !hasText(cell) || !slices.Contains(h.names, strings.TrimSpace(cell)) }
+		if !slices.ContainsFunc(cells[:min(len(cells), 3)], func(cell string) bool { return !isForeign(cell) }) {
+			return false // as for nearly all rows; the search below is slow in a wide table
+		}
+		known := slices.DeleteFunc(slices.Clone(cells), isForeign)
+		if 2*len(known) <= len(cells) || (len(known) < len(cells) && slices.ContainsFunc(cells, isNumber)) {
 			return false
 		}
 	} else if time := cells[h.time[0]]; !hasText(time) || strings.ContainsAny(time, "0123456789") {

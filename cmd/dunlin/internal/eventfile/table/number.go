@@ -46,12 +46,17 @@ func (d Decimal) plain(cell string) string {
 		pattern, mark = withComma, ','
 	}
 	cell = withUsualMinus(cell)
-	// The first two cases spare most cells the expression.
+	whole, separator, fraction := splitAtSeparator(cell)
+	// All but the last case spare most cells the expression, which would take half of a load's time.
 	switch {
-	case cell == "" || !strings.ContainsRune("0123456789-+.,", rune(cell[0])):
+	case cell == "" || !strings.ContainsRune("0123456789-+.,", rune(cell[0])) || strings.ContainsAny(cell, ":/"):
 		return ""
 	case isDigits(cell) && cell[0] != '0' && len(cell) <= digitsMax:
 		return cell
+	case separator == mark && (whole == "0" || whole[0] != '0'):
+		return whole + "." + fraction
+	case separator != 0 && len(fraction) != 3: // it separates no thousands
+		return ""
 	case !pattern.MatchString(cell):
 		return ""
 	}
@@ -77,6 +82,15 @@ func (d Decimal) plain(cell string) string {
 	return digits
 }
 
+// splitAtSeparator splits digits, a point or a comma, and digits. For any other cell, the separator is 0.
+func splitAtSeparator(cell string) (whole string, separator rune, fraction string) {
+	at := strings.IndexAny(cell, ".,")
+	if at < 0 || !isDigits(cell[:at]) || !isDigits(cell[at+1:]) {
+		return "", 0, ""
+	}
+	return cell[:at], rune(cell[at]), cell[at+1:]
+}
+
 // withUsualMinus rewrites the minus of typography, and the one that accounting programs put after a fraction.
 func withUsualMinus(cell string) string {
 	if digits, ok := strings.CutPrefix(cell, "−"); ok {
@@ -96,10 +110,17 @@ func mayBePhoneNumber(cell string) bool {
 	return (cell[0] == '+' || len(groups) > 2) && !strings.ContainsAny(cell, ".,-−")
 }
 
+const phoneDigitsMin = 7
+
 // isQuantity is for a cell that is a number. It reports whether no column of phone numbers would have that cell.
-func isQuantity(cell string) bool {
-	const phoneDigitsMin = 7
-	return strings.ContainsAny(cell, ".,-−") || (isDigits(cell) && len(cell) < phoneDigitsMin)
+func isQuantity(cell string) bool { return strings.ContainsAny(cell, ".,-−") }
+
+// isShortNumber recognizes what is a quantity beside 555 123 456, but may be a short code beside +4930123456.
+func isShortNumber(cell string) bool { return isDigits(cell) && len(cell) < phoneDigitsMin }
+
+func isInternationalNumber(cell string) bool {
+	digits, hasPlus := strings.CutPrefix(cell, "+")
+	return hasPlus && isDigits(digits) && len(digits) >= phoneDigitsMin
 }
 
 var formatted = regexp.MustCompile(`^[-−(]?\p{Sc}?\pZ?\p{Nd}+(?:[.,'’\pZ]\p{Nd}{3})*(?:[.,．]\p{Nd}+)?(?:[eE][-+]\d+)?\pZ?[-)%\p{Sc}]?$`)

@@ -107,8 +107,13 @@ func (r *Reader) quotedRow() ([]string, error) {
 func (r *Reader) hasSwallowedRows() bool {
 	h := r.header
 	lines := splitLines(string(r.in.written()), h.delimiter)
-	if len(lines) == 1 || !h.isWhole(lines[0], r.o) {
+	if len(lines) == 1 {
 		return false
+	}
+	if !h.isWhole(lines[0], r.o) {
+		// The last line of any cell ends as a row does. So a later line counts only if the row's time came before.
+		hasTime := h.time != nil && slices.Max(h.time) < len(lines[0]) && isTime(h.timeOf(lines[0], r.o.Decimal), r.o)
+		return hasTime && slices.ContainsFunc(lines[1:], func(cells []string) bool { return h.isWhole(cells, r.o) })
 	}
 	fitting, timed := 0, 0
 	for _, cells := range lines[1:] {

@@ -17,9 +17,18 @@ var (
 	clockDigits = regexp.MustCompile(`^(?:\d{1,6}|\d\d?\.\d\d)$`)
 	hasClock    = regexp.MustCompile(`\d:\d\d`)
 	// shortYear matches a date that no parser reads without a format, such as 14.03.26 or 3/14/26.
-	shortYear   = regexp.MustCompile(`^(?:[0-3]\d[.-][0-3]\d[.-]|[0-3]?\d/[0-3]?\d/)\d\d(?:$| )`)
-	namedAsTime = regexp.MustCompile(`(?i)time|dat[eu]|zeit|stamp|epoch|created|_at$|^(?:ts?|at|when)$`)
+	shortYear = regexp.MustCompile(`^(?:[0-3]\d[.-][0-3]\d[.-]|[0-3]?\d/[0-3]?\d/)\d\d(?:$| )`)
+	midnight  = regexp.MustCompile(`[ T]00:00(?::00(?:\.0+)?)?$`)
+
+	namedAsTime  = regexp.MustCompile(`(?i)time|dat[eu]|zeit|stamp|epoch|unix|created|_at$|^(?:ts?|at|when|day|tag)$`)
+	namedAsOther = regexp.MustCompile(`(?i:candidate|mandate|[_ -](?:id|by|no|nr|number)$)|[a-z](?:Id|ID|By)$`)
+	namedAsDate  = regexp.MustCompile(`(?i)(?:^|[_ -])date(?:$|[_ -])|datum|^day$`)
+	namedAsClock = regexp.MustCompile(`(?i)^(?:uhrzeit|zeit|clock)$`)
 )
+
+func isNameOfTime(name string) bool {
+	return namedAsTime.MatchString(name) && !namedAsOther.MatchString(name)
+}
 
 // timeOf joins the cells of a row's time.
 func (h *header) timeOf(cells []string, flag Decimal) string {
@@ -29,6 +38,9 @@ func (h *header) timeOf(cells []string, flag Decimal) string {
 	var parts []string
 	for _, i := range h.time {
 		parts = append(parts, strings.TrimSpace(cells[i]))
+	}
+	if isClock(parts[1]) {
+		parts[0] = midnight.ReplaceAllString(parts[0], "")
 	}
 	return strings.Join(parts, " ")
 }
@@ -64,9 +76,9 @@ func isNumber(cell string) bool {
 
 func isClock(cell string) bool { return clockAlone.MatchString(strings.TrimSpace(cell)) }
 
-// isDate recognizes a time without a time of day.
+// isDate recognizes a time without a time of day, or with the midnight that databases add to a date.
 func isDate(cell string, o Options) bool {
-	return !hasClock.MatchString(cell) && isSpelledTime(cell, o)
+	return !hasClock.MatchString(midnight.ReplaceAllString(strings.TrimSpace(cell), "")) && isSpelledTime(cell, o)
 }
 
 func isSpelledTime(cell string, o Options) bool {
@@ -119,8 +131,9 @@ func (h *header) findTime(rows [][]string, o Options) (doubt string) {
 	}
 	clocks := h.columnsWhere(rows, func(_ int, cell string) bool { return isClock(cell) })
 	dates := h.columnsWhere(rows, func(_ int, cell string) bool { return isDate(cell, o) })
+	numberedDates := h.columnsWhere(rows, h.isNumberedDate)
 	if h.time != nil {
-		if slices.Contains(clocks, h.time[0]) && len(dates) == 1 {
+		if slices.Contains(clocks, h.time[0]) && len(dates) == 1 && numberedDates == nil && h.isOnlyDate(dates[0], rows) {
 			h.time = []int{dates[0], h.time[0]}
 		}
 		return ""
@@ -128,7 +141,7 @@ func (h *header) findTime(rows [][]string, o Options) (doubt string) {
 	// An account's number may look like a Unix time, so a number needs the name of its column too.
 	hasName := make([]bool, len(h.names))
 	for i, name := range h.names {
-		hasName[i] = namedAsTime.MatchString(name)
+		hasName[i] = isNameOfTime(name)
 	}
 	found := h.columnsWhere(rows, func(i int, cell string) bool { return isSpelledTime(cell, o) || (hasName[i] && showsTime(cell, o)) })
 	if found == nil {
@@ -136,6 +149,8 @@ func (h *header) findTime(rows [][]string, o Options) (doubt string) {
 	}
 	h.time = found[:1]
 	name := h.field(found[0])
+	found = append(found, slices.DeleteFunc(numberedDates, func(i int) bool { return slices.Contains(found, i) })...)
+	clocks = append(clocks, h.columnsWhere(rows, h.isNumberedClock)...)
 	switch {
 	case len(found) > 1:
 		return fmt.Sprintf("the columns %s have times: name that of the events, as in --time-field '%s'", h.list(found), name)
@@ -143,6 +158,23 @@ func (h *header) findTime(rows [][]string, o Options) (doubt string) {
 		return fmt.Sprintf("the column %q has dates, and %q may have their times of day: give --time-field '%[1]s,%[2]s', or --time-field '%[1]s'", name, h.field(clocks[0]))
 	}
 	return ""
+}
+
+// isNumberedDate recognizes 20260314, or a spreadsheet's 46095, in a column such as "Date".
+func (h *header) isNumberedDate(column int, cell string) bool {
+	cell = strings.TrimSpace(cell)
+	return isDigits(cell) && (len(cell) == 5 || len(cell) == 8) && namedAsDate.MatchString(h.names[column])
+}
+
+// isNumberedClock recognizes 10.30 or 1030 in a column such as "Uhrzeit".
+func (h *header) isNumberedClock(column int, cell string) bool {
+	return clockDigits.MatchString(strings.TrimSpace(cell)) && namedAsClock.MatchString(h.names[column])
+}
+
+// isOnlyDate reports whether a column surely has the dates of the rows. One that is empty so far may have dates too.
+func (h *header) isOnlyDate(column int, rows [][]string) bool {
+	filled := h.columnsWhere(rows, func(i int, _ string) bool { return h.names[i] != "" })
+	return isNameOfTime(h.names[column]) || len(filled) == countTexts(h.names)
 }
 
 // checkTime reports whether a row has a time, or needs none. If not, its event is refused later, by the reason that
