@@ -2,10 +2,10 @@ package replica
 
 import (
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
+	"github.com/dunlindb/dunlin/internal/process/panics"
 	"github.com/dunlindb/dunlin/ring/token"
 )
 
@@ -14,8 +14,8 @@ import (
 type dirtyLeaves struct {
 	count atomic.Int64 // of sets
 
-	mu   sync.Mutex // guards sets
-	sets []*leafSet // in the order of their leaves
+	mu   panics.Mutex // guards sets
+	sets []*leafSet   // in the order of their leaves
 }
 
 func (d *dirtyLeaves) add(s *leafSet) {

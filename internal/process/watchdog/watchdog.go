@@ -154,19 +154,23 @@ func (w *Watchdog) End(c *Call, took time.Duration) error {
 	if took > c.HedgeDelay {
 		w.spent.Add(lateCost)
 	}
-	s := c.shard
-	s.mu.Lock()
-	c.older.newer, c.newer.older = c.newer, c.older
-	c.older, c.newer = nil, nil
-	s.count--
-	s.publishOldest(w.epoch)
-	takenOver := c.takenOver
-	s.mu.Unlock()
+	takenOver := c.shard.remove(c, w.epoch)
 	if takenOver == nil {
 		return nil
 	}
 	<-takenOver
 	return ErrTakenOver
+}
+
+// remove takes a call out of the ring, and returns its takenOver.
+func (s *shard) remove(c *Call, epoch time.Time) chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c.older.newer, c.newer.older = c.newer, c.older
+	c.older, c.newer = nil, nil
+	s.count--
+	s.publishOldest(epoch)
+	return c.takenOver
 }
 
 // yields is how often check goes to the back of the scheduler's queue. On an overloaded node a preempted
