@@ -160,13 +160,22 @@ func (r *releaseCluster) storeOnlyAsHints() {
 
 // checkSharedReads reads many keys from all replicas. A node of 0.8 would drop a connection that carries a shared read.
 func (r *releaseCluster) checkSharedReads(while string, n *node, shared bool) {
-	values, err := connect(r.t, 31, n).GetMany(r.t.Context(), "b", []string{"overwritten", "deleted", "absent", "overwritten"}, "all")
-	r.must(err)
-	if values[0] == nil || string(values[0].Data) != "fresh" || values[1] != nil || values[2] != nil || values[3] == nil {
-		r.t.Errorf("%s: many keys have the values %+v", while, values)
+	c := connect(r.t, 31, n)
+	// A node shares no reads while it expects large values or slow replicas. Small, quick reads end that.
+	sharesReads := func() bool {
+		for range 60 {
+			values, err := c.GetMany(r.t.Context(), "b", []string{"overwritten", "deleted", "absent", "overwritten"}, "all")
+			r.must(err)
+			if values[0] == nil || string(values[0].Data) != "fresh" || values[1] != nil || values[2] != nil || values[3] == nil {
+				r.t.Fatalf("%s: many keys have the values %+v", while, values)
+			}
+		}
+		return metric(n, "dunlin_coordinator_shared_reads_total") > 0
 	}
-	if count := metric(n, "dunlin_coordinator_shared_reads_total"); (count > 0) != shared {
-		r.t.Errorf("%s: %s has shared %.0f reads", while, n.host, count)
+	if shared {
+		await(r.t, upgradePatience, n.host+" to share reads", sharesReads)
+	} else if sharesReads() {
+		r.t.Errorf("%s: %s shares reads", while, n.host)
 	}
 }
 
