@@ -48,6 +48,7 @@ func TestTablesWithTwoReadingsStoreNothing(t *testing.T) {
 		{"Date,Time,Settled,n\n20260314,10:00:00,2026-03-17,1\n", timed, "lacks a date"},
 		{"Shipped,Time,Ordered,n\n2026-03-20,10:00,,1\n2026-03-21,11:00,2026-03-14,5\n", timed, "lacks a date"},
 		{"candidate_id,name\n1234567890,Ann\n", timed, "--no-time"},
+		{"tag,name\n1234567890,Ann\n", timed, "--no-time"},
 		{"created_by,name\n1234567890,Ann\n", timed, "--no-time"},
 		{"Datum;Uhrzeit;n\n14.03.2026 00:00:00;10:30:00;1\n", timed, "--time-field 'Datum,Uhrzeit'"},
 		{"Datum;Uhrzeit;n\n14.03.2026;10.30;1\n", timed, "--time-field 'Datum,Uhrzeit'"},

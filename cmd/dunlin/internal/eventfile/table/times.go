@@ -20,7 +20,7 @@ var (
 	shortYear = regexp.MustCompile(`^(?:[0-3]\d[.-][0-3]\d[.-]|[0-3]?\d/[0-3]?\d/)\d\d(?:$| )`)
 	midnight  = regexp.MustCompile(`[ T]00:00(?::00(?:\.0+)?)?$`)
 
-	namedAsTime  = regexp.MustCompile(`(?i)time|dat[eu]|zeit|stamp|epoch|unix|created|_at$|^(?:ts?|at|when|day|tag)$`)
+	namedAsTime  = regexp.MustCompile(`(?i)time|dat[eu]|zeit|stamp|epoch|unix|created|_at$|^(?:ts?|at|when|day)$`)
 	namedAsOther = regexp.MustCompile(`(?i:candidate|mandate|[_ -](?:id|by|no|nr|number)$)|[a-z](?:Id|ID|By)$`)
 	namedAsDate  = regexp.MustCompile(`(?i)(?:^|[_ -])date(?:$|[_ -])|datum|^day$`)
 	namedAsClock = regexp.MustCompile(`(?i)^(?:uhrzeit|zeit|clock)$`)
