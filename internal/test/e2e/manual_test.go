@@ -80,7 +80,10 @@ func TestManual(t *testing.T) {
 	if recipe := "\n\t$(BIN) dev --sample\n"; !strings.Contains(contents("../../../Makefile"), recipe) {
 		t.Fatalf("make run is not %q any more", recipe)
 	}
-	for _, page := range []string{"README.md", "docs/tutorial.md", "docs/search.md", "docs/loki.md", "docs/backup.md", "docs/conditional-writes.md", "docs/share.md", "docs/http-api.md"} {
+	for _, page := range []string{
+		"README.md", "docs/tutorial.md", "docs/keys.md", "docs/search.md", "docs/loki.md", "docs/backup.md",
+		"docs/conditional-writes.md", "docs/share.md", "docs/http-api.md",
+	} {
 		t.Run(page, func(t *testing.T) {
 			steps := slices.DeleteFunc(transcript(page), func(s transcriptStep) bool {
 				return s.command == "make run\n" || s.command == "make test\n"
