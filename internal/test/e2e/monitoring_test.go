@@ -177,6 +177,9 @@ func TestMonitoring(t *testing.T) {
 	if len(p.query(hottest)) == 0 {
 		t.Errorf("under load, no node exports %s, which an alert uses", hottest)
 	}
+	for _, query := range onCallQueries(t) {
+		await(t, readyDeadline, "a result of the manual's query "+query, func() bool { return len(p.query(query)) > 0 })
+	}
 	for cluster, want := range map[string]string{id: "2 ready, 1 down", bystanderID: "1 ready, 0 down"} {
 		if got := board.figure(cluster, "Nodes ready") + " ready, " + board.figure(cluster, "Nodes down") + " down"; got != want {
 			t.Errorf("the dashboard shows %s, want %s", got, want)
@@ -187,6 +190,20 @@ func TestMonitoring(t *testing.T) {
 		firing := strings.Join(p.firing(), "\n")
 		return strings.Contains(firing, "DunlinQuorumLost "+id) && strings.Contains(firing, "DunlinMajorityLost "+id)
 	})
+}
+
+// onCallQueries returns the queries in the manual's table of questions.
+func onCallQueries(t *testing.T) (queries []string) {
+	t.Helper()
+	_, section, _ := strings.Cut(contents("../../../docs/monitoring.md"), "\n## On-call questions\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	for _, row := range regexp.MustCompile("(?m)^\\|[^|]+\\| `([^`]+)` \\|").FindAllStringSubmatch(section, -1) {
+		queries = append(queries, row[1])
+	}
+	if len(queries) < 8 {
+		t.Fatalf("the page has only the queries %q", queries)
+	}
+	return queries
 }
 
 // manualJob returns the scrape_configs of the manual, with other files and targets.
