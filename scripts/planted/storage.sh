@@ -64,8 +64,8 @@ plant 'merges: packs are not read back' \
   --edit storage/internal/runs/pack/check.go 's/if sum != w.finished/if false/'
 
 plant 'blocks: a new block is not compared with its entries' \
-  --test ./storage/internal/runs TestFaultInEachPartOfABlockIsFound \
-  --edit storage/internal/runs/block_encoder.go 's/; part != "" {/; false {/'
+  --test ./storage/internal/runs TestFaultInTheRowsOfABlockIsFound \
+  --edit storage/internal/runs/block_encoder.go 's/if !bytes.Equal(e.decoded, e.entries) {/if !bytes.Equal(e.decoded, e.decoded) {/'
 
 plant 'blocks: the checksum is not compared' \
   --test ./storage/internal/runs TestDamagedBlockIsRefused \

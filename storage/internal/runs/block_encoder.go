@@ -14,13 +14,11 @@ import (
 )
 
 // One node encodes a block for all replicas, so a fault in its memory would become equal, wrong copies with
-// right checksums. Each part of a block is therefore derived twice, from other bytes and in other memory:
+// right checksums. The last step therefore decodes the finished block as a replica would, and compares the
+// result with the entries. An earlier change of a row fails that comparison, and a later one the checksum.
 //
-//   - What is expected comes from the entries, as they go into the pack.
-//   - What is sent comes from the pack, once that is decoded again.
-//
-// Equal sums then prove that the pack has exactly the entries. The comparison is the last step, and reads
-// the block through ParseBlock. So an earlier change fails the comparison, and a later one the checksum.
+// The sum and the synopsis are derived once, and nothing compares them with the rows. ADR 104 says what a fault
+// in them costs.
 
 // ErrBlockCheck means that a new block does not match the rows that went into it: a bug, or faulty memory.
 var ErrBlockCheck = errors.New("storage: a new block does not match its rows")
@@ -30,12 +28,10 @@ type blockEncoder struct {
 	readable bool // see BlockBuilder.Simulated
 
 	builder packBuilder
-	sent    Block // what is derived from the pack
-	entry   []byte
-
-	checker  deriver
-	want     derivation // of the checker
-	expected Block      // what is derived from the entries
+	want    derivation
+	entries []byte // that were added
+	block   Block  // what is derived from them
+	decoded []byte // the entries of the finished block
 }
 
 // add begins a block with some entries of one partition, whose keys ascend. It returns how many of them
@@ -43,19 +39,22 @@ type blockEncoder struct {
 func (e *blockEncoder) add(entries []byte, use BlockUse) (fitting int) {
 	w := &e.builder.writer
 	w.Reset()
-	e.expected.reset()
-	e.want = derivation{sum: &e.expected.sum}
+	e.block.reset()
+	e.entries = entries
+	e.want = derivation{sum: &e.block.sum}
 	if use == EventBlocks {
 		e.want.version = synopsis.Version2
 	}
-	e.checker.begin(&e.want)
+	e.builder.begin(&e.want)
 	for ; len(entries) > 0; fitting++ {
 		key, value, rest, err := record.NextEntry(entries)
 		if err != nil || w.Add(key, value) != nil || !fitsBlock(w.LastRow()) {
 			break
 		}
-		e.expected.include(entries[:len(entries)-len(rest)], key, value, w.LastRow())
-		e.checker.add(&e.want, key, value, w.LastRow(), w.LastLatest()) // the key was parsed before
+		e.block.include(entries[:len(entries)-len(rest)], key, value, w.LastRow())
+		if !e.builder.add(&e.want, key, value, w.LastRow(), w.LastLatest()) {
+			break
+		}
 		entries = rest
 	}
 	return fitting
@@ -81,48 +80,32 @@ func fitsBlock(row *record.Row) bool {
 
 // finish returns the block of the entries that were added. The error is ErrBlockCheck.
 func (e *blockEncoder) finish() (Block, error) {
-	if err := e.derive(); err != nil {
-		return Block{}, fmt.Errorf("%w: %w", ErrBlockCheck, err)
-	}
-	return e.check(e.sent.encode())
+	e.complete()
+	return e.check(e.block.encode())
 }
 
-// derive makes the pack, and all else that is sent.
-func (e *blockEncoder) derive() error {
+// complete gives the block its pack and its synopsis.
+func (e *blockEncoder) complete() {
 	level := pack.Small
 	if e.readable {
 		level = pack.Fast
 	}
-	rows, err := e.builder.finish(e.builder.writer.Len(), level)
-	if err != nil {
-		return err
-	}
-	b := &e.sent
-	b.reset()
-	encoded, ok := e.builder.derive(rows, derivation{version: e.want.version, sum: &b.sum, see: e.see})
-	if !ok {
-		return errors.New("its pack has a row that cannot be decoded")
-	}
-	b.pack, b.synopsis = rows.Encoded(), encoded
-	return nil
+	e.builder.written = e.builder.writer.Finish(e.builder.written[:0], level)
+	e.block.pack = e.builder.written
+	e.block.synopsis = e.builder.end(&e.want, e.block.pack)
 }
 
-func (e *blockEncoder) see(key, value []byte, row *record.Row) {
-	e.entry = record.AppendEntry(e.entry[:0], key, value)
-	e.sent.include(e.entry, key, value, row)
-}
-
-// check parses a new block, and compares it with what is expected. The error is ErrBlockCheck.
+// check parses a new block, and compares its rows with the entries. The error is ErrBlockCheck.
 func (e *blockEncoder) check(encoded []byte) (Block, error) {
 	b, err := ParseBlock(encoded)
+	if err == nil {
+		e.decoded, err = b.AppendEntries(e.decoded[:0])
+	}
 	if err != nil {
 		return Block{}, fmt.Errorf("%w: %w", ErrBlockCheck, err)
 	}
-	// The writer's bytes are another copy than the one that was decoded and sent.
-	e.expected.pack = e.builder.written
-	e.expected.synopsis = e.checker.end(&e.want, e.expected.pack)
-	if part := b.differenceFrom(&e.expected); part != "" {
-		return Block{}, fmt.Errorf("%w: they differ in %s", ErrBlockCheck, part)
+	if !bytes.Equal(e.decoded, e.entries) {
+		return Block{}, fmt.Errorf("%w: it decodes to other entries", ErrBlockCheck)
 	}
 	return b, nil
 }
@@ -147,30 +130,4 @@ func (b *Block) include(entry, key, value []byte, row *record.Row) {
 	b.keyHashes = binary.LittleEndian.AppendUint64(b.keyHashes, xxhash.Sum64(key))
 	b.Timestamps.include(row.Liveness.Timestamp)
 	b.Ingested.include(row.LastPlace(record.Never))
-}
-
-// differenceFrom names the first part in which two blocks differ, or returns "". ParseBlock has tied Latest
-// to the times, and Expires to the sum.
-func (b *Block) differenceFrom(o *Block) string {
-	switch {
-	case !bytes.Equal(b.pack, o.pack):
-		return "the pack"
-	case !bytes.Equal(b.First, o.First) || b.Rows != o.Rows || b.Size != o.Size:
-		return "the pack's header"
-	case !bytes.Equal(b.Last, o.Last):
-		return "the last key"
-	case b.sum != o.sum:
-		return "the sum of the digests"
-	case b.EntryHashes != o.EntryHashes || b.EntriesSize != o.EntriesSize:
-		return "the hashes or the size of the entries"
-	case !bytes.Equal(b.keyHashes, o.keyHashes):
-		return "the hashes of the keys"
-	case b.Timestamps != o.Timestamps:
-		return "the timestamps"
-	case b.Ingested != o.Ingested:
-		return "the ingest times"
-	case !bytes.Equal(b.synopsis, o.synopsis):
-		return "the synopsis"
-	}
-	return ""
 }

@@ -32,8 +32,6 @@ type derivation struct {
 	version synopsis.Version // 0: no synopsis
 	ordinal uint64           // of the synopsis
 	sum     *Sum             // gets the rows; nil: they are not hashed
-	// see gets each row before it is hashed. It may be nil, and needs a sum.
-	see func(key, value []byte, row *record.Row)
 }
 
 // deriver computes a synopsis and a sum in one pass over the rows of a pack. The zero value is ready.
@@ -84,9 +82,6 @@ func (d *deriver) add(want *derivation, key, value []byte, row *record.Row, late
 		event.Stream, event.Latest = parsed.Partition, latest
 		event.Time, event.Rest = timeOf(parsed.Suffix), restOf(parsed.Suffix)
 		d.builder.Add(event)
-	}
-	if want.see != nil {
-		want.see(key, value, row)
 	}
 	return want.sum == nil || d.hasher.add(want.sum, key, value, row) == nil
 }
