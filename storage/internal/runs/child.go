@@ -21,12 +21,14 @@ type child struct {
 	key   []byte // logical: of that row, or where it waits
 	bound []byte // memory for the key at which it waits
 
-	iter   *pebble.Iterator // of ordinary keys or a keyed generation
+	iter   *pebble.Iterator // of ordinary keys, a keyed generation, or a run that a job walks
 	pack   *pack.Pack       // of a run
 	logged *loggedChild     // of a logged generation; it stays for reuse
 	row    int              // in pack, or in the pointer block
 
 	firstPlace int64 // no row of pack has an earlier place; 0: unknown
+
+	synopses *pebble.Iterator // of a run whose packs a job copies
 }
 
 // decodedPack is a pack that an Iter may come back to, as a scan does that alternates among windows.
@@ -122,6 +124,7 @@ func (it *Iter) retire(c *child) {
 		it.unused = append(it.unused, c.iter)
 		c.iter = nil
 	}
+	c.closeSynopses()
 	if c.logged != nil {
 		c.logged.release()
 	}
@@ -370,11 +373,14 @@ func (it *Iter) loadPack(c *child, key []byte, back bool) (found bool, err error
 	if !ok {
 		return false, nil
 	}
+	c.firstPlace = 0
+	if it.walks {
+		return it.walkToPack(c, bounds)
+	}
 	iter, err := it.iterForLoad()
 	if err != nil {
 		return false, err
 	}
-	c.firstPlace = 0
 	if index := c.source.index.Load(); index != nil && it.recency() != (recency{}) {
 		found, err = it.findRecentPack(iter, c, index, key)
 	} else {
@@ -383,6 +389,25 @@ func (it *Iter) loadPack(c *child, key []byte, back bool) (found bool, err error
 	if !found {
 		return false, err
 	}
+	return c.decodePackAt(iter)
+}
+
+// walkToPack is loadPack for a job, which takes every pack of a few runs. Each run has an iterator of its own,
+// whose bounds stay. So Pebble turns each seek into a step.
+func (it *Iter) walkToPack(c *child, bounds PhysicalSpan) (found bool, err error) {
+	if c.iter == nil {
+		if c.iter, err = it.borrow(); err != nil {
+			return false, err
+		}
+		c.iter.SetBounds(c.prefix(), bounds.Upper)
+	}
+	if !c.iter.SeekGE(bounds.Lower) {
+		return false, c.iter.Error()
+	}
+	return c.decodePackAt(c.iter)
+}
+
+func (c *child) decodePackAt(iter *pebble.Iterator) (found bool, err error) {
 	if c.pack == nil {
 		c.pack = packs.Get().(*pack.Pack)
 	}

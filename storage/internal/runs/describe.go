@@ -65,13 +65,13 @@ func (p *piece) describePack(rows *pack.Pack) error {
 
 // copySynopsis is describePack for a pack that is copied from an input. The pack's values are decoded
 // only if the input lacks a current synopsis, and not for a pack that will soon be packed again.
-func (p *piece) copySynopsis(c *child, interim bool) error {
+func (p *piece) copySynopsis(it *Iter, c *child, interim bool) error {
 	j, key := p.job, lastKey(c.pack)
 	switch {
 	case !j.store.IsEvent(key):
 		return nil
-	case j.copied.read(j.store, c.source, key, c.pack.Encoded()) && j.copied.reader.Version() == j.store.SynopsisVersion():
-		p.rebound, _ = synopsis.Rebind(p.rebound[:0], j.copied.encoded, p.ordinal) // read has checked it
+	case j.copied.readNext(it, c) && j.copied.reader.Version() == j.store.SynopsisVersion():
+		p.rebound, _ = synopsis.Rebind(p.rebound[:0], j.copied.encoded, p.ordinal) // readNext has checked it
 		return p.writeSynopsis(key, p.rebound)
 	case interim:
 		return nil

@@ -83,7 +83,7 @@ func (r *inputReader) snapshot(from []byte) error {
 	m := &moment{epoch: new(epoch)}
 	m.epoch.readers.Add(1)
 	r.iter = s.newIter(root, r.job.inputs, m, 0, false, IterOptions{Lower: from})
-	r.iter.ahead = r.job.ahead
+	r.iter.walks, r.iter.ahead = true, r.job.ahead
 	return nil
 }
 

@@ -89,6 +89,7 @@ type Iter struct {
 	children []*child     // one for ordinary keys, and for each source that may have rows in the bounds
 	plain    bool         // only root is used
 
+	walks  bool                          // it is a job's, which moves only forward, and takes every row
 	ahead  map[*source]*rowlog.ReadAhead // of a seal
 	search searchAhead
 
@@ -462,7 +463,7 @@ func (it *Iter) Close() error {
 	it.clones, it.unused, it.decoded = it.clones[:0], it.unused[:0], it.decoded[:0]
 	it.search.close(it.store)
 	it.store.moments.leave(it.moment)
-	it.moment, it.ahead = nil, nil
+	it.moment, it.walks, it.ahead = nil, false, nil
 	it.store, it.root, it.packs, it.sources, it.filters, it.err, it.culprit = nil, nil, nil, nil, nil, nil, nil
 	if cap(it.merged)+it.merger.Retained() <= retainedMax {
 		iters.Put(it)

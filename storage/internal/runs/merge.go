@@ -47,18 +47,18 @@ func (p *piece) mayCopy(it *Iter, c *child) bool {
 }
 
 // copyPack writes a child's pack, and moves the child to the pack's last row.
-func (p *piece) copyPack(c *child) error {
+func (p *piece) copyPack(it *Iter, c *child) error {
 	encoded := c.pack.Encoded()
 	if err := p.endPack(p.job.builder.writer.Len()); err != nil {
 		return err
 	}
-	if err := p.coverPack(c.pack); err != nil {
+	if err := p.coverPack(c.pack, c.source); err != nil {
 		return err
 	}
 	p.copied += int64(c.pack.Len())
 	c.row, c.key = c.pack.Len()-1, lastKey(c.pack)
 	fast := p.job.mayBeFast(c)
-	if err := p.copySynopsis(c, fast); err != nil {
+	if err := p.copySynopsis(it, c, fast); err != nil {
 		return err
 	}
 	return p.writePack(c.key, encoded, fast)
@@ -80,13 +80,26 @@ func (p *piece) pass(it *Iter, c *child) error {
 }
 
 // coverPack adds all rows of a pack that is written as it is to the output's volume, times and filters.
-func (p *piece) coverPack(rows *pack.Pack) error {
+// input is nil for a pack from another node.
+func (p *piece) coverPack(rows *pack.Pack, input *source) error {
 	header, err := pack.ReadHeader(rows.Encoded())
-	for i := 0; i < rows.Len() && err == nil; i++ {
-		err = p.cover(rows, i, header.Latest)
+	if err != nil {
+		return err
 	}
 	p.rows.rows += int64(header.Rows)
 	p.rows.raw += int64(header.Size + header.Rows*rowOverhead)
+
+	// A dense pack has one partition, in the order of its times. So its ends cover it, and the other keys
+	// need not be built. But a gap in the input's times must stay: it keeps reads away from late rows.
+	first := rows.Key(0)
+	times := timeRange{leading(rows.Suffix(0)), leading(rows.Suffix(rows.Len() - 1))}
+	if input != nil && rows.Dense() && input.hasNoGap(first, times) {
+		p.rows.coverRange(first, times, header.Latest)
+		return p.job.filters.add(first)
+	}
+	for i := 0; i < rows.Len() && err == nil; i++ {
+		err = p.cover(rows, i, header.Latest)
+	}
 	return err
 }
 

@@ -111,6 +111,39 @@ func TestDensePacksAreCopied(t *testing.T) {
 	s.check(m)
 }
 
+// TestCopiedPacksKeepGapsInTime: a dense pack with a late row must not make reads of the times between open its run.
+func TestCopiedPacksKeepGapsInTime(t *testing.T) {
+	s, m := newStore(t), model{}
+	s.useCodecs()
+	s.cfg.Piece = 1 << 20
+	const timely = 50_000
+	for turn := range 4 {
+		s.write(pebble.NoSync, func(b *Batch) {
+			for n := range 460 {
+				at := timely + 1000*turn + n/2
+				if n/2 == 0 {
+					at = turn
+				}
+				key, value := rowKey(1, 0, 2*turn+n%2, at), fragment(1, int64(at+1), fmt.Appendf(nil, "%200d", n))
+				m.merge(key, value)
+				must(t, b.Merge(key, value, int64(at+1)))
+			}
+		})
+		s.drain(false)
+	}
+	if s.CopiedRows() == 0 {
+		t.Fatal("no pack was copied")
+	}
+	s.storedFast() // it checks that the summaries have all rows
+	between := newQuery(keySpan(rowKey(1, 0, 0, timely/2)))
+	for _, src := range s.list() {
+		if src.kind == run && src.mayHave(&between) {
+			t.Errorf("run %d has the time between its late and its timely rows", src.id)
+		}
+	}
+	s.check(m)
+}
+
 // TestIdleStoreLeavesTheFastCodec, also after a restart, and in packs that could be copied.
 func TestIdleStoreLeavesTheFastCodec(t *testing.T) {
 	disk, m := vfs.NewMem(), model{}

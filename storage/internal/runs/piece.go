@@ -97,7 +97,7 @@ func (p *piece) take(it *Iter) error {
 	case c == nil:
 		return p.add(it)
 	case p.mayCopy(it, c):
-		return p.copyPack(c)
+		return p.copyPack(it, c)
 	default:
 		return p.pass(it, c)
 	}

@@ -72,7 +72,7 @@ func (r *Reception) Add(encoded []byte, see func(key, suffix, value []byte) erro
 		return 0, fmt.Errorf("%w: %w", ErrBadPack, err)
 	}
 	p := r.piece
-	if err := p.coverPack(&r.pack); err != nil {
+	if err := p.coverPack(&r.pack, nil); err != nil {
 		return 0, err
 	}
 	r.last = append(r.last[:0], lastKey(&r.pack)...)

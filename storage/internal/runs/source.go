@@ -175,6 +175,17 @@ func (s *source) find(q *query) (_ *extent, ok bool) {
 	return nil, false
 }
 
+// hasNoGap reports whether one of a run's time ranges, in the window of a key, has all of some times.
+func (s *source) hasNoGap(key []byte, r timeRange) bool {
+	window := key[:windowSize]
+	e, _ := s.find(&query{Span: Span{Lower: window, Upper: key}})
+	if e == nil {
+		return false
+	}
+	times := e.times.Load()
+	return times != nil && times.contain(r)
+}
+
 func (s *source) mayHave(q *query) bool {
 	_, ok := s.find(q)
 	return ok

@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -55,9 +56,54 @@ func (r *storedSynopsis) read(s *Store, src *source, key, pack []byte) bool {
 	if err != nil {
 		return false
 	}
+	defer func() { _ = closer.Close() }() // it was only read
+	return r.open(value, pack)
+}
+
+// readNext is read for the pack of a job's child. It steps through the run's synopses as the child does
+// through the packs.
+func (r *storedSynopsis) readNext(it *Iter, c *child) bool {
+	if c.source.noSynopses.Load() {
+		return false
+	}
+	value, err := it.seekSynopsis(c)
+	if err == nil {
+		return r.open(value, c.pack.Encoded())
+	}
+	if pebble.IsCorruptionError(err) {
+		it.store.jobs.loseSynopses(c.source)
+	}
+	c.closeSynopses() // an iterator that has failed may not seek again
+	return false
+}
+
+func (r *storedSynopsis) open(value, pack []byte) bool {
 	r.encoded = append(r.encoded[:0], value...)
-	_ = closer.Close() // it was only read
 	return r.reader.Open(r.encoded) && r.reader.PackHash() == packHash(pack)
+}
+
+// seekSynopsis returns the synopsis of a child's pack; nil if the run has none.
+func (it *Iter) seekSynopsis(c *child) (value []byte, err error) {
+	if c.synopses == nil {
+		// It is not among it.clones, whose errors would fail the job.
+		all := c.source.synopses(Ordinary())
+		c.synopses, err = it.root.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{LowerBound: all.Lower, UpperBound: all.Upper}})
+		if err != nil {
+			return nil, err
+		}
+	}
+	key := c.source.synopsisKey(lastKey(c.pack))
+	if !c.synopses.SeekGE(key) || !bytes.Equal(c.synopses.Key(), key) {
+		return nil, c.synopses.Error()
+	}
+	return c.synopses.ValueAndErr()
+}
+
+func (c *child) closeSynopses() {
+	if c.synopses != nil {
+		_ = c.synopses.Close() // it was only read
+		c.synopses = nil
+	}
 }
 
 // deleteSynopses deletes a source's synopses of the packs whose keys lie in a span. It reads nothing.

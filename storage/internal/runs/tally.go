@@ -57,7 +57,13 @@ func (t *tally) addRow(key, value []byte) {
 // cover makes the bounds of a run cover a row, and leaves the volume alone.
 func (t *tally) cover(key, suffix []byte, latest int64) {
 	at := leading(suffix)
-	t.stretch(key, at, latest).times.add(at)
+	t.stretch(key, at, latest).times.add(timeRange{at, at})
+}
+
+// coverRange is cover for rows of some times in the window of a key.
+func (t *tally) coverRange(key []byte, times timeRange, latest int64) {
+	t.stretch(key, times.least, latest)
+	t.stretch(key, times.greatest, latest).times.add(times)
 }
 
 // stretch widens the outer bounds of a key's window, and returns them.

@@ -69,6 +69,12 @@ func (r timeRanges) search(at uint64) int {
 	return sort.Search(len(r), func(i int) bool { return r[i].greatest >= at })
 }
 
+// contain reports whether one of the ranges has all times of another.
+func (r timeRanges) contain(other timeRange) bool {
+	i := r.search(other.greatest)
+	return i < len(r) && r[i].least <= other.least
+}
+
 // next returns the first time of the ranges that is not before at.
 func (r timeRanges) next(at uint64) (_ uint64, ok bool) {
 	i := r.search(at)
@@ -96,12 +102,11 @@ type timeSet struct {
 	loose  []timeRange // not in ranges yet
 }
 
-func (s *timeSet) add(at uint64) {
-	i := s.ranges.search(at)
-	if i < len(s.ranges) && s.ranges[i].least <= at {
+func (s *timeSet) add(r timeRange) {
+	if s.ranges.contain(r) {
 		return
 	}
-	s.loose = append(s.loose, timeRange{at, at})
+	s.loose = append(s.loose, r)
 	if len(s.loose) >= 2*rangesMax {
 		s.ranges = s.join(nil)
 		s.loose = s.loose[:0]

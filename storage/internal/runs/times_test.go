@@ -101,7 +101,7 @@ func TestSummaryEncoding(t *testing.T) {
 		for w := range rapid.IntRange(0, 3).Draw(t, "windows") {
 			var times timeSet
 			for _, at := range drawTimes(t) {
-				times.add(at)
+				times.add(timeRange{at, at})
 			}
 			b := boundsOfRanges([windowSize]byte(windowPrefix(1, w)), times.join(nil), signed.Draw(t, "newest"))
 			stored.windows = append(stored.windows, b)
@@ -160,7 +160,7 @@ func TestTimelyRowsTakeOneRange(t *testing.T) {
 		if i%1000 == 0 {
 			at = uint64(i) * 1e4
 		}
-		times.add(at)
+		times.add(timeRange{at, at})
 	}
 	if got := times.join(nil); len(got) != 21 {
 		t.Errorf("20 late rows and the others take %d ranges", len(got))
