@@ -124,6 +124,37 @@ func TestSlowStreamsDoNotGrow(t *testing.T) {
 	}
 }
 
+func TestAPauseCutsOnlyABodyOfUnknownLength(t *testing.T) {
+	half := strings.Repeat(`{"data":1}`+"\n", 50)
+	for _, c := range []struct {
+		name   string
+		length int
+		pause  time.Duration
+		want   []int
+	}{
+		{"a known length", 2 * len(half), 5 * time.Millisecond, []int{100}},
+		{"a known length and a long pause", 2 * len(half), time.Second, []int{50, 50}},
+		{"an unknown length", -1, 5 * time.Millisecond, []int{50, 50}},
+	} {
+		inBubble(t, func(t *testing.T, f *front, _ *pipeListener) {
+			body, sender := io.Pipe()
+			go func() {
+				defer sender.Close()
+				_, _ = io.WriteString(sender, half) // the batches show a failure
+				time.Sleep(c.pause)
+				_, _ = io.WriteString(sender, half)
+			}()
+			r := httptest.NewRequest("POST", "http://127.0.0.1"+bulkPath, body)
+			r.Header.Set("Content-Type", bulkMedia)
+			r.ContentLength = int64(c.length)
+			f.api.ServeHTTP(httptest.NewRecorder(), r)
+			if got := f.store.batches(); !slices.Equal(got, c.want) {
+				t.Errorf("%s: batches of %v lines, want %v", c.name, got, c.want)
+			}
+		})
+	}
+}
+
 // In one write the two versions would have one timestamp, and the greater data would win.
 func TestTwoVersionsOfAnEventDoNotShareALargeBatch(t *testing.T) {
 	var body strings.Builder

@@ -137,7 +137,12 @@ func (b *bulk) patience() time.Duration {
 	if x == nil {
 		return 0
 	}
-	return b.g.cfg.patience(max(int64(x.bytes), b.contentLength), time.Since(b.opened), x.grown)
+	cfg := &b.g.cfg
+	bytes := max(int64(x.bytes), b.contentLength)
+	if b.isSmall() { // its end is announced, and a cut would leave too few events for a block
+		bytes = int64(cfg.largestBytes())
+	}
+	return cfg.patience(bytes, time.Since(b.opened), x.grown)
 }
 
 // patience is for a batch of some age, whose sender has shown or announced so many bytes. Whoever sends
