@@ -18,6 +18,8 @@ import (
 type BlockBuilder interface {
 	// Fills reports whether rows of one partition, with so many bytes, are enough for a block.
 	Fills(rows, bytes int) bool
+	// IsOne reports whether such rows will probably be exactly one block.
+	IsOne(rows, bytes int) bool
 	Build(view *schema.View, entries []byte) wire.Packing
 }
 
@@ -36,15 +38,17 @@ type packer struct {
 	logged  atomic.Int64 // when the last fault was, in Unix nanoseconds
 }
 
-// accepts reports whether a write may have a block. A mutation has none, since a replica's reads would not see
-// its blocks and its rows at the same moment. That excludes conditional writes and logged batches too.
+// accepts reports whether a write may have a block.
 func (p *packer) accepts(w *Write) bool {
 	if len(w.rows) < 2 || p.env.Blocks == nil || !p.env.Blocks.Fills(len(w.rows), len(w.added)) {
 		return false
 	}
 	t := &w.terms
 	isCopy := t.restamped || t.oldBorn != 0 // replicas mostly have these keys, and would decode the block
-	return !t.whole && !isCopy
+	if t.whole {
+		return !isCopy && p.acceptsMutations(w)
+	}
+	return !isCopy
 }
 
 // isDense reports whether a write's first partition is enough for a block. Such a write is not coalesced: other

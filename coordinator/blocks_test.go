@@ -153,14 +153,6 @@ func TestHintsOfBlocksHaveRows(t *testing.T) {
 	}
 }
 
-func TestAMutationHasNoBlocks(t *testing.T) {
-	p, c := packingTap(t, 3)
-	commitEntries(t, c, WriteOptions{Whole: true}, denseEvents(100))
-	if len(p.seen) != 3 || slices.ContainsFunc(p.seen, func(g tapped) bool { return len(g.Blocks) > 0 }) {
-		t.Errorf("%d groups, want three without blocks", len(p.seen))
-	}
-}
-
 func TestLateBlocksAreBuiltAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, c := packingTap(t, 3)
@@ -183,6 +175,8 @@ func TestLateBlocksAreBuiltAgain(t *testing.T) {
 type faultyBuilder struct{ panics bool }
 
 func (faultyBuilder) Fills(_, _ int) bool { return true }
+
+func (faultyBuilder) IsOne(_, _ int) bool { return true }
 
 func (b faultyBuilder) Build(_ *schema.View, entries []byte) wire.Packing {
 	if b.panics {

@@ -129,6 +129,9 @@ func (d *delivery) pack() {
 	if slices.ContainsFunc(d.writes, d.c.packer.accepts) {
 		d.blocks = d.c.packer.build(d.terms.view, d.entries)
 	}
+	if d.terms.whole {
+		d.keepWholeBlocks()
+	}
 }
 
 // load takes the writes' times, and cuts the packed rows into groups.

@@ -38,3 +38,8 @@ func ParseBlock(encoded []byte) (Block, error) { return runs.ParseBlock(encoded)
 
 // FillsBlock reports whether rows of one partition, with so many bytes of keys and values, are enough for a block.
 func FillsBlock(rows, size int) bool { return pack.IsDense(rows, size) }
+
+// IsOneBlock is FillsBlock, but false if rows of equal size would make several blocks.
+func IsOneBlock(rows, size int) bool {
+	return rows > 1 && pack.Cut(rows, func(from, to int) int { return (to - from) * size / rows }) == rows
+}

@@ -15,6 +15,9 @@ type Builder struct{ Storage storage.BlockBuilder }
 // Fills reports whether rows of one partition, with so many bytes, are enough for a block.
 func (*Builder) Fills(rows, bytes int) bool { return storage.FillsBlock(rows, bytes) }
 
+// IsOne reports whether such rows will probably be exactly one block.
+func (*Builder) IsOne(rows, bytes int) bool { return storage.IsOneBlock(rows, bytes) }
+
 // Build divides sorted entries into blocks and rows. Each block has been checked against its entries.
 func (b *Builder) Build(view *schema.View, entries []byte) wire.Packing {
 	built := b.Storage.Build(entries, func(table uint32) storage.BlockUse { return useOf(view.Table(table)) })

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -256,6 +257,60 @@ func TestMutationsAreSeenWhole(t *testing.T) {
 		}
 		if want := []string{"1 0 1", "2 1 25"}; !slices.Equal(seen, want) {
 			t.Errorf("seen %q, want %q", seen, want)
+		}
+	})
+}
+
+// TestDenseMutationsAreSeenWhole: each batch gives all its rows one new value. A reader of one replica finds
+// one value in all of them, whether the replica has stored the block whole, decoded it, or got rows.
+func TestDenseMutationsAreSeenWhole(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newCQLStory(t, 3, 3, everyday)
+		defer s.end()
+		s.run("CREATE TABLE ks.series (p int, c timestamp, v int, PRIMARY KEY (p, c)) WITH windows = {'width': '1d'}")
+		first := time.Now().Truncate(24 * time.Hour).UnixMilli()
+		for partition, rows := range []int{100, 300} {
+			ctx, stop := context.WithCancel(t.Context())
+			var readers sync.WaitGroup
+			for node := range 3 {
+				readers.Go(func() {
+					client := s.c.newCQLClient()
+					query := driver.Query(fmt.Sprintf("SELECT v FROM ks.series WHERE p = %d", partition))
+					for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
+						values, err := client.do(t.Context(), node, wire.One, query)
+						if count := len(values); err != nil || count%rows != 0 || len(slices.Compact(values)) > 1 {
+							t.Errorf("node %d shows %d of %d rows, with the values %.40q: %v", node, count, rows, slices.Compact(values), err)
+							return
+						}
+					}
+				})
+			}
+			for value := range 6 {
+				batch := "BEGIN UNLOGGED BATCH "
+				for c := range rows {
+					batch += fmt.Sprintf("INSERT INTO ks.series (p, c, v) VALUES (%d, %d, %d); ", partition, first+int64(c), value)
+				}
+				s.ask(value%3, wire.All, batch+"APPLY BATCH")
+				if value == 2 { // the next block then overlaps none of this node's open run
+					if err := s.node(0).Replica().Engine().Sealed.CloseOpenRun(t.Context()); err != nil {
+						t.Error(err)
+					}
+				}
+			}
+			stop()
+			readers.Wait()
+			for node := range 3 {
+				got := s.ask(node, wire.One, fmt.Sprintf("SELECT count(v), min(v) FROM ks.series WHERE p = %d", partition))
+				if want := fmt.Sprint(rows, " 5"); got != want {
+					t.Errorf("node %d has %s, want %s", node, got, want)
+				}
+			}
+		}
+		// Only the batches of 100 rows were blocks.
+		for node, want := range [][2]float64{{200, 400}, {100, 500}, {100, 500}} {
+			if got := [2]float64{s.metric(node, blockRows), s.metric(node, decodedRows)}; got != want {
+				t.Errorf("node %d has stored and decoded %v rows of blocks, want %v", node, got, want)
+			}
 		}
 	})
 }

@@ -28,6 +28,7 @@ func denseActions() []action {
 		{"append a dense batch", 10, (*world).appendDense},
 		{"append a dense batch among stored events", 5, (*world).amendDensely},
 		{"append a dense batch without --write", 3, (*world).appendDenseWithoutWrite},
+		{"insert a dense batch by CQL", 2, (*world).insertDensely},
 		{"load a journal densely", 1, func(w *world) { w.loadJournal(denseJournalEvents) }},
 	}
 }
@@ -123,6 +124,17 @@ func (w *world) sendDense(drafts []*draft) {
 	if w.report.Happened[blockStoredWhole] == 0 && r.to != nil {
 		w.scrape(r.to)
 	}
+}
+
+// insertDensely writes readings of one partition, a millisecond apart. The first is one that other actions use too.
+func (w *world) insertDensely() {
+	t := w.tables[readingsTable]
+	partition, clustering := w.drawPartition(), w.drawClustering(t)-1
+	w.insertRows(t, w.drawRowTTL(), denseJournalEvents, func() (string, int64) {
+		clustering++
+		return partition, clustering
+	})
+	w.happened("dense batch by CQL")
 }
 
 // appendDenseWithoutWrite is appendWithoutWrite for a dense batch.

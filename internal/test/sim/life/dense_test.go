@@ -15,6 +15,8 @@ func TestDenseBatches(t *testing.T) {
 		action{"delete an event", 3, (*world).deleteEvent},
 		action{"delete a stream", 2, (*world).deleteStream},
 		action{"erase a stream", 1, (*world).erase},
+		action{"read a partition", 3, (*world).readPartition},
+		action{"delete rows", 2, (*world).deleteRows},
 		action{"crash", 1, (*world).crash})
 	report := simulate(t, Options{Seed: max(*seedFlag, threeReplicas)}, func(o Options) Report {
 		w := newWorld(o)
@@ -24,5 +26,5 @@ func TestDenseBatches(t *testing.T) {
 			w.heal()
 		})
 	})
-	expectHappened(t, report, blockStoredWhole, blockDecoded, "dense batch that was sent again", "dense batch that must replace nothing")
+	expectHappened(t, report, blockStoredWhole, blockDecoded, "dense batch by CQL", "dense batch that was sent again", "dense batch that must replace nothing")
 }

@@ -69,15 +69,24 @@ func (w *world) insert(t *table, partition string, clustering int64, marker stri
 // writeRows inserts a row, or a batch of rows in several partitions.
 func (w *world) writeRows() {
 	t := w.tables[oneOf(w.draw, readingsTable, itemsTable)]
-	var ttl time.Duration
+	ttl := w.drawRowTTL()
+	w.insertRows(t, ttl, oneOf(w.draw, 1, 1, 3, 8), func() (string, int64) { return w.drawPartition(), w.drawClustering(t) })
+}
+
+func (w *world) drawRowTTL() time.Duration {
 	if w.chance(5) {
-		ttl = oneOf(w.draw, 20*time.Second, 3*time.Minute)
+		return oneOf(w.draw, 20*time.Second, 3*time.Minute)
 	}
+	return 0
+}
+
+// insertRows writes so many rows with one statement. next returns the key of each.
+func (w *world) insertRows(t *table, ttl time.Duration, count int, next func() (partition string, clustering int64)) {
 	markers := map[*row]string{}
 	var inserts []string
 	var only partitionKey
-	for range oneOf(w.draw, 1, 1, 3, 8) {
-		partition, clustering := w.drawPartition(), w.drawClustering(t)
+	for range count {
+		partition, clustering := next()
 		r := cqlRow(t, partition, clustering)
 		if markers[r] == "" { // the writes of a batch have one timestamp
 			only = keyOf(t.name, partition)
