@@ -105,7 +105,7 @@ test-e2e:
 
 # The tests of the benchmarks' own program.
 test-compare:
-	$(GO) test -C scripts/compare -count=1 . ./breadth ./internal/... ./query ./scale ./systems
+	$(GO) test -C scripts/compare -count=1 . ./breadth ./internal/... ./query ./scale ./single ./systems
 
 # The house rules are tests: internal/test/tidy.
 # The check cgocall reads a file of the clone that first compiled it, which may be gone. No code here passes Go memory to C.
@@ -375,11 +375,12 @@ bench-breadth: bin/benchmark build
 bench-deployment: bin/benchmark build ## an event's life, traffic, a large budget, and (as root) a slow network: BASELINE=binary ARGS=-h
 	bin/benchmark deployment $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
 
-# BASELINE=binary adds an older Dunlin. OPEN=1m is the length of a load at a fixed rate, and WARMUP=4m the longest warm-up of a JVM.
+# BASELINE=binary adds an older Dunlin. A round has TURNS=20 turns of EACH=300ms for each system, and then waits
+# SETTLE=65s for later work. WARMUP=4m is the longest warm-up of a JVM.
 .PHONY: compare
-compare: bin/benchmark bin/compare build ## beside Kafka, Cassandra, JetStream and etcd: ROUNDS=3 EACH=20s ARGS=-h (needs Java 25); compare-single: only single requests
+compare: bin/benchmark bin/compare build ## beside Kafka, Cassandra, JetStream and etcd: ROUNDS=3 SETTLE=65s ARGS=-h (needs Java 25); compare-single: only single requests
 	bash scripts/drivers/get.sh cassandra kafka
-	bin/benchmark systems -rounds $(or $(ROUNDS),3) -each $(or $(EACH),20s) -open $(or $(OPEN),1m) -warmup $(or $(WARMUP),4m) $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
+	bin/benchmark systems -rounds $(or $(ROUNDS),3) -turns $(or $(TURNS),20) -each $(or $(EACH),300ms) -settle $(or $(SETTLE),65s) -warmup $(or $(WARMUP),4m) $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
 	$(if $(ARGS),,$(COMPARE_SINGLE))
 
 # The two sub-commands have different flags, so "make compare ARGS=..." leaves this one out.
@@ -393,7 +394,7 @@ bin/compare:
 	$(GO) build -C scripts/compare -o ../../bin/compare/ github.com/nats-io/nats-server/v2
 	$(GO) build -C scripts/compare -o ../../bin/compare/etcd go.etcd.io/etcd/server/v3
 
-# ADD=bin/compare/results.json first adds the results of "make compare".
+# ADD=bin/compare/results.json first adds the results of "make compare", and ADD=bin/compare/single.json those of "make compare-single".
 .PHONY: charts
 charts: bin/benchmark ## fill the tables and charts of the README and the manual from the JSON files in docs/benchmarks
 	bin/benchmark charts $(if $(DIR),-dir $(DIR)) $(if $(ADD),-add $(ADD))

@@ -13,7 +13,7 @@ import (
 
 func charts(flags *flag.FlagSet) func(context.Context) error {
 	dir := flags.String("dir", report.PublishedDir, "directory with the JSON files; the default fills the README and the manual, and another gets all tables and charts")
-	added := flags.String("add", "", "results of systems, which first replace those of the same systems and loads in the directory")
+	added := flags.String("add", "", "results of systems or single, which first replace those of the same systems and loads in the directory")
 	return func(context.Context) error {
 		if *added != "" {
 			if err := add(*added, filepath.Join(*dir, report.ComparedFile)); err != nil {
@@ -34,7 +34,7 @@ func add(from, into string) error {
 		return err
 	}
 	if len(added.Runs) == 0 {
-		return fmt.Errorf("%s describes no run: give the %s of make compare", from, report.ComparedFile)
+		return fmt.Errorf("%s describes no run: give the %s or the %s of make compare", from, report.ComparedFile, report.SingleFile)
 	}
 	if err := report.Read(into, &all); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

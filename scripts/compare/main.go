@@ -38,7 +38,7 @@ var commands = []command{
 	{"wide", "the CPU for an event as a cluster grows", wide.Command},
 	{"deployment", "an event's whole life, bytes between nodes, a large budget, and a network with delays", deployment.Command},
 	{"breadth", "each feature through each interface, at two sizes", breadth.Command},
-	{"charts", "tables and charts from the saved results of systems, scale and query", charts},
+	{"charts", "tables and charts from the saved results of systems, single, scale and query", charts},
 }
 
 func main() {

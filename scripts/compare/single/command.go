@@ -77,12 +77,16 @@ func run(ctx context.Context, o *options) error {
 	}
 	fmt.Printf("Three nodes of each system, and their clients, on one machine: %s. %d keys, %d turns of %s.\n\n", report.Machine(), o.keys, o.turns, o.each)
 	fmt.Println(tableHeader)
+	saved := newResults(ctx, o, systems)
 	for _, l := range chosen {
 		contenders, err := l.contest(ctx, o, systems)
 		if err != nil {
 			return fmt.Errorf("%s: %w", l.name(), err)
 		}
 		fmt.Print(tableRows(l, contenders))
+		if err := saved.add(contenders); err != nil {
+			return err
+		}
 	}
 	return nil
 }

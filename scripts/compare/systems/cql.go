@@ -24,7 +24,6 @@ const (
 const (
 	cqlInsert = "INSERT INTO events (stream, id, data) VALUES (?, ?, ?)"
 	cqlPage   = "SELECT id, data FROM events WHERE stream = ? LIMIT ?"
-	cqlGet    = "SELECT data FROM events WHERE stream = ? AND id = ?"
 	cqlCount  = "SELECT count(*) FROM events WHERE stream = ?"
 )
 
@@ -53,34 +52,28 @@ func connectCQL(ctx context.Context, s *system, hosts []string, tableOptions str
 	s.one, s.quorum = &cqlTarget{s, gocql.One}, quorum
 	s.scattered, s.count = quorum, quorum.countSample
 	s.sent.sampled = true
-	formed := s.healthy // only Dunlin has it
-	s.healthy = func(ctx context.Context) error {
-		if formed != nil {
-			if err := formed(ctx); err != nil {
-				return err
-			}
-		}
-		return checkCQL(ctx, s, cluster)
+	if err := s.nodes.Until(ctx, retryPause, func(ctx context.Context) error { return openSession(ctx, s, cluster) }); err != nil {
+		return err
 	}
-	return s.nodes.Until(ctx, retryPause, s.healthy)
+	s.closers = append(s.closers, s.session.Close)
+	return nil
 }
 
-// checkCQL returns an error unless each node coordinates a write to all replicas. It opens a session
-// if there is none, and closes one that fails: after a long pause the driver has given up on the
-// nodes, and would take minutes to try them again.
-func checkCQL(ctx context.Context, s *system, cluster *gocql.ClusterConfig) (err error) {
-	if s.session == nil {
-		// Sessions cannot share a policy.
-		cluster.PoolConfig.HostSelectionPolicy = gocql.TokenAwareHostPolicy(gocql.RoundRobinHostPolicy(), gocql.ShuffleReplicas())
-		if s.session, err = cluster.CreateSession(); err != nil {
-			return err
-		}
+// openSession returns an error unless each node coordinates a write to all replicas. It keeps no
+// session that has failed, because its driver would take minutes to try the nodes again.
+func openSession(ctx context.Context, s *system, cluster *gocql.ClusterConfig) error {
+	// Sessions cannot share a policy.
+	cluster.PoolConfig.HostSelectionPolicy = gocql.TokenAwareHostPolicy(gocql.RoundRobinHostPolicy(), gocql.ShuffleReplicas())
+	session, err := cluster.CreateSession()
+	if err != nil {
+		return err
 	}
-	if err = writeThroughEach(ctx, s.session, len(cluster.Hosts)); err != nil {
-		s.session.Close()
-		s.session = nil
+	if err := writeThroughEach(ctx, session, len(cluster.Hosts)); err != nil {
+		session.Close()
+		return err
 	}
-	return err
+	s.session = session
+	return nil
 }
 
 func writeThroughEach(ctx context.Context, session *gocql.Session, nodes int) error {
@@ -124,10 +117,6 @@ func (t *cqlTarget) Append(ctx context.Context, stream string, data [][]byte) (i
 // appendEvents sends several events as an unlogged batch, which is one mutation for each stream.
 // Each node has all streams, so there is no better coordinator for a part of the batch.
 func (t *cqlTarget) appendEvents(ctx context.Context, events []event) (int, error) {
-	if len(events) == 1 {
-		insert := t.system.session.Query(cqlInsert, events[0].stream, gocql.TimeUUID(), events[0].data)
-		return acknowledged(1, insert.Consistency(gocql.Quorum).ExecContext(ctx))
-	}
 	batch := t.system.session.Batch(gocql.UnloggedBatch).Consistency(gocql.Quorum)
 	for _, e := range events {
 		batch.Query(cqlInsert, e.stream, gocql.TimeUUID(), e.data)
@@ -148,32 +137,12 @@ func (t *cqlTarget) countSample(ctx context.Context) (int64, error) {
 	return sum.Load(), err
 }
 
-func (t *cqlTarget) page(ctx context.Context, stream string, limit int) (ids []gocql.UUID, err error) {
+func (t *cqlTarget) Read(ctx context.Context, stream string, limit int) (events int, err error) {
 	rows := t.system.session.Query(cqlPage, stream, limit).Consistency(t.level).IterContext(ctx)
 	var id gocql.UUID
 	var data []byte
 	for rows.Scan(&id, &data) {
-		ids = append(ids, id)
+		events++
 	}
-	return ids, rows.Close()
+	return events, rows.Close()
 }
-
-func (t *cqlTarget) Read(ctx context.Context, stream string, limit int) (int, error) {
-	ids, err := t.page(ctx, stream, limit)
-	return len(ids), err
-}
-
-func (t *cqlTarget) IDs(ctx context.Context, stream string) (texts []string, err error) {
-	ids, err := t.page(ctx, stream, idsOfStream)
-	for _, id := range ids {
-		texts = append(texts, id.String())
-	}
-	return texts, err
-}
-
-func (t *cqlTarget) Get(ctx context.Context, stream, id string) error {
-	var data []byte
-	return t.system.session.Query(cqlGet, stream, id).Consistency(t.level).ScanContext(ctx, &data)
-}
-
-func (*cqlTarget) Kind(err error) string { return err.Error() }

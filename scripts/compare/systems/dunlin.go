@@ -16,17 +16,16 @@ import (
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 
-// startDunlin starts a cluster on 127.0.network.x, with the default settings except for flags.
-func startDunlin(binary string, network int, connect func(context.Context, *system, *servers.Dunlin) error, flags ...string) func(context.Context, *system, *options, string) error {
+// startDunlin starts a cluster on 127.0.network.x, with the default settings except for its budget.
+func startDunlin(binary string, network int, connect func(context.Context, *system, *servers.Dunlin) error) func(context.Context, *system, *options, string) error {
 	return func(ctx context.Context, s *system, o *options, dir string) error {
 		hosts := servers.Hosts(network, 1, o.nodes)
-		replicas := fmt.Sprint("--replication-factor=", o.nodes)
-		cluster, err := servers.Cluster{Binary: binary, Dir: dir, Hosts: hosts, Flags: append(flags, replicas)}.Start(ctx)
+		flags := []string{fmt.Sprint("--replication-factor=", o.nodes), "--memory-budget=" + s.budget}
+		cluster, err := servers.Cluster{Binary: binary, Dir: dir, Hosts: hosts, Flags: flags}.Start(ctx)
 		if err != nil {
 			return err
 		}
-		s.nodes, s.dunlin, s.healthy = cluster.Group, cluster, cluster.Formed
-		s.files = dunlinFiles
+		s.nodes, s.dunlin, s.files = cluster.Group, cluster, dunlinFiles
 		return connect(ctx, s, cluster)
 	}
 }
@@ -38,8 +37,8 @@ func connectClient(_ context.Context, s *system, cluster *servers.Dunlin) error 
 	s.one, s.quorum = one, quorum
 	s.count = (&httpTarget{client: new(http.Client), urls: cluster.URLs()}).count
 	return errors.Join(
-		one.Connect(cluster.URLs(), clientsMax, 1, rand.New(rand.NewPCG(rand.Uint64(), 1))),
-		quorum.Connect(cluster.URLs(), clientsMax, 1, rand.New(rand.NewPCG(rand.Uint64(), 2))),
+		one.Connect(cluster.URLs(), callers, 1, rand.New(rand.NewPCG(rand.Uint64(), 1))),
+		quorum.Connect(cluster.URLs(), callers, 1, rand.New(rand.NewPCG(rand.Uint64(), 2))),
 	)
 }
 
@@ -49,7 +48,7 @@ func connectDunlinCQL(ctx context.Context, s *system, cluster *servers.Dunlin) e
 
 // connectHTTP uses net/http alone, with one request for each call, as programs in other languages do.
 func connectHTTP(_ context.Context, s *system, cluster *servers.Dunlin) error {
-	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: clientsMax, DisableCompression: true}}
+	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: callers, DisableCompression: true}}
 	one := &httpTarget{client: client, urls: cluster.URLs(), level: "one"}
 	s.one, s.scattered = one, one
 	s.count = one.count
@@ -91,11 +90,7 @@ func (t *httpTarget) Append(ctx context.Context, stream string, data [][]byte) (
 	for _, d := range data {
 		body = append(append(append(body, `{"data":`...), d...), "}\n"...)
 	}
-	contentType := "application/x-ndjson"
-	if len(data) == 1 {
-		contentType = "application/json"
-	}
-	_, err := t.do(ctx, http.MethodPost, "/v1/stream/events?stream="+url.QueryEscape(stream), contentType, body)
+	_, err := t.do(ctx, http.MethodPost, "/v1/stream/events?stream="+url.QueryEscape(stream), "application/x-ndjson", body)
 	return acknowledged(len(data), err)
 }
 
@@ -110,40 +105,11 @@ func (t *httpTarget) appendEvents(ctx context.Context, events []event) (int, err
 	return acknowledged(len(events), err)
 }
 
-func (t *httpTarget) page(ctx context.Context, stream string, limit int) ([]byte, error) {
-	path := fmt.Sprintf("/v1/stream/events?stream=%s&order=desc&limit=%d&r=%s", url.QueryEscape(stream), limit, t.level)
-	return t.do(ctx, http.MethodGet, path, "", nil)
-}
-
 // Read does not decode the events, as the clients of the other systems do not decode their values.
 func (t *httpTarget) Read(ctx context.Context, stream string, limit int) (int, error) {
-	body, err := t.page(ctx, stream, limit)
+	path := fmt.Sprintf("/v1/stream/events?stream=%s&order=desc&limit=%d&r=%s", url.QueryEscape(stream), limit, t.level)
+	body, err := t.do(ctx, http.MethodGet, path, "", nil)
 	return bytes.Count(body, []byte(`"data":`)), err
-}
-
-func (t *httpTarget) IDs(ctx context.Context, stream string) (ids []string, err error) {
-	body, err := t.page(ctx, stream, idsOfStream)
-	if err != nil {
-		return nil, err
-	}
-	var page struct{ Events []struct{ ID string } }
-	err = json.Unmarshal(body, &page)
-	for _, ev := range page.Events {
-		ids = append(ids, ev.ID)
-	}
-	return ids, err
-}
-
-func (t *httpTarget) Get(ctx context.Context, stream, id string) error {
-	_, err := t.do(ctx, http.MethodGet, "/v1/stream/events/"+id+"?stream="+url.QueryEscape(stream)+"&r="+t.level, "", nil)
-	return err
-}
-
-func (*httpTarget) Kind(err error) string {
-	if failed, ok := errors.AsType[*url.Error](err); ok {
-		return failed.Err.Error() // without the URL, which differs each time
-	}
-	return err.Error()
 }
 
 // count asks a quorum for the number of events in all streams.

@@ -25,8 +25,8 @@ func startEtcd(ctx context.Context, s *system, o *options, dir string) error {
 	s.one, s.scattered = one, one
 	s.count = one.count
 	s.quorum = &etcdTarget{client: c}
-	s.healthy = func(ctx context.Context) error { return checkEtcd(ctx, c) }
-	return s.nodes.Until(ctx, retryPause, s.healthy)
+	s.closers = append(s.closers, func() { _ = c.Close() }) // nothing is left to send
+	return s.nodes.Until(ctx, retryPause, func(ctx context.Context) error { return checkEtcd(ctx, c) })
 }
 
 // checkEtcd returns an error unless each member has a leader, and a write succeeds.
@@ -66,10 +66,6 @@ func (t *etcdTarget) appendEvents(ctx context.Context, events []event) (int, err
 	for i, e := range events {
 		puts[i] = clientv3.OpPut(t.key(e.stream), string(e.data))
 	}
-	if len(puts) == 1 {
-		_, err := t.client.Do(ctx, puts[0])
-		return acknowledged(1, err)
-	}
 	_, err := t.client.Txn(ctx).Then(puts...).Commit()
 	return acknowledged(len(puts), err)
 }
@@ -90,21 +86,3 @@ func (t *etcdTarget) Read(ctx context.Context, stream string, limit int) (int, e
 	}
 	return len(page.Kvs), nil
 }
-
-func (t *etcdTarget) IDs(ctx context.Context, stream string) (keys []string, err error) {
-	page, err := t.client.Get(ctx, stream+"/", clientv3.WithPrefix(), clientv3.WithLimit(idsOfStream), clientv3.WithKeysOnly())
-	if err != nil {
-		return nil, err
-	}
-	for _, kv := range page.Kvs {
-		keys = append(keys, string(kv.Key))
-	}
-	return keys, nil
-}
-
-func (t *etcdTarget) Get(ctx context.Context, _, key string) error {
-	_, err := t.client.Get(ctx, key, t.read...)
-	return err
-}
-
-func (*etcdTarget) Kind(err error) string { return err.Error() }

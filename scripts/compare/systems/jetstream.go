@@ -11,8 +11,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-
-	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 
 // jetstreamSetup is NATS JetStream with one stream of three replicas, and a subject for each of the
@@ -29,10 +27,10 @@ func (setup jetstreamSetup) start(ctx context.Context, s *system, o *options, di
 		return err
 	}
 	t := &jetstreamTarget{publishing: setup.publishing}
-	s.one, s.healthy, s.files = t, t.check, jetstreamFiles
+	s.one, s.files = t, jetstreamFiles
 	s.scattered, s.count = t, t.count
 	for i := range 3 { // clients are spread over the nodes, as Dunlin's are
-		if err := t.connect(ctx, s.nodes, urls[i]); err != nil {
+		if err := t.connect(ctx, s, urls[i]); err != nil {
 			return err
 		}
 	}
@@ -44,8 +42,10 @@ func (setup jetstreamSetup) start(ctx context.Context, s *system, o *options, di
 		config.Compression = jetstream.S2Compression
 	}
 	return s.nodes.Until(ctx, retryPause, func(ctx context.Context) error {
-		_, err := t.connections[0].CreateStream(ctx, config)
-		return err
+		if _, err := t.connections[0].CreateStream(ctx, config); err != nil { // it can be repeated
+			return err
+		}
+		return t.check(ctx)
 	})
 }
 
@@ -56,13 +56,13 @@ type jetstreamTarget struct {
 	publishing  publishing
 }
 
-func (t *jetstreamTarget) connect(ctx context.Context, nodes servers.Group, url string) error {
-	return nodes.Until(ctx, retryPause, func(context.Context) error {
-		// A paused server does not respond to pings, and the client would give up on it.
-		c, err := nats.Connect(url, nats.PingInterval(24*time.Hour))
+func (t *jetstreamTarget) connect(ctx context.Context, s *system, url string) error {
+	return s.nodes.Until(ctx, retryPause, func(context.Context) error {
+		c, err := nats.Connect(url)
 		if err != nil {
 			return err
 		}
+		s.closers = append(s.closers, c.Close)
 		js, err := jetstream.New(c)
 		t.connections = append(t.connections, js)
 		return err
@@ -105,10 +105,6 @@ func (t *jetstreamTarget) Append(ctx context.Context, stream string, data [][]by
 
 func (t *jetstreamTarget) appendEvents(ctx context.Context, events []event) (int, error) {
 	js := t.next()
-	if len(events) == 1 {
-		_, err := js.Publish(ctx, subject(events[0].stream), events[0].data)
-		return acknowledged(1, err)
-	}
 	if t.publishing != plainPublishing {
 		return acknowledged(len(events), publishBatch(ctx, js.Conn(), t.publishing, events))
 	}
@@ -141,48 +137,28 @@ func (t *jetstreamTarget) count(ctx context.Context) (int64, error) {
 
 // Read asks any replica for events of a subject, the oldest first: what JetStream offers
 // for one request.
-func (t *jetstreamTarget) Read(ctx context.Context, stream string, limit int) (int, error) {
-	ids, err := t.page(ctx, stream, limit)
-	return len(ids), err
-}
-
-func (t *jetstreamTarget) IDs(ctx context.Context, stream string) ([]string, error) {
-	return t.page(ctx, stream, idsOfStream)
-}
-
-// Get asks any replica for an event by its sequence.
-func (t *jetstreamTarget) Get(ctx context.Context, _, id string) error {
-	m, err := t.next().Conn().RequestWithContext(ctx, "$JS.API.DIRECT.GET.bench", []byte(`{"seq":`+id+`}`))
-	if err == nil && m.Header.Get("Status") != "" {
-		err = errors.New(m.Header.Get("Status") + " " + m.Header.Get("Description"))
-	}
-	return err
-}
-
-func (t *jetstreamTarget) page(ctx context.Context, stream string, limit int) (ids []string, err error) {
+func (t *jetstreamTarget) Read(ctx context.Context, stream string, limit int) (events int, err error) {
 	c := t.next().Conn()
 	inbox := c.NewInbox()
 	answers, err := c.SubscribeSync(inbox)
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
 	defer func() { err = errors.Join(err, answers.Unsubscribe()) }()
 	question := fmt.Sprintf(`{"seq":1,"batch":%d,"next_by_subj":%q}`, limit, subject(stream))
 	if err := c.PublishRequest("$JS.API.DIRECT.GET.bench", inbox, []byte(question)); err != nil {
-		return nil, err
+		return 0, err
 	}
 	for {
 		m, err := answers.NextMsgWithContext(ctx)
 		switch {
 		case err != nil:
-			return ids, err
+			return events, err
 		case m.Header.Get("Status") == "404", m.Header.Get("Status") == "204": // there is none, or no more
-			return ids, nil
+			return events, nil
 		case m.Header.Get("Status") != "":
-			return ids, errors.New(m.Header.Get("Status") + " " + m.Header.Get("Description"))
+			return events, errors.New(m.Header.Get("Status") + " " + m.Header.Get("Description"))
 		}
-		ids = append(ids, m.Header.Get("Nats-Sequence"))
+		events++
 	}
 }
-
-func (*jetstreamTarget) Kind(err error) string { return err.Error() }

@@ -17,8 +17,8 @@ import (
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 
-// kafkaConfig makes a node both broker and controller. The timeouts of a day outlast the pauses between
-// turns, which would otherwise move the partitions' leaders and shrink their sets of replicas. The last two
+// kafkaConfig makes a node both broker and controller. The timeouts of a day keep an overloaded
+// machine from moving the partitions' leaders, and from shrinking their sets of replicas. The last two
 // let the nodes start on a busy machine.
 const kafkaConfig = `process.roles=broker,controller
 node.id=%[1]d
@@ -36,6 +36,7 @@ controller.quorum.election.timeout.ms=5000
 
 const (
 	kafkaClusterID  = "Y29tcGFyZS1jbHVzdGVyIQ" // any 16 bytes, in base64
+	kafkaTopic      = "bench"
 	kafkaPartitions = 12
 	// kafkaProducers share the load's callers. A producer merges the batches that wait for one broker.
 	kafkaProducers = 6
@@ -49,38 +50,30 @@ var kafkaJVM = []string{
 	"-Djava.net.preferIPv4Stack=true", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
 }
 
-// kafkaCluster is three nodes in KRaft mode. Syncing is a setting of a topic, so the systems with and
-// without it share the nodes, which saves a start and most of a warm-up.
-type kafkaCluster struct {
-	nodes servers.Group
-	dir   string
+// kafkaSetup is three nodes in KRaft mode on 127.0.network.x, with one topic. Without sync, it has
+// Kafka's default, which leaves the flush to the operating system.
+type kafkaSetup struct {
+	network int
+	sync    bool
 }
 
-// withTopic returns the start of a system that writes to its own topic. Without sync, that has Kafka's
-// default, which leaves the flush to the operating system.
-func (c *kafkaCluster) withTopic(topic string, sync bool) func(context.Context, *system, *options, string) error {
-	return func(ctx context.Context, s *system, o *options, dir string) error {
-		hosts := servers.Hosts(68, 1, 3)
-		if c.nodes == nil {
-			if err := launchKafka(ctx, &s.nodes, o.kafka, dir, hosts); err != nil {
-				return err
-			}
-			c.nodes, c.dir = s.nodes, dir
-		}
-		s.nodes, s.dir = c.nodes, c.dir
-		s.files = kafkaFiles(topic)
-		s.nodes.Continue()
-		t, err := connectKafka(hosts, topic)
-		if err != nil {
-			return err
-		}
-		s.one, s.scattered = t, t
-		s.healthy, s.count = t.check, t.count
-		if err := s.nodes.Until(ctx, retryPause, func(ctx context.Context) error { return t.create(ctx, sync) }); err != nil {
-			return err
-		}
-		return s.nodes.Until(ctx, retryPause, t.check)
+func (setup kafkaSetup) start(ctx context.Context, s *system, o *options, dir string) error {
+	hosts := servers.Hosts(setup.network, 1, 3)
+	if err := launchKafka(ctx, &s.nodes, o.kafka, dir, hosts); err != nil {
+		return err
 	}
+	t, err := connectKafka(hosts)
+	if err != nil {
+		return err
+	}
+	s.one, s.scattered, s.count, s.files = t, t, t.count, kafkaFiles
+	for _, producer := range t.producers {
+		s.closers = append(s.closers, producer.Close)
+	}
+	if err := s.nodes.Until(ctx, retryPause, func(ctx context.Context) error { return t.create(ctx, setup.sync) }); err != nil {
+		return err
+	}
+	return s.nodes.Until(ctx, retryPause, t.check)
 }
 
 func launchKafka(ctx context.Context, nodes *servers.Group, jars, dir string, hosts []string) error {
@@ -116,18 +109,17 @@ func launchKafka(ctx context.Context, nodes *servers.Group, jars, dir string, ho
 
 // kafkaTarget writes each event as a record whose key is its stream.
 type kafkaTarget struct {
-	topic     string
 	producers []*kgo.Client
 	admin     *kadm.Client
 	turn      atomic.Uint64
 }
 
-func connectKafka(hosts []string, topic string) (*kafkaTarget, error) {
-	t := &kafkaTarget{topic: topic}
+func connectKafka(hosts []string) (*kafkaTarget, error) {
+	t := new(kafkaTarget)
 	for i := range kafkaProducers {
 		producer, err := kgo.NewClient(
 			kgo.SeedBrokers(hosts[i%len(hosts)]+":9092"),
-			kgo.DefaultProduceTopic(topic),
+			kgo.DefaultProduceTopic(kafkaTopic),
 			kgo.RequiredAcks(kgo.AllISRAcks()),
 			kgo.ProducerBatchCompression(kgo.ZstdCompression()),
 		)
@@ -145,7 +137,7 @@ func (t *kafkaTarget) create(ctx context.Context, sync bool) error {
 	if sync {
 		settings["flush.messages"] = new("1")
 	}
-	_, err := t.admin.CreateTopic(ctx, kafkaPartitions, 3, settings, t.topic)
+	_, err := t.admin.CreateTopic(ctx, kafkaPartitions, 3, settings, kafkaTopic)
 	if errors.Is(err, kerr.TopicAlreadyExists) { // from an attempt that has timed out
 		return nil
 	}
@@ -154,13 +146,13 @@ func (t *kafkaTarget) create(ctx context.Context, sync bool) error {
 
 // check returns an error unless each partition has three replicas in sync, and its preferred leader responds.
 func (t *kafkaTarget) check(ctx context.Context) error {
-	topics, err := t.admin.ListTopics(ctx, t.topic)
+	topics, err := t.admin.ListTopics(ctx, kafkaTopic)
 	if err != nil {
 		return err
 	}
-	partitions := topics[t.topic].Partitions
+	partitions := topics[kafkaTopic].Partitions
 	if len(partitions) != kafkaPartitions {
-		return fmt.Errorf("%s has %d of %d partitions", t.topic, len(partitions), kafkaPartitions)
+		return fmt.Errorf("%s has %d of %d partitions", kafkaTopic, len(partitions), kafkaPartitions)
 	}
 	for _, p := range partitions {
 		if len(p.ISR) != 3 || p.Leader != p.Replicas[0] {
@@ -173,7 +165,7 @@ func (t *kafkaTarget) check(ctx context.Context) error {
 
 // count adds up the partitions' high watermarks, below which all replicas in sync have the records.
 func (t *kafkaTarget) count(ctx context.Context) (records int64, err error) {
-	ends, err := t.admin.ListEndOffsets(ctx, t.topic)
+	ends, err := t.admin.ListEndOffsets(ctx, kafkaTopic)
 	if err != nil {
 		return 0, err
 	}
@@ -195,6 +187,3 @@ func (t *kafkaTarget) appendEvents(ctx context.Context, events []event) (int, er
 }
 
 func (*kafkaTarget) Read(context.Context, string, int) (int, error) { return 0, errors.ErrUnsupported }
-func (*kafkaTarget) IDs(context.Context, string) ([]string, error)  { return nil, errors.ErrUnsupported }
-func (*kafkaTarget) Get(context.Context, string, string) error      { return errors.ErrUnsupported }
-func (*kafkaTarget) Kind(err error) string                          { return err.Error() }

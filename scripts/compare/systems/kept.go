@@ -1,6 +1,7 @@
 package systems
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"path/filepath"
@@ -14,11 +15,24 @@ var (
 	cassandraFiles = regexp.MustCompile(`/data/bench/events-`)
 	jetstreamFiles = regexp.MustCompile(`/streams/bench/msgs/`)
 	etcdFiles      = regexp.MustCompile(`/member/snap/db$`)
+	// Kafka's indexes are left out: their files have a fixed size, and are nearly empty.
+	kafkaFiles = regexp.MustCompile(`/` + kafkaTopic + `-\d+/\d+\.log$`)
 )
 
-// kafkaFiles leaves out the indexes, whose files have a fixed size and are nearly empty.
-func kafkaFiles(topic string) *regexp.Regexp {
-	return regexp.MustCompile(`/` + topic + `-\d+/\d+\.log$`)
+// storage is what a node has stored since its start, on average.
+type storage struct {
+	bytes                  float64
+	sealedRows, mergedRows float64 // only Dunlin has them
+}
+
+func (s *system) storage(ctx context.Context) (storage, error) {
+	bytes, err := s.keptBytes()
+	if err != nil || s.dunlin == nil {
+		return storage{bytes: bytes}, err
+	}
+	metrics, err := s.dunlin.Metrics(ctx)
+	nodes := float64(len(s.nodes))
+	return storage{bytes, metrics["dunlin_storage_sealed_rows_total"] / nodes, metrics["dunlin_storage_merged_rows_total"] / nodes}, err
 }
 
 // keptBytes returns the bytes in which a node keeps the events, on average.

@@ -18,9 +18,9 @@ type ledger struct {
 	uncertain    atomic.Int64 // their requests failed, so they may or may not be stored
 }
 
-func (l *ledger) record(stream string, events int, acknowledged bool) {
+func (l *ledger) record(stream, events int, acknowledged bool) {
 	switch {
-	case l.sampled && streamNumber(stream)%sampleStep != 0:
+	case l.sampled && stream%sampleStep != 0:
 	case acknowledged:
 		l.acknowledged.Add(int64(events))
 	default:

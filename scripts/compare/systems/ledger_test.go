@@ -2,18 +2,19 @@ package systems
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/internal/bench"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 )
 
 // memoryTarget stores events in memory. With an error, it stores them and still fails.
 type memoryTarget struct {
-	bench.Target
+	target
 	events []event
 	err    error
 }
@@ -27,23 +28,19 @@ func (t *memoryTarget) appendEvents(_ context.Context, events []event) (int, err
 	return acknowledged(len(events), t.err)
 }
 
-func launchInMemory(t *testing.T, sampled bool) (*system, *memoryTarget) {
+// inSample relies on sampleStep being 100.
+func inSample(e event) bool { return e.stream == streamName(0) || strings.HasSuffix(e.stream, "00") }
+
+func inMemory(sampled bool) (*system, *memoryTarget) {
 	store := new(memoryTarget)
-	s := &system{traits: traits{name: "memory", start: func(_ context.Context, s *system, _ *options, _ string) error {
-		s.one, s.scattered = store, store
-		s.sent.sampled = sampled
-		s.count = func(context.Context) (n int64, _ error) {
-			for _, e := range store.events {
-				if !sampled || streamNumber(e.stream)%sampleStep == 0 {
-					n++
-				}
+	s := &system{one: store, scattered: store, sent: ledger{sampled: sampled}}
+	s.count = func(context.Context) (n int64, _ error) {
+		for _, e := range store.events {
+			if !sampled || inSample(e) {
+				n++
 			}
-			return n, nil
 		}
-		return nil
-	}}}
-	if err := s.launch(t.Context(), nil, t.TempDir()); err != nil {
-		t.Fatal(err)
+		return n, nil
 	}
 	return s, store
 }
@@ -51,25 +48,20 @@ func launchInMemory(t *testing.T, sampled bool) (*system, *memoryTarget) {
 func TestLostAndRepeatedEventsFailAMeasurement(t *testing.T) {
 	for _, l := range []load{batches, scattered} {
 		for _, sampled := range []bool{false, true} {
-			s, store := launchInMemory(t, sampled)
-			s.files = regexp.MustCompile("^$")
-			target := l.contenders([]*system{s})[0].target
-			measure := func(fault func()) error {
-				_, err := l.measureAll(t.Context(), s, func() (report.Result, error) {
-					_, _ = target.Append(t.Context(), streamName(0), make([][]byte, 2000))
-					fault()
-					return report.Result{}, nil
-				})
-				return err
-			}
+			s, store := inMemory(sampled)
+			var counted event
 			expect := func(what string, fails bool, fault func()) {
-				if err := measure(fault); (err != nil) != fails {
+				for before := len(store.events); !slices.ContainsFunc(store.events[before:], inSample); {
+					before = len(store.events)
+					_ = l.send(t.Context(), s)
+				}
+				fault()
+				if _, err := s.verify(t.Context()); (err != nil) != fails {
 					t.Errorf("%s, sampled %t: %s gives the error %v", l.name, sampled, what, err)
 				}
 			}
-			var counted event
 			expect("a lost event", true, func() {
-				i := slices.IndexFunc(store.events, func(e event) bool { return streamNumber(e.stream)%sampleStep == 0 })
+				i := slices.IndexFunc(store.events, inSample)
 				counted = store.events[i]
 				store.events = slices.Delete(store.events, i, i+1)
 			})
@@ -82,7 +74,7 @@ func TestLostAndRepeatedEventsFailAMeasurement(t *testing.T) {
 }
 
 func TestEveryPeerTakesTheThreeLoadsOfBatches(t *testing.T) {
-	chosen := choose(loads, regexp.MustCompile("of 100 log|scattered"))
+	chosen := choose(regexp.MustCompile("of 100 log|scattered log"))
 	var names []string
 	for _, l := range chosen {
 		names = append(names, l.name)
@@ -90,11 +82,24 @@ func TestEveryPeerTakesTheThreeLoadsOfBatches(t *testing.T) {
 	if !slices.Equal(names, report.BatchLoads) {
 		t.Fatalf("the loads are %q, want %q", names, report.BatchLoads)
 	}
-	for _, s := range systems(&options{nodes: 3, budget: smallBudget}) {
+	for _, s := range systems(&options{nodes: 3}) {
 		for _, l := range chosen {
 			if !s.takes(l) && s.name != "Dunlin, Go client" {
 				t.Errorf("%s does not take %q", s.name, l.name)
 			}
+		}
+	}
+}
+
+func TestPayloadsAreJSONOfTheirStatedSizes(t *testing.T) {
+	for _, c := range []struct {
+		data        payload
+		least, most int
+	}{{randomText, 256, 256}, {sensorReading, 58, 62}} {
+		data, _ := c.data.nextBatch(scatteredStreams.Stream)
+		mean := len(slices.Concat(data...)) / len(data)
+		if mean < c.least || mean > c.most || !json.Valid(data[0]) {
+			t.Errorf("events such as %s have %d bytes, want JSON of %d to %d", data[0], mean, c.least, c.most)
 		}
 	}
 }

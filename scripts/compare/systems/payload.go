@@ -1,35 +1,67 @@
 package systems
 
 import (
-	"context"
+	"encoding/base64"
+	"encoding/binary"
+	"math/rand/v2"
 	"strconv"
-	"strings"
 	"sync/atomic"
 
-	"github.com/dunlindb/dunlin/internal/bench"
 	"github.com/dunlindb/dunlin/internal/bench/eventgen"
 )
 
-// payload is what the events of a load hold.
-type payload int
+// payload appends the JSON of event n, which belongs to a stream.
+type payload func(dst []byte, n int64, stream int) []byte
 
-const (
-	logEvents     payload = iota // of the request's stream
-	randomEvents                 // text that no system can compress well
-	scatteredLogs                // log events, each of any of 100,000 streams
-)
+func logEvent(dst []byte, n int64, stream int) []byte {
+	dst, _ = eventgen.Logs{Seed: 1}.AppendDataIn(dst, n, stream)
+	return dst
+}
+
+// randomText is a string of 256 bytes that no system can compress well.
+func randomText(dst []byte, _ int64, _ int) []byte {
+	const needed = 190 // bytes for 254 letters
+	var random [needed + 2]byte
+	for i := 0; i < len(random); i += 8 {
+		binary.LittleEndian.PutUint64(random[i:], rand.Uint64())
+	}
+	return append(base64.RawStdEncoding.AppendEncode(append(dst, '"'), random[:needed]), '"')
+}
+
+// sensorReading has about 60 bytes. Each stream is a sensor.
+func sensorReading(dst []byte, n int64, stream int) []byte {
+	sensors := eventgen.Sensors{Seed: 1, Count: scatteredStreams.Streams}
+	r := sensors.Reading(n*int64(sensors.Count) + int64(stream))
+	dst = strconv.AppendFloat(append(dst, `{"temp":`...), r.Temperature, 'f', -1, 64)
+	dst = strconv.AppendFloat(append(dst, `,"humidity":`...), float64(r.Humidity), 'f', -1, 32)
+	dst = strconv.AppendInt(append(dst, `,"millivolts":`...), int64(r.Millivolts), 10)
+	return append(append(append(dst, `,"state":"`...), r.Status...), `"}`...)
+}
+
+// eventsMade numbers the events of all systems, so that no system gets one twice.
+var eventsMade atomic.Int64
+
+// nextBatch returns the data of new events, and the numbers of their streams, which streamOf chooses.
+func (p payload) nextBatch(streamOf func(event int64) int) (data [][]byte, streams []int) {
+	const eventBytes = 300 // above the mean
+	first := eventsMade.Add(batchSize) - batchSize
+	text := make([]byte, 0, batchSize*eventBytes)
+	data, streams = make([][]byte, batchSize), make([]int, batchSize)
+	for i := range batchSize {
+		start, n := len(text), first+int64(i)
+		streams[i] = streamOf(n)
+		text = p(text, n, streams[i])
+		data[i] = text[start:len(text):len(text)]
+	}
+	return data, streams
+}
 
 var scatteredStreams = eventgen.Scattered(1)
 
-// streamPrefix and a number make the name of a stream, as in package bench.
+// streamPrefix and a number make the name of a stream.
 const streamPrefix = "bench/"
 
 func streamName(number int) string { return streamPrefix + strconv.Itoa(number) }
-
-func streamNumber(name string) int {
-	number, _ := strconv.Atoi(strings.TrimPrefix(name, streamPrefix)) // the loads write to no other names
-	return number
-}
 
 type event struct {
 	stream string
@@ -42,58 +74,4 @@ func inStream(stream string, data [][]byte) []event {
 		events[i] = event{stream, d}
 	}
 	return events
-}
-
-// eventAppender writes events of any streams as one batch, and returns how many were acknowledged.
-type eventAppender interface {
-	appendEvents(context.Context, []event) (int, error)
-}
-
-// logsWritten numbers the log events of all systems, so that no system gets one twice.
-var logsWritten atomic.Int64
-
-// nextLogs returns the data of new log events, and the numbers of their streams, which streamOf chooses.
-func nextLogs(count int, streamOf func(event int64) int) (data [][]byte, streams []int) {
-	const eventBytes = 300 // above the mean
-	first := logsWritten.Add(int64(count)) - int64(count)
-	text := make([]byte, 0, count*eventBytes)
-	data, streams = make([][]byte, count), make([]int, count)
-	for i := range count {
-		start, n := len(text), first+int64(i)
-		streams[i] = streamOf(n)
-		text, _ = eventgen.Logs{Seed: 1}.AppendDataIn(text, n, streams[i])
-		data[i] = text[start:len(text):len(text)]
-	}
-	return data, streams
-}
-
-// logTarget writes log events in place of the data that it is given.
-type logTarget struct{ bench.Target }
-
-func (t logTarget) Append(ctx context.Context, stream string, data [][]byte) (int, error) {
-	number := streamNumber(stream)
-	logs, _ := nextLogs(len(data), func(int64) int { return number })
-	return t.Target.Append(ctx, stream, logs)
-}
-
-// scatteredTarget also replaces the stream. Like fairTarget, it lets requests finish, and records them.
-type scatteredTarget struct {
-	bench.Target
-	appender eventAppender
-	sent     *ledger
-}
-
-func (t scatteredTarget) Append(ctx context.Context, _ string, data [][]byte) (int, error) {
-	logs, streams := nextLogs(len(data), scatteredStreams.Stream)
-	events := make([]event, len(logs))
-	for i := range events {
-		events[i] = event{streamName(streams[i]), logs[i]}
-	}
-	ctx, cancel := detach(ctx)
-	defer cancel()
-	n, err := t.appender.appendEvents(ctx, events)
-	for _, e := range events {
-		t.sent.record(e.stream, 1, n == len(events))
-	}
-	return n, err
 }

@@ -5,9 +5,6 @@ import (
 	"errors"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
-
-	"github.com/dunlindb/dunlin/internal/bench"
-	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 )
 
 // statement is a load's request for the systems that speak CQL. All are sent at QUORUM.
@@ -17,16 +14,6 @@ type statement struct {
 	schema []string
 	// send sends one request, and fails if the response is not the expected one.
 	send func(ctx context.Context, session *gocql.Session, key string, data []byte) error
-}
-
-var cqlLoads = []load{
-	cqlLoad("conditional write, uncontended", insertIfNew),
-	cqlLoad("conditional write, one key", updateOneKey),
-	cqlLoad("increment a counter", increment),
-}
-
-func cqlLoad(name string, st statement) load {
-	return load{name: report.CQLPrefix + name, mode: bench.Write, clients: 64, batch: 1, statement: &st}
 }
 
 var insertIfNew = statement{
@@ -77,14 +64,4 @@ func (st statement) prepare(ctx context.Context, s *system) error {
 	return s.nodes.Until(defining, retryPause, func(context.Context) error {
 		return define(defining, s.session, st.schema)
 	})
-}
-
-// statementTarget sends its statement for each write of a load, which supplies keys and data.
-type statementTarget struct {
-	cqlTarget
-	statement statement
-}
-
-func (t *statementTarget) Append(ctx context.Context, key string, data [][]byte) (int, error) {
-	return acknowledged(1, t.statement.send(ctx, t.system.session, key, data[0]))
 }

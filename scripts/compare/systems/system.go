@@ -6,56 +6,65 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"sync"
 	"time"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
-	"github.com/dunlindb/dunlin/internal/bench"
-	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
+
+// target is a client of a system.
+type target interface {
+	// Append writes a batch to one stream, and returns how many events were acknowledged.
+	Append(ctx context.Context, stream string, data [][]byte) (int, error)
+	// Read reads a page of a stream, and returns how many events it had.
+	Read(ctx context.Context, stream string, limit int) (int, error)
+}
+
+// eventAppender writes events of any streams as one batch, and returns how many were acknowledged.
+type eventAppender interface {
+	appendEvents(context.Context, []event) (int, error)
+}
 
 // traits are what is known of a system before it starts.
 type traits struct {
 	name string
 	// start launches the nodes in dir and sets the system's other fields. It adds each node as soon
 	// as it runs, so that stop finds it after a failure.
-	start func(ctx context.Context, s *system, o *options, dir string) error
-	jvm   bool
-	cql   bool // it sets session, and takes the loads that are statements
-	// onlyBatches is for a variant that differs from another system only in how it writes batches.
-	onlyBatches bool
-	onlyWrites  bool
-	oneStream   bool // its batches cannot be scattered
+	start     func(ctx context.Context, s *system, o *options, dir string) error
+	jvm       bool
+	hasBudget bool // it is a build of Dunlin, and takes the load with merges
+	cql       bool // it sets session, and takes the loads that are statements
+	// onlyWrites is also for a variant that differs from another system only in how it writes.
+	onlyWrites   bool
+	noQuorumRead bool
+	oneStream    bool // its batches cannot be scattered
 }
 
 // system is a cluster, and one way of using it.
 type system struct {
 	traits
 
-	dir    string         // of the nodes' data
+	dir    string         // of the nodes' data; empty unless they run
+	budget string         // of a node of Dunlin
 	files  *regexp.Regexp // below dir, in which the events stay
 	nodes  servers.Group
 	dunlin *servers.Dunlin // nil for the other systems
-	// healthy returns an error unless all nodes serve, and see each other.
-	healthy func(context.Context) error
 	// flush moves the events from memory to their files; nil: the system does so by itself.
 	flush func(context.Context) error
-	// Both targets wait for a majority when they write. They read from one replica, or from a
-	// majority; quorum is nil if the system cannot.
-	one, quorum bench.Target
+	// Both targets wait for a majority when they write. They read from one replica, or from a majority.
+	one, quorum target
 	scattered   eventAppender
 	// count returns the number of stored events, of the streams that sent records.
 	count   func(context.Context) (int64, error)
 	sent    ledger
-	session *gocql.Session // healthy may replace it
+	session *gocql.Session
+	closers []func() // of the clients that would go on dialling stopped nodes
 	filled  bool
-	paused  bool
 	warmFor string // the load of a JVM's last warm-up
 }
 
-// systems lists the systems in the order of their turns.
+// systems lists the systems in the order of the tables.
 func systems(o *options) (all []*system) {
 	for _, t := range systemTraits(o) {
 		all = append(all, &system{traits: t})
@@ -64,61 +73,55 @@ func systems(o *options) (all []*system) {
 }
 
 func systemTraits(o *options) []traits {
-	// With the default budget of a large machine, Dunlin would not merge within an open loop. The
-	// fixed budget also makes a baseline comparable, whose default may differ.
-	budget := units.FormatSize(o.budget)
-	fixed := "--memory-budget=" + budget
-	all := []traits{
-		{name: "Dunlin, HTTP", start: startDunlin(o.dunlin, 61, connectHTTP)},
-		{name: "Dunlin, Go client", start: startDunlin(o.dunlin, 62, connectClient), oneStream: true},
-		{name: "Dunlin, CQL", start: startDunlin(o.dunlin, 63, connectDunlinCQL), cql: true},
-		{name: "Dunlin, HTTP, " + budget, start: startDunlin(o.dunlin, 65, connectHTTP, fixed)},
-	}
+	all := dunlinTraits("Dunlin", o.dunlin, 61)
 	if o.baseline != "" {
-		all = append(all,
-			traits{name: "Baseline, HTTP, " + budget, start: startDunlin(o.baseline, 66, connectHTTP, fixed)},
-			traits{name: "Baseline, CQL", start: startDunlin(o.baseline, 67, connectDunlinCQL), cql: true},
-		)
+		all = append(all, dunlinTraits("Baseline", o.baseline, 65)...)
 	}
 	if o.nodes == 1 {
 		return all
 	}
-	kafka := new(kafkaCluster)
 	return append(all,
-		traits{name: "Kafka, sync", start: kafka.withTopic("synced", true), jvm: true, onlyWrites: true},
-		traits{name: "Kafka, no sync", start: kafka.withTopic("unsynced", false), jvm: true, onlyWrites: true},
+		traits{name: "Kafka, sync", start: kafkaSetup{network: 68, sync: true}.start, jvm: true, onlyWrites: true},
+		traits{name: "Kafka, no sync", start: kafkaSetup{network: 69}.start, jvm: true, onlyWrites: true},
 		traits{name: "Cassandra", start: startCassandra, jvm: true, cql: true},
-		traits{name: "JetStream, sync", start: jetstreamSetup{sync: true}.start},
-		traits{name: "JetStream, sync, S2", start: jetstreamSetup{sync: true, compressed: true}.start, onlyBatches: true},
-		traits{name: "JetStream, sync, fast", start: jetstreamSetup{sync: true, publishing: fastBatches}.start, onlyBatches: true},
-		traits{name: "JetStream, sync, atomic", start: jetstreamSetup{sync: true, publishing: atomicBatches}.start, onlyBatches: true},
-		traits{name: "JetStream, no sync", start: jetstreamSetup{}.start},
+		traits{name: "JetStream, sync", start: jetstreamSetup{sync: true}.start, noQuorumRead: true},
+		traits{name: "JetStream, sync, S2", start: jetstreamSetup{sync: true, compressed: true}.start, onlyWrites: true},
+		traits{name: "JetStream, sync, fast", start: jetstreamSetup{sync: true, publishing: fastBatches}.start, onlyWrites: true},
+		traits{name: "JetStream, sync, atomic", start: jetstreamSetup{sync: true, publishing: atomicBatches}.start, onlyWrites: true},
+		traits{name: "JetStream, no sync", start: jetstreamSetup{}.start, noQuorumRead: true},
 		traits{name: "etcd", start: startEtcd},
 	)
+}
+
+// dunlinTraits returns a system for each client of one build. They use three networks, from the given one on.
+func dunlinTraits(name, binary string, network int) []traits {
+	return []traits{
+		{name: name + ", HTTP", start: startDunlin(binary, network, connectHTTP), hasBudget: true},
+		{name: name + ", Go client", start: startDunlin(binary, network+1, connectClient), hasBudget: true, oneStream: true},
+		{name: name + ", CQL", start: startDunlin(binary, network+2, connectDunlinCQL), hasBudget: true, cql: true},
+	}
 }
 
 // retryPause is the time between attempts to reach a server that is starting.
 const retryPause = 200 * time.Millisecond
 
-func (s *system) launch(ctx context.Context, o *options, parent string) error {
+// launch starts an empty cluster for a load.
+func (s *system) launch(ctx context.Context, o *options, l load, parent string) error {
 	fmt.Println("starting", s.name)
 	dir, err := os.MkdirTemp(parent, "")
 	if err != nil {
 		return err
 	}
-	if dir, err = filepath.Abs(dir); err != nil {
+	if s.dir, err = filepath.Abs(dir); err != nil {
 		return err
 	}
-	s.dir = dir
+	if s.budget = o.budget; l.merges {
+		s.budget = smallBudget
+	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
-	if err := s.start(ctx, s, o, dir); err != nil {
-		return fmt.Errorf("%w%s", err, s.nodes.LastLines())
-	}
-	ids := new(sync.Map)
-	s.one = &fairTarget{s.one, ids, &s.sent}
-	if s.quorum != nil {
-		s.quorum = &fairTarget{s.quorum, ids, &s.sent}
+	if err := s.start(ctx, s, o, s.dir); err != nil {
+		return fmt.Errorf("start %s: %w%s", s.name, err, s.nodes.LastLines())
 	}
 	return nil
 }
@@ -127,28 +130,22 @@ func (s *system) takes(l load) bool {
 	switch {
 	case l.statement != nil:
 		return s.cql
-	case l.mode != bench.Write && s.onlyWrites, l.batch == 1 && s.onlyBatches:
-		return false
+	case l.merges:
+		return s.hasBudget
+	case l.reads():
+		return !s.onlyWrites && !(l.quorum && s.noQuorumRead)
 	}
-	return l.payload != scatteredLogs || !s.oneStream
+	return !l.scattered || !s.oneStream
 }
 
-// stop may be called twice.
+// stop ends the nodes if they run, and deletes their data.
 func (s *system) stop() {
+	for _, closeClient := range s.closers {
+		closeClient()
+	}
 	s.nodes.Kill()
-	if s.session != nil {
-		s.session.Close()
-	}
-}
-
-// relaunch replaces the cluster by an empty one.
-func (s *system) relaunch(ctx context.Context, o *options, parent string) error {
-	s.stop()
-	if err := os.RemoveAll(s.dir); err != nil {
-		return err
-	}
+	_ = os.RemoveAll(s.dir) // the end of the run tries again
 	*s = system{traits: s.traits}
-	return s.launch(ctx, o, parent)
 }
 
 // acknowledged returns how many of some events were stored: all, or none after an error.

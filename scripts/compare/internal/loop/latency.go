@@ -20,6 +20,17 @@ type Result struct {
 	Err       error // of one of the failed requests
 }
 
+// Add takes in more requests. The caller must then sort Latencies again.
+func (r *Result) Add(more Result) {
+	r.Latencies = append(r.Latencies, more.Latencies...)
+	r.Failed += more.Failed
+	r.Unsent += more.Unsent
+	r.noteError(more.Err)
+}
+
+// Succeeded returns how many requests were sent, and did not fail.
+func (r *Result) Succeeded() int64 { return int64(len(r.Latencies)) - r.Failed - r.Unsent }
+
 // Percentile returns the least latency that so many percent of the requests did not exceed,
 // or 0 if no request was due.
 func (r *Result) Percentile(percent float64) time.Duration {
@@ -40,10 +51,7 @@ func (s Schedule) Measure(ctx context.Context, send func(context.Context) error)
 		return nil
 	})
 	for _, r := range results {
-		all.Latencies = append(all.Latencies, r.Latencies...)
-		all.Failed += r.Failed
-		all.Unsent += r.Unsent
-		all.noteError(r.Err)
+		all.Add(r)
 	}
 	slices.Sort(all.Latencies)
 	return all

@@ -51,19 +51,19 @@ type Result struct {
 	JIT       float64 `json:"jit_us_each,omitempty"`        // near 0 once a JVM has warmed up
 	Written   float64 `json:"written_bytes_each"`           // by all nodes
 	Kept      float64 `json:"kept_bytes_each,omitempty"`    // by one node, once its work is done
-	Memory    float64 `json:"memory_mib"`                   // the highest peak of a node in the turn
-	Resume    float64 `json:"resume_cpu_s,omitempty"`       // of all nodes, between the end of their pause and the turn
+	Memory    float64 `json:"memory_mib"`                   // the highest peak of a node in the round
+	IdleCores float64 `json:"idle_cores,omitempty"`         // of all nodes; CPU leaves that out between the turns
 
-	// Counted is how many events the system had afterwards, in all streams or in a sample of them.
+	// Counted is how many events the system had after its last round, in all streams or in a sample of them.
 	// That agreed with what it was sent.
 	Counted int64 `json:"counted_events,omitempty"`
 
-	// Deferred is the part of the CPU time that the nodes took after the last response.
+	// Deferred is the part of the CPU time that the nodes took outside their turns.
 	Deferred float64 `json:"deferred_cpu_s,omitempty"`
 	// Burst is the rate that the clients saw. Only closed loops of writes have it: their PerSecond is a SustainedRate.
 	Burst float64 `json:"burst_per_second,omitempty"`
 
-	// Rows that a node of Dunlin sealed and merged while the load ran.
+	// Rows that a node of Dunlin sealed and merged in the round.
 	Sealed float64 `json:"sealed_rows,omitempty"`
 	Merged float64 `json:"merged_rows,omitempty"`
 
@@ -88,6 +88,11 @@ func (r Result) clientCPU() float64 {
 	return r.ClientCPU
 }
 
+func (r Result) serverCPU() float64 { return r.CPU }
+
+// totalCPU is that of the servers and the clients.
+func (r Result) totalCPU() float64 { return r.CPU + r.clientCPU() }
+
 // String describes the result in one line.
 func (r Result) String() string {
 	return fmt.Sprintf("%-26s %8.0f/s, each %7.1f µs CPU (JIT %.0f %%) and %.1f in clients, %5.0f bytes written and %3.0f kept; p50 %.2f, p99 %.2f, p99.9 %.2f ms; %4.0f MiB, %d failed, %d unsent",
@@ -109,7 +114,7 @@ func (f figure) title() string {
 
 var figures = []figure{
 	{"Events or requests a second", "higher", "throughput.svg", func(r Result) float64 { return r.PerSecond }},
-	{"CPU of all nodes for an event or request, µs", "lower", "cpu.svg", func(r Result) float64 { return r.CPU }},
+	{"CPU of all nodes for an event or request, µs", "lower", "cpu.svg", Result.serverCPU},
 	{"CPU of the clients for an event or request, µs", "lower", "", Result.clientCPU},
 	{"Bytes that a node keeps for an event", "lower", "", func(r Result) float64 { return r.Kept }},
 	{"p99 of a request, ms", "lower", "p99.svg", func(r Result) float64 { return r.P99 }},
@@ -120,9 +125,9 @@ var figures = []figure{
 	{"Bytes written for an event or request", "lower", "", func(r Result) float64 { return r.Written }},
 	{"Failed requests", "lower", "", func(r Result) float64 { return float64(r.Failed) }},
 	{"Events that were counted afterwards, and agreed with those sent", "", "", func(r Result) float64 { return float64(r.Counted) }},
-	{"Rows that a node sealed under load", "", "", func(r Result) float64 { return r.Sealed }},
-	{"Rows that a node merged under load", "", "", func(r Result) float64 { return r.Merged }},
-	{"CPU of all nodes after their pause and before the measurement, s", "", "", func(r Result) float64 { return r.Resume }},
+	{"Rows that a node sealed", "", "", func(r Result) float64 { return r.Sealed }},
+	{"Rows that a node merged", "", "", func(r Result) float64 { return r.Merged }},
+	{"Idle CPU of all nodes, ms a second", "", "", func(r Result) float64 { return r.IdleCores * 1e3 }},
 }
 
 // loads lists the loads: batches, other writes of events, and then the rest in the order in which they ran.
@@ -143,7 +148,7 @@ func (c *Compared) only(keep func(Result) bool) *Compared {
 }
 
 func ofCQL(r Result) bool    { return strings.HasPrefix(r.Load, CQLPrefix) }
-func ofEvents(r Result) bool { return !ofCQL(r) && !ofOpenLoop(r) }
+func ofEvents(r Result) bool { return !ofCQL(r) && !ofOpenLoop(r) && !ofSingle(r) }
 
 // systems lists the systems that took part in a load.
 func (c *Compared) systems(load string) (names []string) {
@@ -168,9 +173,7 @@ func (c *Compared) values(system, load string, f figure) (values []float64) {
 // Table returns the median of each figure over the rounds, and its range, as Markdown.
 func (c *Compared) Table() string {
 	var b strings.Builder
-	c.writeRuns(&b)
-	b.WriteString("A cell has the median of the rounds, and their range.\n")
-	c.writeBatches(&b)
+	b.WriteString(c.Summary())
 	for _, section := range []func(Result) bool{ofEvents, ofCQL} {
 		for _, f := range figures {
 			c.only(section).writeTable(&b, f)

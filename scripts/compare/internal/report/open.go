@@ -25,7 +25,7 @@ func (c *Compared) writeOpenLoops(b *strings.Builder) {
 	b.WriteString("\nIn an open loop, a latency counts from when its request was due. A failed or unsent request counts as at least 30 s.\n")
 	for _, load := range open.loads() {
 		fmt.Fprintf(b, "\n| %s | events due a second | stored a second | p50, ms | p99 | p99.9 | failed requests | unsent | "+
-			"rows that a node sealed meanwhile | merged | CPU for an event, µs | in the clients | bytes written |\n|---|%s\n", load, strings.Repeat("---|", 12))
+			"rows that a node sealed | merged | CPU for an event, µs | in the clients | bytes written |\n|---|%s\n", load, strings.Repeat("---|", 12))
 		for _, r := range open.only(func(r Result) bool { return r.Load == load }).Results {
 			fmt.Fprintf(b, "| %s | %s | %s | %s | %s | %s | %d | %d | %s | %s | %s | %s | %s |\n", r.System+c.mark(r.System, load), short(r.Offered), short(r.PerSecond),
 				short(r.P50), short(r.P99), short(r.P999), r.Failed, r.Unsent, short(r.Sealed), short(r.Merged), short(r.CPU), short(r.clientCPU()), short(r.Written))

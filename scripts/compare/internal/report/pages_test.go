@@ -51,14 +51,26 @@ func copyOfThePages[T any](t *testing.T, file string, edit func(*T)) string {
 
 func TestNewResultsReachThePages(t *testing.T) {
 	root := copyOfThePages(t, ComparedFile, func(c *Compared) {
-		c.Add(&Compared{Results: []Result{{System: "Dunlin, HTTP", Load: Batches, PerSecond: 987_654}}})
+		c.Add(&Compared{Runs: []Run{{Began: "Friday"}}, Results: []Result{
+			{Run: "Friday", System: "Dunlin, HTTP", Load: Batches, PerSecond: 987_654, CPU: 8, ClientCPU: 2},
+			{Run: "Friday", System: "Kafka, sync", Load: Batches, PerSecond: 5000, CPU: 16, ClientCPU: 9},
+			{Run: "Friday", System: "Dunlin", Load: SingleWrites, PerSecond: 3000, CPU: 30},
+			{Run: "Friday", System: "JetStream", Load: SingleWrites, PerSecond: 2000, CPU: 40},
+			{Run: "Friday", System: "etcd", Load: SingleWrites, PerSecond: 1000, CPU: 50},
+		}})
 	})
 	queries := Queries{Tables: []QueryTable{{"CPU", []string{"A", "B"}, []QueryRow{{"id", [][]float64{{1, 2, 9}, {1234}}}}, []string{"A note."}}}}
 	if err := errors.Join(Save(filepath.Join(root, PublishedDir, QueriesFile), queries), Publish(root)); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range [][2]string{
-		{readme, "in a batch | 988,000 |"},
+		{readme, "in a batch | 988,000 | 5,000 | "},
+		{readme, " † |"},
+		{readme, "| CPU for such a write, µs | 30.0 | – | 40.0 | – | 50.0 |"},
+		{performance, "| Kafka, sync | 16.0 | 25.0 |"},
+		{performance, "| Kafka, sync: servers | 0.50 |"},
+		{performance, "| Kafka, sync: servers and clients | 0.40 |"},
+		{performance, "| put, Go client, 64 callers | 30.0 | 40.0 | 50.0 | 3,000 | 2,000 | 1,000 |"},
 		{performance, "| Dunlin, HTTP | 988,000 |"},
 		{performance, "<!-- queries -->\n\n| CPU | A | B |\n|---|---|---|\n| id | 2.00 | 1,230 |\n\nA note.\n\n" + tableEnd},
 	} {

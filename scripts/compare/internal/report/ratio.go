@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"math"
 	"slices"
 )
 
@@ -12,7 +13,7 @@ func Ratio(values, base []float64) string {
 	const none = "–"
 	var ratios []float64
 	for round := range min(len(values), len(base)) {
-		if base[round] == 0 {
+		if base[round] == 0 || math.IsNaN(values[round]/base[round]) {
 			return none
 		}
 		ratios = append(ratios, values[round]/base[round])

@@ -16,6 +16,7 @@ import (
 // The files that the benchmarks save.
 const (
 	ComparedFile = "results.json"
+	SingleFile   = "single.json" // has the form of ComparedFile, to which it is added
 	ScaleFile    = "scale.json"
 	QueriesFile  = "queries.json"
 )

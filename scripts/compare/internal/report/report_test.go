@@ -116,7 +116,7 @@ func TestFileWithoutOpenLoopsRenders(t *testing.T) {
 func TestMemoryIsShownByLoadAndAColdJVMIsNamed(t *testing.T) {
 	dir := t.TempDir()
 	compared := Compared{
-		Runs:    []Run{{DefaultBudget: "1506MiB", Warmups: []Warmup{{"Cassandra", "Read one", 90, true}, {"Cassandra", "Write one", 240, false}}}},
+		Runs:    []Run{{Budget: "1506MiB", Warmups: []Warmup{{"Cassandra", "Read one", 90, true}, {"Cassandra", "Write one", 240, false}}}},
 		Results: []Result{{System: "JetStream", Load: "Read one", Memory: 420}, {System: "JetStream", Load: "Write one", Memory: 144}},
 	}
 	if err := compared.Render(dir); err != nil {

@@ -1,23 +1,36 @@
 package report
 
 import (
+	"context"
 	"fmt"
+	"os/exec"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Run is the circumstances of the results that one command has measured.
 type Run struct {
-	Began         string   `json:"began"`  // identifies the run
-	Commit        string   `json:"commit"` // of the benchmark, and so of its method
-	Machine       string   `json:"machine"`
-	Versions      []string `json:"versions"`
-	Nodes         int      `json:"nodes"`                 // of each system
-	DefaultBudget string   `json:"default_memory_budget"` // of Dunlin on this machine
-	Each          string   `json:"each"`
-	EachWrite     string   `json:"each_write,omitempty"` // replaces Each for writes of events
-	Open          string   `json:"open,omitempty"`       // the duration of an open loop
-	Warmups       []Warmup `json:"jvm_warmups,omitempty"`
+	Began    string   `json:"began"`  // identifies the run
+	Commit   string   `json:"commit"` // of the benchmark, and so of its method
+	Machine  string   `json:"machine"`
+	Versions []string `json:"versions"`
+	Nodes    int      `json:"nodes"`           // of each system
+	Budget   string   `json:"memory_budget"`   // of a node of Dunlin
+	Turns    int      `json:"turns,omitempty"` // of a system in a round; 0: it ran alone, for Each or Open
+	Each     string   `json:"each"`            // the duration of a turn
+	Open     string   `json:"open,omitempty"`
+	Settle   string   `json:"settle,omitempty"` // the least wait for later work, after a round of writes
+	Warmups  []Warmup `json:"jvm_warmups,omitempty"`
+}
+
+// NewRun describes a run that begins now, except for its systems.
+func NewRun(ctx context.Context, turns int, each, settle time.Duration) Run {
+	commit, _ := exec.CommandContext(ctx, "git", "describe", "--always", "--dirty", "--abbrev=8").Output() // an archive has none
+	return Run{
+		Began: time.Now().UTC().Format(time.RFC3339), Commit: strings.TrimSpace(string(commit)), Machine: Machine(),
+		Turns: turns, Each: each.String(), Settle: settle.String(),
+	}
 }
 
 // Add takes in the results of newer runs. They replace those of the same system and load, and those of
@@ -79,14 +92,11 @@ func (c *Compared) writeRuns(b *strings.Builder) {
 			nodes = "One node"
 		}
 		fmt.Fprintf(b, "Run%s of %s, with the benchmark of commit %s: %s.\n", c.runMark(i), run.Began, run.Commit, strings.Join(run.Versions, ", "))
-		fmt.Fprintf(b, "%s of each, and their clients, on one machine: %s. Each measurement lasted %s.\n", nodes, run.Machine, run.Each)
-		if run.EachWrite != "" {
-			fmt.Fprintf(b, "Writes of events lasted %s.\n", run.EachWrite)
+		fmt.Fprintf(b, "%s of each, and their clients, on one machine: %s.\n", nodes, run.Machine)
+		if run.Turns > 0 {
+			fmt.Fprintf(b, "A round had %d turns of %s for each system. After writes, it waited at least %s for later work.\n", run.Turns, run.Each, run.Settle)
 		}
-		if slices.ContainsFunc(c.Results, func(r Result) bool { return r.Run == run.Began && ofOpenLoop(r) }) {
-			fmt.Fprintf(b, "An open loop lasted %s.\n", run.Open)
-		}
-		fmt.Fprintf(b, "Unless its name has a memory budget, Dunlin has the default: %s.\n", run.DefaultBudget)
+		fmt.Fprintf(b, "Except in the load with merges, Dunlin had a memory budget of %s.\n", run.Budget)
 		for _, w := range run.Warmups {
 			fmt.Fprintln(b, w)
 		}

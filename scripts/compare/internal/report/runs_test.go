@@ -24,10 +24,9 @@ func TestAddedResultsReplaceOnlyTheirOwnAndKeepTheirRun(t *testing.T) {
 		"separate runs",
 		"Run [1] of Monday, with the benchmark of commit aaa",
 		"Run [2] of Friday, with the benchmark of commit bbb",
-		"the same at 15,000 events a second",
-		"| Dunlin | 7.00 [2] | 1.00 | – | – | – | – |",
-		"| Kafka, sync | – | – | 28.0 [2] | 6.00 | 57.0 [2] | 4.00 |",
-		"| etcd | 32.0 [1] | – | – | – | – | – |",
+		"| Dunlin | 7.00 [2] | – | 8.00 | – |",
+		"| Kafka, sync | 28.0 [2] | – | 34.0 | – |",
+		"| etcd | 32.0 [1] | 0.22 | – | – |",
 		"| Read one | – | 95.0 [1] |",
 		"Kafka cannot search",
 		"Kafka, sync had 3 failed",
@@ -41,5 +40,18 @@ func TestAddedResultsReplaceOnlyTheirOwnAndKeepTheirRun(t *testing.T) {
 	}
 	if got, want := all.legend(Batches), "[1] Monday, commit aaa; [2] Friday, commit bbb"; got != want {
 		t.Errorf("the legend is %q, want %q", got, want)
+	}
+}
+
+func TestABaselineIsComparedWithTheSameClientInEachRound(t *testing.T) {
+	var c Compared
+	for _, drift := range []float64{1, 3, 2} {
+		for _, r := range []Result{{System: "Dunlin, HTTP", CPU: 8}, {System: "Dunlin, CQL", CPU: 10}, {System: "Baseline, CQL", CPU: 20}} {
+			r.Load, r.CPU = Batches, r.CPU*drift
+			c.Results = append(c.Results, r)
+		}
+	}
+	if want := "| Baseline, CQL | 40.0 (20.0–60.0) | 0.50 (0.50–0.50) |"; !strings.Contains(c.Summary(), want) {
+		t.Errorf("the summary lacks %q:\n%s", want, c.Summary())
 	}
 }

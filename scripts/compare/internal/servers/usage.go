@@ -113,7 +113,11 @@ func field(file, name string) int64 {
 // AwaitQuiet waits until the servers together use less than a fifth of a core, but for no
 // longer than limit. That is more than throttled repair takes, and less than a compaction.
 func (g Group) AwaitQuiet(ctx context.Context, limit time.Duration) error {
-	const interval = 200 * time.Millisecond
+	return g.AwaitQuietFor(ctx, 200*time.Millisecond, limit)
+}
+
+// AwaitQuietFor is AwaitQuiet with another interval, for which the servers must be quiet.
+func (g Group) AwaitQuietFor(ctx context.Context, interval, limit time.Duration) error {
 	began := time.Now()
 	before, readAt := g.Usage().CPU, began
 	for time.Since(began) < limit {
