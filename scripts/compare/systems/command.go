@@ -97,6 +97,9 @@ func run(ctx context.Context, o *options) (err error) {
 			break
 		}
 	}
+	if len(all.Results) == 0 {
+		return err
+	}
 	fmt.Print("\n", all.Summary())
 	return errors.Join(err, all.Render(o.out))
 }

@@ -19,8 +19,8 @@ const (
 )
 
 // The load with merges sends a number of events, and not for a time. Otherwise the faster of two
-// builds could reach a merge that the slower one is spared. With smallBudget, a node merges about
-// every 1.8 million events, and a round has 2 million.
+// builds could reach a merge that the slower one is spared. With smallBudget, a node merges eight
+// runs of about 250,000 events, and a round fills that many.
 const (
 	smallBudget  = "160MiB"
 	mergeTurns   = 80
@@ -46,7 +46,7 @@ var loads = []load{
 	{name: "Read a page of 100 from a quorum", quorum: true},
 	batches,
 	{name: report.SteadyBatches, data: logEvent, rate: 15_000},
-	{name: "Write batches with merges", data: logEvent, merges: true},
+	{name: report.MergedBatches, data: logEvent, merges: true},
 	{name: "Write batches of 100, random text", data: randomText},
 	scattered,
 	{name: "Write scattered readings of 60 bytes", data: sensorReading, scattered: true},

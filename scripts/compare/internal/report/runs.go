@@ -96,7 +96,10 @@ func (c *Compared) writeRuns(b *strings.Builder) {
 		if run.Turns > 0 {
 			fmt.Fprintf(b, "A round had %d turns of %s for each system. After writes, it waited at least %s for later work.\n", run.Turns, run.Each, run.Settle)
 		}
-		fmt.Fprintf(b, "Except in the load with merges, Dunlin had a memory budget of %s.\n", run.Budget)
+		fmt.Fprintf(b, "Dunlin had a memory budget of %s.\n", run.Budget)
+		if slices.ContainsFunc(c.Results, func(r Result) bool { return r.Run == run.Began && r.Load == MergedBatches }) {
+			b.WriteString("The load with merges has its own turns and budget.\n")
+		}
 		for _, w := range run.Warmups {
 			fmt.Fprintln(b, w)
 		}

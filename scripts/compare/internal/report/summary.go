@@ -10,6 +10,7 @@ import (
 const (
 	Batches          = "Write batches of 100 log events"
 	SteadyBatches    = OpenPrefix + "batches of 100 log events"
+	MergedBatches    = "Write batches with merges"
 	ScatteredBatches = "Write scattered log events, 64 clients"
 )
 
