@@ -3,6 +3,7 @@ package antientropy
 import (
 	"bytes"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -44,10 +45,9 @@ func TestHeadStartCopiesTheOpenRun(t *testing.T) {
 		for _, name := range j.partitions[:2] {
 			j.source.applyBlock(t, name, 0)
 		}
-		written := false
+		var written atomic.Bool // several requests for packs are in flight
 		j.onPacks(func() {
-			if !written {
-				written = true
+			if !written.Swap(true) {
 				j.source.applyBlock(t, j.partitions[0], 1)
 				j.gains.applyBlock(t, j.partitions[0], 1)
 			}
@@ -64,10 +64,9 @@ func TestSessionsBringTheBlocksThatFollowTheList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := newJoining(t)
 		j.source.applyBlock(t, j.partitions[0], 0)
-		written := false
+		var written atomic.Bool // several requests for packs are in flight
 		j.onPacks(func() {
-			if !written {
-				written = true
+			if !written.Swap(true) {
 				j.source.applyBlock(t, j.partitions[0], 1)
 			}
 		})
