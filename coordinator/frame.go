@@ -32,7 +32,7 @@ type execution struct {
 func (c *Coordinator) serveRead(ctx context.Context, o op, table *schema.TableView, options ReadOptions,
 	try func(context.Context, execution) (rows int, err error),
 ) (err error) {
-	e := execution{c: c, op: o, table: table, tracer: tracerOf(ctx), start: time.Now().Add(-options.spent)}
+	e := execution{c: c, op: o, table: table, tracer: tracerOf(ctx), start: time.Now().Add(-options.Spent)}
 	rows := 0
 	defer func() {
 		if err != watchdog.ErrTakenOver { // the standby's read was recorded in its place

@@ -28,7 +28,8 @@ type ReadOptions struct {
 	// partition, page by page. It has no receipt, and may also fail as Update does.
 	Serial bool
 
-	spent time.Duration // in ReadMany, which counts toward the timeout and the latency of the read
+	// Spent is the time that the read has waited for ReadMany. It counts toward its timeout and its latency.
+	Spent time.Duration
 }
 
 // ReadRequest asks for a slice of one partition.

@@ -54,7 +54,7 @@ func (c *Coordinator) ReadMany(ctx context.Context, requests []*ReadRequest, byt
 	for i := range m.reads {
 		read := &m.reads[i]
 		if read.result.page == nil {
-			read.request.Options.spent = spent
+			read.request.Options.Spent = spent
 			continue
 		}
 		served++
@@ -94,40 +94,36 @@ type sharedRead struct {
 	result ReadResult // without a page unless the read was served
 }
 
+// sharedReadsOf lists the requests that may be shared, in the order in which replicas store their rows.
 func sharedReadsOf(requests []*ReadRequest) []sharedRead {
-	reads := make([]sharedRead, 0, len(requests))
-	for _, i := range inKeyOrder(requests) {
-		reads = append(reads, sharedRead{number: i, request: requests[i], token: token.Of(requests[i].Partition)})
-	}
-	return reads
-}
-
-// inKeyOrder lists the requests that may be shared, in the order in which replicas store their rows.
-func inKeyOrder(requests []*ReadRequest) (numbers []int) {
+	// A sharedRead is large, so the sort moves these.
 	type place struct {
 		window uint32
 		token  token.Token
+		number int
 	}
-	places := make([]place, len(requests))
-	numbers = make([]int, 0, len(requests))
+	places := make([]place, 0, len(requests))
 	for i, q := range requests {
 		if q == nil || wire.ReadRequestSize(&wire.ReadRequest{Partition: q.Partition, Start: q.Start, End: q.End, Spans: q.Spans}) > sharedRequestBytesMax {
 			continue
 		}
-		places[i].token = token.Of(q.Partition)
+		at := place{token: token.Of(q.Partition), number: i}
 		if q.Table.Windowed() {
-			places[i].window, _ = q.Table.Shape.WindowBounds(q.Start, q.End)
+			at.window, _ = q.Table.Shape.WindowBounds(q.Start, q.End)
 		}
-		numbers = append(numbers, i)
+		places = append(places, at)
 	}
-	slices.SortFunc(numbers, func(i, j int) int {
-		a, b := places[i], places[j]
-		if a != b {
-			return cmp.Or(cmp.Compare(a.window, b.window), cmp.Compare(a.token, b.token))
+	slices.SortFunc(places, func(a, b place) int {
+		if order := cmp.Or(cmp.Compare(a.window, b.window), cmp.Compare(a.token, b.token)); order != 0 {
+			return order
 		}
-		return bytes.Compare(requests[i].Start, requests[j].Start)
+		return bytes.Compare(requests[a.number].Start, requests[b.number].Start)
 	})
-	return numbers
+	reads := make([]sharedRead, len(places))
+	for i, at := range places {
+		reads[i].number, reads[i].request, reads[i].token = at.number, requests[at.number], at.token
+	}
+	return reads
 }
 
 // manyReader is the attempt of ReadMany. Its driver hedges and fails over as for a scan: for all the

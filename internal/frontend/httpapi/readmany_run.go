@@ -94,6 +94,10 @@ func (r *readRunner) Run(ctx context.Context, reads []pointRead) (clock hlc.Time
 	for _, ofTable := range groupByTable(reads) {
 		all.readTogether(ofTable)
 	}
+	spent := time.Since(all.began) // each read has also waited for those of the other tables
+	for _, read := range all.reads {
+		read.Request.Options.Spent = spent
+	}
 	for range min(r.AtOnce, len(all.reads)) {
 		all.lanes.Add(1)
 		l := &readLane{readRun: all}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/internal/model/schema"
 	"github.com/dunlindb/dunlin/internal/process/watchdog"
 	"github.com/dunlindb/dunlin/internal/process/workers"
 )
@@ -53,6 +54,32 @@ func TestStuckInlineReadsAreServedAgain(t *testing.T) {
 			t.Errorf("the reads took %s", took)
 		}
 		time.Sleep(2 * time.Hour) // the stuck goroutines end
+	})
+}
+
+// slowSharing serves no read together, and takes half a second for that.
+type slowSharing struct{ readFunc }
+
+func (s slowSharing) ReadMany(ctx context.Context, requests []*coordinator.ReadRequest, bytesEach int) []*coordinator.ReadResult {
+	time.Sleep(500 * time.Millisecond)
+	return s.readFunc.ReadMany(ctx, requests, bytesEach)
+}
+
+func TestWaitsForAllTablesCountTowardEachTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reads := make([]pointRead, 2)
+		for i := range reads {
+			reads[i].Request.Table = new(schema.TableView)
+			reads[i].Encode = func([]coordinator.Row) ([]byte, error) { return nil, nil }
+		}
+		read := func(q *coordinator.ReadRequest) error { return errors.New(q.Options.Spent.String()) }
+		runner := readRunner{Coordinator: slowSharing{read}, Workers: new(workers.Pool), SharedBytes: 1000, AtOnce: 2, Bytes: 1000}
+		runner.Run(t.Context(), reads)
+		for i := range reads {
+			if spent := reads[i].Err.Error(); spent != "1s" {
+				t.Errorf("read %d counts %s of the second that it has waited", i, spent)
+			}
+		}
 	})
 }
 
