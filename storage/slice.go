@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/ring/token"
@@ -83,7 +84,7 @@ func (e *Engine) releaseSlicer(s *slicer) {
 	_ = s.done() // the iterator is still open only after a failure or a panic
 	s.ctx, s.q, s.out = nil, nil, nil
 	s.digest, s.state.runs = nil, nil
-	s.kept, s.wasHeadless = false, false
+	s.kept = false
 	e.readers.Put(s)
 }
 
@@ -101,7 +102,7 @@ func (e *Engine) Slices() (*Slices, error) {
 	if !e.gate.enter() {
 		return nil, ErrClosed
 	}
-	return &Slices{engine: e, slicer: slicer{kept: true}}, nil
+	return &Slices{engine: e, slicer: slicer{kept: true, began: time.Now()}}, nil
 }
 
 // Read is Engine.Slice. After an error the next slice is of a later moment.
@@ -138,10 +139,9 @@ type slicer struct {
 	at    []byte // suffix of the last row
 	end   []byte // suffix of the last entry, for the digest
 
-	digest *record.Digester // takes the rows as they are found; nil: the slice does
-	// wasHeadless says that the partition could have no head before a kept iterator was made.
-	wasHeadless bool
-	unreported  int // reads that earlyFlush has yet to hear of
+	digest     *record.Digester // takes the rows as they are found; nil: the slice does
+	began      time.Time        // before a kept iterator was made
+	unreported int              // reads that earlyFlush has yet to hear of
 }
 
 func (s *slicer) read(e *Engine) error {

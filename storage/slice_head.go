@@ -11,8 +11,7 @@ import (
 //
 // Where there may be one is looked up before the iterator is made and after it: it must not show
 // rows without a head that came with them, nor without one that was purged meanwhile, which hid
-// them. A kept iterator is older than both lookups here, so its owner makes the first one, or else
-// the head is always looked for.
+// them. A kept iterator is older than both lookups, so for it they also ask what was removed since.
 func (s *slicer) head(e *Engine) (err error) {
 	s.state.runs = nil
 	s.lower = s.q.Shape.AppendHeadKey(s.lower[:0], s.q.Token, s.q.Partition)
@@ -21,7 +20,7 @@ func (s *slicer) head(e *Engine) (err error) {
 	}
 	s.upper = append(append(s.upper[:0], s.lower...), 0)
 	open := func() error { return s.bound(e, Span{Lower: s.lower, Upper: s.upper}) }
-	before := !s.wasHeadless && (s.kept || s.q.mayHaveHead())
+	before := s.mayHaveHead()
 	partial := s.q.Tombstones != record.AllTombstones
 	if before && partial && !s.kept {
 		s.state.runs, err = e.heads.pin(s.ctx, s.lower, open)
@@ -31,7 +30,7 @@ func (s *slicer) head(e *Engine) (err error) {
 	if err != nil || s.state.runs != nil {
 		return err
 	}
-	if (before || s.q.mayHaveHead()) && s.iter.SeekPrefixGE(s.lower) {
+	if (before || s.mayHaveHead()) && s.iter.SeekPrefixGE(s.lower) {
 		value, err := s.iter.ValueAndErr()
 		if err != nil {
 			return corruptedAt("storage: slice", s.lower, err)
@@ -49,8 +48,15 @@ func (s *slicer) head(e *Engine) (err error) {
 	return s.state.setHead(s.out.Head)
 }
 
-func (q *SliceRequest) mayHaveHead() bool {
-	return q.Heads == nil || q.Heads.Has(q.Shape.Table, uint32(record.PartOf(q.Token)))
+func (s *slicer) mayHaveHead() bool {
+	q, part := s.q, uint32(record.PartOf(s.q.Token))
+	switch {
+	case q.Heads == nil:
+		return true
+	case s.kept:
+		return q.Heads.hadSince(q.Shape.Table, part, s.began)
+	}
+	return q.Heads.Has(q.Shape.Table, part)
 }
 
 // indexHead takes a head that is not cached, and has it cached for later reads if it is large.

@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 )
@@ -20,19 +21,13 @@ func (e *Engine) SliceMany(ctx context.Context, requests []SliceRequest, out *Sl
 	defer e.gate.leave()
 	s := e.takeSlicer()
 	defer e.releaseSlicer(s)
-	s.ctx, s.out, s.kept = ctx, out, true
-
-	// This is the first of the two lookups that slicer.head describes. It has to precede the iterator.
-	headless := make([]bool, len(requests))
-	for i := range requests {
-		headless[i] = !requests[i].mayHaveHead()
-	}
+	s.ctx, s.out, s.kept, s.began = ctx, out, true, time.Now()
 	for last = range requests {
 		if err := ctx.Err(); err != nil { // a slice of few rows does not look
 			return last, err
 		}
-		s.q, s.wasHeadless = &requests[last], headless[last]
-		if !s.wasHeadless && s.wantsCachedHead(e) {
+		s.q = &requests[last]
+		if s.mayHaveHead() && s.wantsCachedHead(e) {
 			continue
 		}
 		*out = Slice{Head: out.Head[:0], Rows: out.Rows[:0]}

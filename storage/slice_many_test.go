@@ -6,6 +6,9 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 )
@@ -64,4 +67,41 @@ func TestSliceManyFindsAHeadThatIsPurgedMeanwhile(t *testing.T) {
 	if err != nil || !slices.Equal(live, []int{0, 0}) {
 		t.Errorf("the slices have %v live rows: %v", live, err)
 	}
+}
+
+// A kept iterator looks for a head only where one was since it was made. The head here is stored all the
+// time, so that the rows show whether it was looked for.
+func TestSlicesLookForHeadsThatWereRemovedSinceTheyBegan(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := mustOpen(t, testConfig(), vfs.NewMem())
+		defer e.Close()
+		p := newNumbered(t, e)
+		p.write(p.row(1, 1), p.deleteRows(1, 2, 5))
+		q := p.request(1, 2)
+		part := uint32(record.PartOf(q.Token))
+		q.Heads = new(Windows)
+		q.Heads.Add(q.Shape.Table, part)
+		begin := func() *Slices {
+			time.Sleep(time.Millisecond)
+			s, err := e.Slices()
+			succeed(t, err)
+			return s
+		}
+		expect := func(s *Slices, live int) {
+			t.Helper()
+			var out Slice
+			if err := s.Read(t.Context(), q, &out); err != nil || out.Live != live {
+				t.Errorf("the slice has %d live rows, want %d: %v", out.Live, live, err)
+			}
+		}
+		earlier := begin()
+		defer earlier.Close()
+		expect(earlier, 0)
+		time.Sleep(time.Millisecond)
+		q.Heads.Remove(q.Shape.Table, part)
+		later := begin()
+		defer later.Close()
+		expect(earlier, 0)
+		expect(later, 1)
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -21,7 +22,8 @@ import (
 // The zero value is empty.
 type Windows struct {
 	byTable atomic.Pointer[map[uint32][]uint32] // ascending; what readers have seen never changes
-	mu      panics.Mutex                        // guards replacing byTable
+	removed atomic.Pointer[time.Time]           // when Remove was called last
+	mu      panics.Mutex                        // guards replacing byTable and removed
 }
 
 // findWindows seeks from window to window through the ordinary keys. Windows that lie in
@@ -108,6 +110,15 @@ func (w *Windows) Has(table, window uint32) bool {
 	return known
 }
 
+// hadSince reports whether a window of a table may have been among them at some time since a moment.
+func (w *Windows) hadSince(table, window uint32, since time.Time) bool {
+	if w.Has(table, window) { // first, since Remove changes the other field first
+		return true
+	}
+	removed := w.removed.Load()
+	return removed != nil && !removed.Before(since)
+}
+
 // Add adds a window of a table.
 func (w *Windows) Add(table, window uint32) {
 	if w.Has(table, window) {
@@ -129,6 +140,7 @@ func (w *Windows) Add(table, window uint32) {
 func (w *Windows) Remove(table, window uint32) {
 	w.replace(table, func(all []uint32) []uint32 {
 		if at, known := slices.BinarySearch(all, window); known {
+			w.removed.Store(new(time.Now()))
 			return slices.Delete(slices.Clone(all), at, at+1)
 		}
 		return all
