@@ -102,7 +102,7 @@ func (e *Engine) Slices() (*Slices, error) {
 	if !e.gate.enter() {
 		return nil, ErrClosed
 	}
-	return &Slices{engine: e, slicer: slicer{kept: true, began: time.Now()}}, nil
+	return &Slices{engine: e, slicer: slicer{kept: true, began: time.Now()}, prover: e.runs.NewProver()}, nil
 }
 
 // Read is Engine.Slice. After an error the next slice is of a later moment.

@@ -2,9 +2,10 @@ package storage
 
 import "context"
 
-// ProvesLive reports whether synopses show that a slice of events has a live row in one window. That
-// costs a fraction of Read, since no pack is decoded. False says nothing: the caller then calls Read,
-// which also reports whatever is damaged. Of the request's bounds, only Start and End count.
+// ProvesLive reports whether synopses, or the open run's index, show that a slice of events has a live row
+// in one window. That costs a fraction of Read, since no pack is decoded. False says nothing: the caller
+// then calls Read, which also reports whatever is damaged.
+// Of the request's bounds, only Start and End count.
 func (s *Slices) ProvesLive(ctx context.Context, q *SliceRequest, window uint32) bool {
 	var out Slice
 	r := &s.slicer

@@ -39,6 +39,8 @@ type blockSpan struct {
 	firstPlace  int64  // no row has an earlier place
 	latest      int64  // the greatest record.Latest
 	arrival     uint64 // it has not arrived after this mark
+	batch       uint64 // OpenRuns.batches, once it counts the block's; 0: the block may not be there
+	liveUntil   int64  // all its rows are live before this Unix second; 0 once any may have been removed
 }
 
 // recency chooses the rows that were written after a time, and have arrived since a mark. The zero value chooses all.
@@ -52,6 +54,13 @@ func (r recency) tooOld(latest int64) bool { return r.after > 0 && latest <= r.a
 // search returns the index of the first span that ends at or after a key.
 func (l *indexedLeaf) search(key []byte) int {
 	return sort.Search(len(l.spans), func(i int) bool { return bytes.Compare(l.spans[i].last, key) >= 0 })
+}
+
+// from returns the leaves that may have keys at or after one. It compares only their own keys, since the
+// spans of a large run are seldom in the processor's caches. mu is held.
+func (x *blockIndex) from(key []byte) []*indexedLeaf {
+	next := sort.Search(len(x.leaves), func(i int) bool { return bytes.Compare(x.leaves[i].key[:], key) > 0 })
+	return x.leaves[max(0, next-1):]
 }
 
 // find returns where the leaf of a row is, or belongs. mu is held.
@@ -75,19 +84,35 @@ func (x *blockIndex) add(block *Block) (added bool) {
 	keys := slices.Concat(block.First, block.Last)
 	leaf.spans = slices.Insert(leaf.spans, at, blockSpan{
 		first: keys[:len(block.First)], last: keys[len(block.First):],
-		firstPlace: block.Ingested.Least, latest: block.Latest, arrival: math.MaxUint64,
+		firstPlace: block.Ingested.Least, latest: block.Latest, arrival: math.MaxUint64, liveUntil: block.Expires,
 	})
 	leaf.latest = max(leaf.latest, block.Latest)
 	return true
 }
 
-// noteArrival takes a block that was added, and a mark that was read after its batch was applied.
-func (x *blockIndex) noteArrival(block *Block, mark uint64) {
+// noteArrival takes a block that was added, a mark that was read after its batch was applied, and
+// the number of that batch, which is 0 if it has failed.
+func (x *blockIndex) noteArrival(block *Block, mark, batch uint64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	at, _ := x.find(block.First)
 	leaf := x.leaves[at]
-	leaf.spans[leaf.search(block.Last)].arrival = mark
+	span := &leaf.spans[leaf.search(block.Last)]
+	span.arrival, span.batch = mark, batch
+}
+
+// withdraw keeps the spans that meet some keys from proving a live row.
+func (x *blockIndex) withdraw(keys Span) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, leaf := range x.from(keys.Lower) {
+		if bytes.Compare(leaf.key[:], keys.Upper) >= 0 {
+			break
+		}
+		for i := leaf.search(keys.Lower); i < len(leaf.spans) && bytes.Compare(leaf.spans[i].first, keys.Upper) < 0; i++ {
+			leaf.spans[i].liveUntil = 0
+		}
+	}
 }
 
 // all returns the spans in order.
@@ -104,11 +129,7 @@ func (x *blockIndex) all() (spans []blockSpan) {
 func (x *blockIndex) first(keys Span, r recency) (_ blockSpan, ok bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	from := sort.Search(len(x.leaves), func(i int) bool {
-		spans := x.leaves[i].spans
-		return bytes.Compare(spans[len(spans)-1].last, keys.Lower) >= 0
-	})
-	for _, leaf := range x.leaves[from:] {
+	for _, leaf := range x.from(keys.Lower) {
 		if r.tooOld(leaf.latest) {
 			continue
 		}

@@ -13,9 +13,10 @@ import (
 
 // proves asks a prover for the events of a stream between two ticks.
 func (w *eventWorld) proves(stream string, from, to, now int64) bool {
+	p := w.NewProver()
 	it := w.iter(IterOptions{Lower: eventKey(stream, eventSuffix(from, 0)), Upper: eventKey(stream, eventSuffix(to, 0))})
 	defer it.Close()
-	return new(Prover).Proves(it, now)
+	return p.Proves(it, now)
 }
 
 // One event in the tick 5500 shares its pack with a stream that has all other seconds.
@@ -50,9 +51,13 @@ func TestProverProvesOnlyLiveRows(t *testing.T) {
 		"an earlier span":        {row: live, to: 5499},
 		"a later span":           {row: live, from: 5501, to: 9000},
 		"an unsealed tombstone":  {row: live, to: 9000, then: func(w *eventWorld) { put(w, key, deleted) }},
-		"a sealed tombstone":     {row: live, to: 9000, then: func(w *eventWorld) { seal(w, deleted) }},
-		"an ordinary tombstone":  {row: live, to: 9000, then: func(w *eventWorld) { must(t, w.db.Merge(key, deleted.Append(nil), nil)) }},
-		"a masked run":           {row: live, to: 9000, then: func(w *eventWorld) { w.Mask([]PhysicalSpan{w.list()[0].span(keySpan(key))}) }},
+		"unsealed rows at other times": {row: live, to: 9000, want: true, then: func(w *eventWorld) {
+			put(w, eventKey(stream, eventSuffix(2500, 1)), deleted)
+			put(w, eventKey(stream, eventSuffix(7500, 1)), deleted)
+		}},
+		"a sealed tombstone":    {row: live, to: 9000, then: func(w *eventWorld) { seal(w, deleted) }},
+		"an ordinary tombstone": {row: live, to: 9000, then: func(w *eventWorld) { must(t, w.db.Merge(key, deleted.Append(nil), nil)) }},
+		"a masked run":          {row: live, to: 9000, then: func(w *eventWorld) { w.Mask([]PhysicalSpan{w.list()[0].span(keySpan(key))}) }},
 		"an erased row": {row: live, to: 9000, then: func(w *eventWorld) {
 			w.write(pebble.NoSync, func(b *Batch) { must(t, b.Delete(key)) })
 		}},

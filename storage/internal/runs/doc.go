@@ -33,6 +33,7 @@
 //     a block and removes rows.
 //   - A stored synopsis describes exactly its pack, and is deleted with the pack or earlier. No pack
 //     lies between two synopses with consecutive ordinals. A pack that lacks a synopsis is read.
+//   - An open run's index shows a block as live only while the run has all its rows: see edit.withdraw.
 //   - A run that loses rows, in any way, then loses all shapes that searches have found in it.
 //   - Damage is removed from one source, by a PhysicalSpan, and costs only the unreadable blocks.
 //     Reads skip a masked span, and jobs never do.

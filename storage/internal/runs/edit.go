@@ -203,6 +203,15 @@ func (e *edit) rewritePack(src *source, iter *pebble.Iterator, spans []Span) err
 	return e.batch.Set(src.key(lastKey(shortened)), shortened.Encoded(), nil)
 }
 
+// withdraw must precede the removal: from then on, a Prover could take a block of the index for a live row.
+func (e *edit) withdraw() {
+	for _, c := range e.changes {
+		if index := c.source.index.Load(); index != nil {
+			index.withdraw(c.span)
+		}
+	}
+}
+
 // announce tells jobs that what they have read of their inputs, or added up of their outputs, may be
 // out of date. It drops the shapes of the sources that have lost rows.
 func (e *edit) announce() {

@@ -43,6 +43,7 @@ func (e *edit) removeFromBuffer(src *source, spans []Span) error {
 // buffers. A reader that begins in between starts again. It could otherwise find a row in a buffer, after
 // a purge has removed the row's tombstone from a run.
 func (e *edit) commit(apply func(*pebble.Batch) error) error {
+	e.withdraw()
 	if len(e.removals) == 0 {
 		return apply(e.batch)
 	}

@@ -2,6 +2,7 @@ package runs
 
 import (
 	"math"
+	"sync/atomic"
 
 	"github.com/dunlindb/dunlin/internal/process/conc"
 )
@@ -25,7 +26,7 @@ const (
 	endedMax = 4
 	// blockOverhead is about what a block takes beside its keys, pack and synopsis: in a memtable, and
 	// among the spans.
-	blockOverhead = 2*rowOverhead + 72
+	blockOverhead = 2*rowOverhead + 88
 )
 
 // OpenRuns gives batches the run to add blocks to, and closes the runs that take no more.
@@ -37,6 +38,8 @@ type OpenRuns struct {
 	jobs   *scheduler
 	wake   wakeups
 	closer chan struct{} // has one slot, which is held during a close
+
+	batches atomic.Uint64 // with blocks, that have been applied
 
 	// mu guards the fields below.
 	present *openRun   // that takes blocks, or nil

@@ -161,8 +161,12 @@ func (o *OpenRuns) finish(r *openRun, blocks []stagedBlock, applied bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	r.arrival = o.env.Arrival()
+	var batch uint64
+	if applied {
+		batch = o.batches.Add(1)
+	}
 	for _, block := range blocks {
-		r.index.noteArrival(block.Block, r.arrival)
+		r.index.noteArrival(block.Block, r.arrival, batch)
 		leaf := block.leaf
 		leaf.writing--
 		leaf.sum.join(&block.sum)

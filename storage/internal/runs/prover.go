@@ -8,19 +8,31 @@ import (
 	"github.com/dunlindb/dunlin/internal/model/record"
 )
 
-// A Prover looks for the stream in so many runs, and reads so many synopses. Each costs a seek, and
-// the work is lost if the row must be read after all.
-const proverRuns, proverSynopses = 8, 2
+// A Prover looks for the stream in so many runs, reads so many synopses, and looks into generations so often.
+// Each costs a seek, and the work is lost if the row must be read after all.
+const proverRuns, proverSynopses, proverLooks = 8, 2, 16
 
 // Prover proves from synopses that a stream has a live row, so that a listing decodes no pack.
-// The zero value is ready, and belongs to one goroutine.
+// It belongs to one goroutine.
 //
 // The proof is rules 1 to 3 of columns_rules.go. The synopsis says that a row of the stream is plain,
 // has not expired, and lies in some second. No other source has both that second and that stream, and the
 // bounds have no ordinary key. So no tombstone and no newer version of that row exists.
+//
+// An open run's index says as much of a block's first and last row. That saves the seek for a synopsis,
+// which is still in a memtable.
 type Prover struct {
-	reader   synopsis.Reader
-	ruledOut map[*child]bool // see lacksStream; for the present stream
+	batches uint64 // of OpenRuns, whose blocks the iterators show
+	reader  synopsis.Reader
+
+	// These are for the present stream.
+	ruledOut map[*child]bool // see lacksStream
+	looks    int             // into generations
+}
+
+// NewProver returns a Prover for iterators that are made after the call.
+func (s *Store) NewProver() Prover {
+	return Prover{batches: s.OpenRuns.batches.Load(), ruledOut: map[*child]bool{}}
 }
 
 // Proves reports whether the bounds of an iterator certainly have a row that is live at a Unix second,
@@ -31,6 +43,10 @@ func (p *Prover) Proves(it *Iter, now int64) bool {
 		return false
 	}
 	clear(p.ruledOut)
+	p.looks = 0
+	if slices.ContainsFunc(it.children, func(c *child) bool { return p.provesByIndex(it, c, now) }) {
+		return it.lacksOrdinaryKeys()
+	}
 	read := 0
 	// The oldest runs come first. They are the largest, and so their packs have the fewest streams.
 	for _, c := range it.children[:min(len(it.children), proverRuns)] {
@@ -45,33 +61,53 @@ func (p *Prover) Proves(it *Iter, now int64) bool {
 	return false
 }
 
-// lacksStream asks a run's index or filter, or looks into a generation, once. That may move the iterator
-// from which the reader has its synopsis.
+// provesByIndex leaves out closed runs: a merge takes rows from them, and does not tell their indexes.
+func (p *Prover) provesByIndex(it *Iter, c *child, now int64) bool {
+	if !c.packed() || !c.source.hasDetails() {
+		return false
+	}
+	open := c.source.open.Load()
+	if open == nil {
+		return false
+	}
+	span, found := open.index.first(it.query.Span, recency{})
+	p.ruledOut[c] = !found
+	if !found || span.batch == 0 || span.batch > p.batches || span.liveUntil <= now {
+		return false
+	}
+	return slices.ContainsFunc([][]byte{span.first, span.last}, func(key []byte) bool {
+		at := leading(key[len(it.query.partition):])
+		return p.hasAlone(it, c, timeRange{at, at})
+	})
+}
+
+// lacksStream asks a run's index or filter, once. That may move the iterator from which the reader has
+// its synopsis.
 func (p *Prover) lacksStream(it *Iter, c *child) bool {
 	lacks, known := p.ruledOut[c]
-	if known {
-		return lacks
-	}
-	if p.ruledOut == nil {
-		p.ruledOut = map[*child]bool{}
-	}
-	if c.packed() {
+	if !known {
 		lacks = it.ruledOut(c)
-	} else {
-		lacks = it.lacksRows(c)
+		p.ruledOut[c] = lacks
 	}
-	p.ruledOut[c] = lacks
 	return lacks
 }
 
-// lacksRows reports whether a generation certainly has no row in the bounds. Beside blocks, some generation
-// nearly always has rows of the same seconds. After a failed read, the iterator has failed.
-func (it *Iter) lacksRows(c *child) bool {
+// lacksRows reports whether a source certainly has no row of the stream at some times inside the bounds.
+// Beside blocks, some generation nearly always has rows of the same seconds, and often other rows of the
+// stream. After a failed read, the iterator has failed.
+func (p *Prover) lacksRows(it *Iter, c *child, times timeRange) bool {
+	if c.packed() {
+		return p.lacksStream(it, c)
+	}
+	if p.looks++; p.looks > proverLooks {
+		return false
+	}
 	defer it.retire(c)
 	it.reverse, it.exact = false, false
-	found, err := it.seek(c, it.query.Lower)
+	it.target = appendFloor(it.target[:0], it.query.partition, times.least)
+	found, err := it.seek(c, it.target)
 	it.err = err
-	return !found && err == nil
+	return err == nil && (!found || leading(c.key[len(it.query.partition):]) > times.greatest)
 }
 
 // hasDetails reports whether readers can expect synopses of version 2 in a run, and may read all its packs.
@@ -97,7 +133,8 @@ func (p *Prover) provesByRun(it *Iter, c *child, now int64) bool {
 	seconds, _ := p.reader.Seconds()
 	marks := idSpan{first: last.Suffix[0]}
 	for row, second := range seconds {
-		if int(streams.Codes[row]) == code && p.hasAlone(it, c, marks.coarse(timesOfSecond(second))) {
+		repeated := row > 0 && second == seconds[row-1] && streams.Codes[row] == streams.Codes[row-1]
+		if int(streams.Codes[row]) == code && !repeated && p.hasAlone(it, c, marks.coarse(timesOfSecond(second))) {
 			return true
 		}
 	}
@@ -138,7 +175,7 @@ func (p *Prover) hasAlone(it *Iter, c *child, times timeRange) bool {
 	}
 	return !slices.ContainsFunc(it.children, func(other *child) bool {
 		hasTimes := other.source != nil && (other.extent == nil || other.extent.overlaps(times))
-		return it.err != nil || (other != c && hasTimes && !p.lacksStream(it, other))
+		return it.err != nil || (other != c && hasTimes && !p.lacksRows(it, other, times))
 	})
 }
 

@@ -69,6 +69,7 @@ func (s *Store) replaceFiles(ctx context.Context, span PhysicalSpan, out *salvag
 		}
 		if src := s.sourceOf(span); src != nil {
 			e := edit{store: s, changes: []change{{src, Ordinary()}}}
+			e.withdraw()
 			defer s.jobs.retry([]*source{src})
 			defer e.announce()
 		}
