@@ -145,6 +145,16 @@ func (x *blockIndex) first(keys Span, r recency) (_ blockSpan, ok bool) {
 	return blockSpan{}, false
 }
 
+// lacksBlocks reports whether a run has an index, and no block among some keys.
+func (s *source) lacksBlocks(keys Span) bool {
+	index := s.index.Load()
+	if index == nil {
+		return false
+	}
+	_, found := index.first(keys, recency{})
+	return !found
+}
+
 // recency returns which fragments the Iter must show.
 func (it *Iter) recency() recency {
 	switch {

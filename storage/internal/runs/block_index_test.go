@@ -125,3 +125,27 @@ func TestOnlyWholeRowsOfLaterBlocksArePlacedAfter(t *testing.T) {
 		}
 	}
 }
+
+// The index decides where a read of one partition ends. Its spans stay whole when rows are removed.
+func TestIndexEndsNoReadEarly(t *testing.T) {
+	s := newOpen(t)
+	s.cfg.OpenRun = 1 << 30
+	for partition := range 3 {
+		for _, at := range []int{2, 4, 8} {
+			s.putBlockAt(partition, at)
+		}
+	}
+	for _, removed := range []int{0, 4, 9, 5} {
+		s.write(pebble.NoSync, func(b *Batch) { must(t, b.Delete(rowKey(1, 0, 1, removed))) })
+		delete(s.rows, string(rowKey(1, 0, 1, removed)))
+		it := s.iter(IterOptions{})
+		for to := range 12 {
+			for from := range to {
+				span := Span{Lower: rowKey(1, 0, 1, from), Upper: rowKey(1, 0, 1, to)}
+				s.rows.check(t, it, span, false)
+				s.rows.check(t, it, span, true)
+			}
+		}
+		must(t, it.Close())
+	}
+}

@@ -272,9 +272,8 @@ func (it *Iter) ruledOut(c *child) bool {
 	if it.query.partition == nil {
 		return false
 	}
-	if index := c.source.index.Load(); index != nil {
-		_, found := index.first(it.query.Span, recency{})
-		return !found
+	if c.source.index.Load() != nil {
+		return c.source.lacksBlocks(it.query.Span)
 	}
 	if it.exact || (c.extent != nil && !c.extent.filter.worthAsking()) {
 		return false
@@ -393,6 +392,14 @@ func (it *Iter) loadPack(c *child, key []byte, back bool) (found bool, err error
 // blockBounds returns the keys of the packs or pointer blocks that may have rows in the bounds, from a key
 // on or before it. ok is false if there are none. The span is valid until the next seek of any child.
 func (it *Iter) blockBounds(c *child, key []byte, back bool) (_ PhysicalSpan, ok bool) {
+	rows := Span{Lower: key, Upper: it.query.Upper}
+	if back {
+		rows = Span{Lower: it.query.Lower, Upper: key}
+	}
+	// A read of a partition looks beyond its ends, and fresh packs are in memtables, where a seek costs most.
+	if it.query.partition != nil && c.source.lacksBlocks(rows) {
+		return PhysicalSpan{}, false
+	}
 	b := &it.scratch
 	b.lower, b.upper = append(b.lower[:0], c.prefix()...), append(b.upper[:0], c.prefix()...)
 	if back {
