@@ -115,6 +115,8 @@ type lister struct {
 	last   []byte // the suffix of the row that was seen of the name at hand
 	key    []byte // scratch
 	slice  storage.Slice
+	window *storage.Windows     // has only the one that was looked at last
+	next   storage.SliceRequest // the memory of request
 }
 
 var errUndecided = errors.New("the page's time limit has passed")
@@ -268,9 +270,11 @@ func (l *lister) look(tok token.Token) (live bool, err error) {
 	if l.filter != nil && !l.filter.NeedsEvents() {
 		return true, nil
 	}
-	window := &storage.Windows{}
-	window.Add(l.t.ID, l.entry.Window)
-	q := l.request(tok, window, 1)
+	if l.window == nil || !l.window.Has(l.t.ID, l.entry.Window) { // most names have the same last window
+		l.window = new(storage.Windows)
+		l.window.Add(l.t.ID, l.entry.Window)
+	}
+	q := l.request(tok, l.window, 1)
 	q.Start, q.End = l.q.Span.Start, l.q.Span.End
 	if !l.q.Details && l.provesLive(q) { // details need the last row
 		return true, nil
@@ -305,14 +309,15 @@ func (l *lister) provesLive(q *storage.SliceRequest) (live bool) {
 	return live
 }
 
-// request asks for the last rows of the partition at hand.
+// request asks for the last rows of the partition at hand. The result is valid until the next call.
 func (l *lister) request(tok token.Token, windows *storage.Windows, most int) *storage.SliceRequest {
 	clustering := l.t.Shape.Clustering
-	return &storage.SliceRequest{
+	l.next = storage.SliceRequest{
 		Shape: &l.t.Shape, Token: tok, Partition: l.a.Through, Reverse: len(clustering) > 0 && !clustering[0].Desc,
 		MaxRows: most, MaxBytes: l.r.cfg.MaxBytes, MaxLooked: l.r.cfg.MaxLooked, Now: l.q.Now, Floor: l.t.Floor,
 		Windows: windows, Heads: &l.r.Leaves.ranges[tok.Range()].heads,
 	}
+	return &l.next
 }
 
 func (l *lister) read(q *storage.SliceRequest) error {
