@@ -133,6 +133,7 @@ func TestAPauseCutsOnlyABodyOfUnknownLength(t *testing.T) {
 		want   []int
 	}{
 		{"a known length", 2 * len(half), 5 * time.Millisecond, []int{100}},
+		{"a known length above that of an ordinary batch", 129 << 10, 5 * time.Millisecond, []int{100}},
 		{"a known length and a long pause", 2 * len(half), time.Second, []int{50, 50}},
 		{"an unknown length", -1, 5 * time.Millisecond, []int{50, 50}},
 	} {

@@ -138,14 +138,14 @@ func (b *bulk) patience() time.Duration {
 		return 0
 	}
 	cfg := &b.g.cfg
-	bytes := max(int64(x.bytes), b.contentLength)
-	if b.isSmall() { // its end is announced, and a cut would leave too few events for a block
+	bytes := int64(x.bytes)
+	if b.contentLength >= 0 { // the rest is announced, and a cut could leave too few events for a block
 		bytes = int64(cfg.largestBytes())
 	}
 	return cfg.patience(bytes, time.Since(b.opened), x.grown)
 }
 
-// patience is for a batch of some age, whose sender has shown or announced so many bytes. Whoever sends
+// patience is for a batch of some age, whose sender has shown so many bytes. Whoever sends
 // much will probably send more, so that pauses of the network do not cut its batch. A slow stream
 // waits only for Linger.
 func (c *Config) patience(bytes int64, age time.Duration, grown bool) time.Duration {
