@@ -45,10 +45,7 @@ func (p *packer) accepts(w *Write) bool {
 	}
 	t := &w.terms
 	isCopy := t.restamped || t.oldBorn != 0 // replicas mostly have these keys, and would decode the block
-	if t.whole {
-		return !isCopy && p.acceptsMutations(w)
-	}
-	return !isCopy
+	return !isCopy && (!t.whole || len(p.packableMutations(w)) > 0)
 }
 
 // isDense reports whether a write's first partition is enough for a block. Such a write is not coalesced: other

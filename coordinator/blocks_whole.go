@@ -1,6 +1,8 @@
 package coordinator
 
 import (
+	"maps"
+
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/peer/wire"
 )
@@ -12,74 +14,68 @@ import (
 // mutationSize is how much a write has for one partition.
 type mutationSize struct{ rows, bytes int }
 
-// mutationSizes returns nil if the write has no row in a time window, and so can have no block.
-func (w *Write) mutationSizes() (sizes map[partition]mutationSize) {
-	windowed := false
-	for i := 0; i < len(w.rows) && !windowed; i++ {
-		space, _ := record.KeySpace(rowRef{w, int32(i)}.key())
-		windowed = space == record.SpaceWindows
-	}
-	if !windowed {
+// packableMutations returns the mutations of a write that will probably be exactly one block, and their sizes.
+func (p *packer) packableMutations(w *Write) map[partition]mutationSize {
+	// Conditional writes and replays of the batch log are strict, and a logged batch counts as retried. Their
+	// rows may be written again by other nodes.
+	if w.terms.strict || w.terms.retried || !w.hasWindowedRow() {
 		return nil
 	}
-	sizes = map[partition]mutationSize{}
+	sizes := map[partition]mutationSize{}
 	for i := range w.rows {
 		r := &w.rows[i]
 		size := sizes[r.partition()]
 		sizes[r.partition()] = mutationSize{size.rows + 1, size.bytes + r.end - r.start}
 	}
+	maps.DeleteFunc(sizes, func(_ partition, size mutationSize) bool { return !p.env.Blocks.IsOne(size.rows, size.bytes) })
 	return sizes
 }
 
-// acceptsMutations spares the builder a write whose blocks would all be dropped.
-func (p *packer) acceptsMutations(w *Write) bool {
-	// Conditional writes and replays of the batch log are strict, and a logged batch counts as retried. Their
-	// rows may be written again by other nodes.
-	if w.terms.strict || w.terms.retried {
-		return false
-	}
-	for _, size := range w.mutationSizes() {
-		if p.env.Blocks.IsOne(size.rows, size.bytes) {
+func (w *Write) hasWindowedRow() bool {
+	for i := range w.rows {
+		if space, _ := record.KeySpace(rowRef{w, int32(i)}.key()); space == record.SpaceWindows {
 			return true
 		}
 	}
 	return false
 }
 
-// keepWholeBlocks turns each block back into rows that is not exactly one mutation.
-func (d *delivery) keepWholeBlocks() {
-	built := d.blocks.Blocks
-	var kept []wire.Block
-	for next, offset := 0, 0; len(built) > 0; next++ {
-		if block := built[0]; block.Offset == offset {
-			if isMutation(d.order[next : next+block.Rows]) {
-				kept = append(kept, block)
-			}
-			built = built[1:]
+// buildMutations is packer.build for a delivery of mutations.
+func (d *delivery) buildMutations() blockQueue {
+	packer := &d.c.packer
+	packable := map[*Write]map[partition]mutationSize{}
+	for _, w := range d.writes {
+		if packer.accepts(w) {
+			packable[w] = packer.packableMutations(w)
 		}
-		r := d.order[next].at()
-		offset += r.end - r.start
 	}
-	if len(kept) < len(d.blocks.Blocks) {
-		d.blocks = queueOf(kept, d.entries)
+	var blocks []wire.Block
+	for rest, offset := d.order, 0; len(rest) > 0; {
+		size := leadingMutation(rest)
+		// Otherwise the mutation has further rows elsewhere in the order, or another write has rows among them.
+		if size == packable[rest[0].w][rest[0].at().partition()] {
+			built := packer.build(d.terms.view, d.entries[offset:offset+size.bytes]).Blocks
+			if len(built) == 1 && built[0].Rows == size.rows {
+				built[0].Offset = offset
+				blocks = append(blocks, built[0])
+			}
+		}
+		rest, offset = rest[size.rows:], offset+size.bytes
 	}
+	return queueOf(blocks, d.entries)
 }
 
-// isMutation reports whether rows of one partition are all that one write has for it.
-func isMutation(rows []rowRef) bool {
-	w, own := rows[0].w, rows[0].at().partition()
+// leadingMutation measures the first rows, as far as they are of one write and partition.
+func leadingMutation(rows []rowRef) (size mutationSize) {
 	for _, p := range rows {
-		if p.w != w {
-			return false
+		r := p.at()
+		if p.w != rows[0].w || r.partition() != rows[0].at().partition() {
+			break
 		}
+		size.rows++
+		size.bytes += r.end - r.start
 	}
-	count := 0
-	for i := range w.rows {
-		if w.rows[i].partition() == own {
-			count++
-		}
-	}
-	return count == len(rows)
+	return size
 }
 
 // queueOf returns some blocks with the entries that none of them has.

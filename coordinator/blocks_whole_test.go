@@ -9,6 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/quorum"
 	"github.com/dunlindb/dunlin/internal/test/kit"
+	"github.com/dunlindb/dunlin/storage"
 )
 
 func eventsOf(stream string, first, count int) [][]byte {
@@ -55,13 +56,23 @@ func TestAMutationIsOneBlockOrRows(t *testing.T) {
 	})
 }
 
-// The second mutation lies among the rows of the first, or continues them.
 func TestCoalescedMutationsShareNoBlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for _, other := range [][][]byte{eventsOf("a", 100, 20), eventsOf("a", 100, 150)} {
+		var even, odd [][]byte
+		for pair := range slices.Chunk(eventsOf("a", 0, 256), 2) {
+			even, odd = append(even, pair[0]), append(odd, pair[1])
+		}
+		for name, of := range map[string]struct {
+			first, second [][]byte
+			blocks        []int
+		}{
+			"a few rows follow":     {eventsOf("a", 0, 100), eventsOf("a", 100, 20), []int{100}},
+			"another block follows": {eventsOf("a", 0, 100), eventsOf("a", 100, 150), []int{100, 150}},
+			"the rows alternate":    {even, odd, nil},
+		} {
 			p, c := packingTap(t, 3)
 			var writes []*Write
-			for _, entries := range [][][]byte{eventsOf("a", 0, 100), other} {
+			for _, entries := range [][][]byte{of.first, of.second} {
 				w, err := begin(c, WriteOptions{Level: quorum.All, Whole: true}, entries...)
 				if err = errors.Join(err, w.admit(t.Context())); err != nil {
 					t.Fatal(err)
@@ -77,8 +88,13 @@ func TestCoalescedMutationsShareNoBlock(t *testing.T) {
 				w.leaveDelivery()
 				w.Release()
 			}
-			if rows, packed := sentRows(t, p); rows != 3*(100+len(other)) || packed != 0 {
-				t.Errorf("beside %d rows, three replicas got %d rows, and %d in blocks", len(other), rows, packed)
+			var blocks []int
+			for _, encoded := range p.seen[0].Blocks {
+				block, _ := storage.ParseBlock(encoded) // sentRows reports a failure
+				blocks = append(blocks, block.Rows)
+			}
+			if rows, _ := sentRows(t, p); rows != 3*(len(of.first)+len(of.second)) || !slices.Equal(blocks, of.blocks) {
+				t.Errorf("%s: three replicas got %d rows, and blocks of %v rows, want %v", name, rows, blocks, of.blocks)
 			}
 		}
 	})

@@ -126,11 +126,12 @@ func (d *delivery) pack() {
 		sortRows(d.order)
 	}
 	d.copyEntries()
-	if slices.ContainsFunc(d.writes, d.c.packer.accepts) {
+	switch {
+	case !slices.ContainsFunc(d.writes, d.c.packer.accepts):
+	case d.terms.whole:
+		d.blocks = d.buildMutations()
+	default:
 		d.blocks = d.c.packer.build(d.terms.view, d.entries)
-	}
-	if d.terms.whole {
-		d.keepWholeBlocks()
 	}
 }
 

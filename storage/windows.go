@@ -137,6 +137,7 @@ func (w *Windows) Add(table, window uint32) {
 }
 
 // Remove removes a window that holds no rows any more.
+// Call it once the keys are gone, or no read may use them: hadSince trusts its time.
 func (w *Windows) Remove(table, window uint32) {
 	w.replace(table, func(all []uint32) []uint32 {
 		if at, known := slices.BinarySearch(all, window); known {

@@ -17,8 +17,8 @@ import (
 // right checksums. The last step therefore decodes the finished block as a replica would, and compares the
 // result with the entries. An earlier change of a row fails that comparison, and a later one the checksum.
 //
-// The sum and the synopsis are derived once, and nothing compares them with the rows. ADR 104 says what a fault
-// in them costs.
+// The sum, the synopsis, the hashes of the keys and the bounds of times are derived once, and nothing compares
+// them with the rows. ADR 104 says what a fault in them costs.
 
 // ErrBlockCheck means that a new block does not match the rows that went into it: a bug, or faulty memory.
 var ErrBlockCheck = errors.New("storage: a new block does not match its rows")
