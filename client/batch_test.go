@@ -45,7 +45,7 @@ func (r *appendRequest) acknowledge() {
 	r.response <- reply(200, lines.String())
 }
 
-// busyClient is a client whose permits for the default level are all taken.
+// busyClient is a client whose permit for the default level is taken.
 type busyClient struct {
 	*Client
 	t       *testing.T
@@ -105,7 +105,7 @@ func (c *busyClient) received(n int) []*appendRequest {
 	return requests
 }
 
-// next frees a permit, and returns the request that takes it.
+// next frees the permit, and returns the request that takes it.
 func (c *busyClient) next() *appendRequest {
 	c.t.Helper()
 	c.holders[0].acknowledge()

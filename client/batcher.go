@@ -30,7 +30,7 @@ const (
 )
 
 // batcher decides which appends, reads, or writes of values share a request. It never waits for a batch to fill:
-// calls wait only while all permits are taken.
+// calls wait only while the permit of their level is taken.
 type batcher struct {
 	// send writes a batch and completes it. It is called on a goroutine of its own, which ends
 	// with the request, or when the last caller has left.
@@ -39,14 +39,14 @@ type batcher struct {
 	bytes   int // the most bytes of their lines
 
 	mu    sync.Mutex       // guards lanes, what they hold, and batch.callers
-	lanes map[string]*lane // by consistency level; only those with a permit in use
+	lanes map[string]*lane // by consistency level; only those whose permit is in use
 }
 
 // lane is the calls of one consistency level.
 type lane struct {
 	level   string
 	permits int    // in use
-	open    *batch // waits for a permit; nil unless all are in use
+	open    *batch // waits for the permit; nil unless that is in use
 }
 
 // batch is calls that share a request. Its members do not change once it is no longer open.

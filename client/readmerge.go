@@ -11,7 +11,7 @@ import (
 // and a client with hundreds of callers would use only one node at a time.
 const mergedReadsMax = 64
 
-// readPoint reads an event or a value. While all permits of its level are taken, it shares a request.
+// readPoint reads an event or a value. While the permit of its level is taken, it shares a request.
 //
 // That request is sent after all its calls have begun, with the session's clock of that moment. So each
 // call sees at least what a request of its own would have seen.

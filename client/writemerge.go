@@ -10,7 +10,7 @@ import (
 // mergedItemBytes is the longest item that concurrent calls share a request for: about memberBytes in base64.
 const mergedItemBytes = memberBytes * 3 / 2
 
-// write puts or deletes a value. While all permits of its level are taken, it shares a request, as Append does.
+// write puts or deletes a value. While the permit of its level is taken, it shares a request, as Append does.
 func (c *Client) write(ctx context.Context, w *Write, level string) error {
 	m := &member{ctx: ctx, name: w.name()}
 	if c.cfg.Batching != BatchingOff && httptrace.ContextClientTrace(ctx) == nil && !wantsOwnRequest(ctx) && c.mayShareWrites() {
