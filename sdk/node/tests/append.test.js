@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { timeOfId } from "../dist/core/ids.js";
 import { AbortError, BadRequestError, ConditionFailedError, ConnectionError, IncompleteError, InputError, LoginError, PermissionError, UnavailableError } from "../dist/index.js";
-import { cluster, failure, gate, nodeClock, problem, range } from "./mock.js";
+import { cluster, failure, gate, keepPermits, nodeClock, problem, range } from "./mock.js";
 
 const acknowledge = (call) => call.acknowledge();
 const dataOf = (calls) => calls.map((call) => call.events.map((event) => event.data));
@@ -146,6 +147,23 @@ test("an append that was aborted between its attempts is not sent again", async 
   const [error] = await Promise.all([failure(db.append("s", "aborted", { signal: controller.signal })), db.append("s", "kept")]);
   assert.deepEqual([error.constructor, error.mayBeApplied], [AbortError, false]);
   assert.deepEqual(dataOf(calls), [["aborted", "kept"], ["aborted"], ["kept"]]);
+});
+
+test("callers that append again at once join the next request", async (t) => {
+  keepPermits(t);
+  const { db, calls, until } = await cluster(t, (call, i) => i > 0 && call.acknowledge());
+  const write = async (n) => {
+    for (let left = 3; left > 0; left--) {
+      await db.append("s", n);
+    }
+  };
+  const callers = [write(0)];
+  await until(() => calls.length === 1);
+  callers.push(...range(9).map((n) => write(n + 1)));
+  await setImmediate();
+  calls[0].acknowledge();
+  await Promise.all(callers);
+  assert.deepEqual(calls.map((call) => call.events.length), [1, 10, 10, 9]);
 });
 
 test("requests that hang do not hold up later appends", async (t) => {

@@ -5,6 +5,7 @@ import http from "node:http";
 import https from "node:https";
 import { Client } from "../dist/client.js";
 import { readConfig } from "../dist/net/config.js";
+import { appendLimits } from "../dist/write/batcher.js";
 
 /** The time that every mock node reports. It is above 2^53, so a client that holds it in a number fails. */
 export const nodeClock = 2n ** 53n + 1n;
@@ -76,6 +77,11 @@ export function problem(status, fields = {}) {
 
 export function tellTime(response) {
   response.writeHead(200, { "Dunlin-Clock": String(nodeClock), "Content-Length": 0 }).end();
+}
+
+/** Lets reads and appends keep their permits until they end, however slow the machine is. */
+export function keepPermits(t) {
+  t.mock.property(appendLimits, "permitMs", 600_000);
 }
 
 export function client(t, options) {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AbortError, InputError, PermissionError } from "../dist/index.js";
-import { cluster, failure, problem } from "./mock.js";
+import { cluster, failure, keepPermits, problem } from "./mock.js";
 
 const missing = { type: "urn:dunlin:problem:not-found" };
 const refusals = { missing: problem(404, missing), denied: problem(403), full: problem(413) };
@@ -40,8 +40,42 @@ test("concurrent reads share requests, and each has its own result", async (t) =
   const denied = failure(db.get("b", "denied", { r: "one" }));
   assert.deepEqual(await Promise.all(reads), [...keys.map(valueOf), undefined]);
   assert.ok((await denied) instanceof PermissionError);
-  assert.deepEqual([count(calls, "POST"), count(calls, "GET")], [2, 1 + 2 + 2]);
+  assert.deepEqual([count(calls, "POST"), count(calls, "GET")], [1, 1 + 1 + 2]);
   assert.ok(calls.slice(1).every((call) => call.query.r === "one"));
+});
+
+const sizes = (calls) => calls.map((call) => (call.body ? JSON.parse(call.body).reads.length : 1));
+
+test("a full batch waits for no permit", async (t) => {
+  keepPermits(t);
+  const { db, calls, until } = await cluster(t, (call) => call.method === "POST" && serve(call));
+  const reads = numbers(70).map((key) => db.get("b", key));
+  await Promise.all(reads.slice(1, 65));
+  await until(() => calls.length === 2);
+  serve(calls.find((call) => call.method === "GET"));
+  await Promise.all(reads);
+  assert.deepEqual(sizes(calls.filter((call) => call.method === "POST")), [64, 5]);
+});
+
+test("callers that read again at once join the next request", async (t) => {
+  keepPermits(t);
+  const { db, calls } = await cluster(t, serve);
+  await Promise.all(numbers(10).map(async (key, n) => {
+    for (let left = n === 0 ? 7 : 3; left > 0; left--) {
+      await db.get("b", key);
+    }
+  }));
+  assert.deepEqual(sizes(calls), [1, 10, 10, 10, 1, 1, 1]);
+  assert.equal(calls.at(-1).method, "GET", "the last caller is alone again");
+});
+
+test("a read that hangs loses the permit", async (t) => {
+  const { db, calls, until } = await cluster(t, (call) => call.method === "POST" && serve(call));
+  const [stuck, ...others] = numbers(3).map((key) => db.get("b", key));
+  await Promise.all(others);
+  await until(() => calls.length === 2);
+  serve(calls.find((call) => call.method === "GET"));
+  await stuck;
 });
 
 test("a proxy that lets only GET pass gets single reads", async (t) => {

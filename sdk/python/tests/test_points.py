@@ -43,6 +43,10 @@ def methods(cluster):
     return [request.method for request in cluster.requests]
 
 
+def sizes(cluster):
+    return [len(json.loads(request.body)["reads"]) if request.body else 1 for request in cluster.requests]
+
+
 async def test_a_lone_read_waits_for_nothing(cluster, db):
     began = fake.now()
     assert (await db.get("b", "k")).data == b"k"
@@ -56,17 +60,48 @@ async def test_concurrent_reads_share_requests_and_keep_their_results(cluster, d
     assert values[49].content_type == values[0].content_type
     assert values[49].version == values[0].version
     assert denied.status == 403
-    assert methods(cluster).count("POST") == 2
-    assert methods(cluster).count("GET") == 2 + 3
+    assert sizes(cluster) == [1, 53, 1, 1, 1]
     assert {request.params["r"] for request in cluster.requests} == {"one"}
+
+
+async def test_a_full_batch_waits_for_no_permit(cluster, db):
+    await asyncio.gather(*(db.get("b", "k") for _ in range(70)))
+    assert sizes(cluster) == [1, 64, 5]
+    assert cluster.requests[0].time == cluster.requests[1].time < cluster.requests[2].time
+
+
+@pytest.mark.parametrize("deadline", [None, 5])
+async def test_callers_that_read_again_at_once_join_the_next_request(cluster, db, deadline):
+    async def read(times):
+        for _ in range(times):
+            await db.get("b", "k", deadline=deadline)
+
+    await asyncio.gather(read(7), *(read(3) for _ in range(9)))
+    assert sizes(cluster) == [1, 10, 10, 10, 1, 1, 1]
+    assert methods(cluster)[-2:] == ["GET", "GET"]  # the last caller is alone again
+
+
+async def test_a_request_that_hangs_loses_the_permit(cluster, db):
+    cluster.faults.append(hang)
+    began = fake.now()
+    stuck, *others = (asyncio.create_task(db.get("b", "k")) for _ in range(3))
+    await asyncio.gather(*others)
+    assert fake.now() - began == pytest.approx(0.02 + cluster.latency)
+    await stuck
+
+
+async def test_a_read_without_time_joins_no_request(cluster, db):
+    _, late = await asyncio.gather(db.get("b", "k"), db.get("b", "k", deadline=0), return_exceptions=True)
+    assert isinstance(late, Unavailable)
+    assert methods(cluster) == ["GET"]
 
 
 async def test_no_read_joins_a_request_that_was_sent(cluster, db):
     early = asyncio.gather(*(db.get("b", "k") for _ in range(3)))
     await asyncio.sleep(0.015)  # the shared request is on its way
     await asyncio.gather(early, *(db.get("b", "late") for _ in range(3)))
-    assert all(request.time > cluster.requests[2].time for request in cluster.requests[3:])
-    assert b"late" not in cluster.requests[2].body
+    assert all(request.time > cluster.requests[1].time for request in cluster.requests[2:])
+    assert b"late" not in cluster.requests[1].body
 
 
 async def test_a_proxy_for_get_alone_gets_single_reads(cluster, db):
@@ -79,8 +114,8 @@ async def test_a_proxy_for_get_alone_gets_single_reads(cluster, db):
 
 
 async def test_each_read_has_its_own_deadline(cluster, db):
-    cluster.faults += [hang, hang, hang, fake.healthy, hang]
-    calls = [db.get("b", "k", deadline=deadline) for deadline in (None, None, 1, 2, None)]
+    cluster.faults += [hang, hang, fake.healthy, hang]
+    calls = [db.get("b", "k", deadline=deadline) for deadline in (None, 1, 2, None)]
     *_, hasty, unlucky, patient = await asyncio.gather(*calls, return_exceptions=True)
     assert hasty.data == patient.data == b"k"  # the first has not waited for the shared request
     assert isinstance(unlucky, Unavailable)

@@ -134,13 +134,13 @@ async def test_concurrent_puts_of_a_key_take_timestamps_in_the_order_of_the_call
 
 
 async def test_puts_that_arrive_during_requests_share_the_next(cluster, store, db):
-    cluster.latency = 0.1
+    cluster.latency = 0.01
     calls = []
     for name in "abcde":
         calls.append(asyncio.create_task(db.put("b", name, "")))
-        await asyncio.sleep(0.01)
+        await asyncio.sleep(0.001)
     await asyncio.gather(*calls)
-    assert sent(cluster) == ["PUT a", "PUT b", "POST c,d,e"]
+    assert sent(cluster) == ["PUT a", "POST b,c,d,e"]
 
 
 @both_ways

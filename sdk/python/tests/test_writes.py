@@ -72,16 +72,30 @@ async def test_retry_after_and_the_rate_limit(cluster, db, caplog):
 async def test_a_node_that_hangs_is_avoided_and_holds_up_no_other_append(cluster, db):
     cluster.faults += [hang] * 2
     stuck = [asyncio.create_task(db.append("s", 0))]
-    await asyncio.sleep(0.001)
+    await asyncio.sleep(0.021)
     stuck.append(asyncio.create_task(db.append("s", 0)))
     await asyncio.sleep(0.001)
     began = now()
     await db.append("s", 1)
-    assert now() - began <= 0.25
+    assert now() - began <= 0.02
     await asyncio.gather(*stuck)
     for _ in range(6):
         await db.append("s", 2)
     assert {request.node for request in cluster.requests[-6:]} == {cluster.requests[2].node}
+
+
+@pytest.mark.parametrize("deadline", [None, 5])
+async def test_callers_that_append_again_at_once_join_the_next_request(cluster, db, deadline):
+    await db.append("s", "learns the time")
+    cluster.latency = 0.01
+
+    async def write(n):
+        await asyncio.sleep(n / 10_000)
+        for _ in range(3):
+            await db.append("s", n, deadline=deadline)
+
+    await asyncio.gather(*map(write, range(10)))
+    assert [len(request.lines) for request in cluster.requests[1:]] == [1, 10, 10, 9]
 
 
 async def test_concurrent_appends_share_requests_of_their_level(cluster, db):

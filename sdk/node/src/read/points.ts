@@ -8,7 +8,7 @@ import { checkName, invalid, textOfHeader } from "../core/input.js";
 import { members } from "../core/json.js";
 import type { OnReceipt } from "../core/receipt.js";
 import { Scope } from "../core/scope.js";
-import { performance } from "../core/timers.js";
+import { performance, setImmediate } from "../core/timers.js";
 import { type Value, versionOf } from "../kv.js";
 import type { Cluster, Request } from "../net/cluster.js";
 import type { Response } from "../net/exchange.js";
@@ -21,10 +21,8 @@ export interface EventRef {
   id: string;
 }
 
-/** Requests of one consistency level in flight, before further reads wait and share the next. */
-const permits = 2;
-/** Concurrent reads in one request. A node runs about this many at once. */
-const mergedMax = 32;
+/** Concurrent reads in one request. More would save the nodes little, and use only one node at a time. */
+const mergedMax = 64;
 const perRequest = 256;
 const requestBytes = 512 << 10;
 const leftoversAtOnce = 8;
@@ -67,8 +65,9 @@ interface Result {
 /** The reads of one consistency level. */
 interface Lane {
   r: string | undefined;
-  permits: number;
-  /** Waits for a permit. */
+  /** Whether a request has the lane's one permit. */
+  busy: boolean;
+  /** Waits for the permit. */
   open?: Batch | undefined;
 }
 
@@ -90,15 +89,17 @@ export class PointReader {
   ) {}
 
   /**
-   * Shares a request while all permits are taken. That request is sent after all its calls have begun, so each
-   * sees at least what its own would have seen. `hasty` says that the call has a signal, which may be a deadline.
+   * Shares a request while the permit of its level is taken. That request is sent after all its calls have begun, so
+   * each sees at least what its own would have seen. `hasty` says that the call has a signal, which may be a deadline.
    */
   async read(scope: Scope, read: PointRead, r: string | undefined, hasty: boolean): Promise<void> {
-    const lane = this.#lanes.get(r) ?? { r, permits: 0 };
+    const lane = this.#lanes.get(r) ?? { r, busy: false };
     this.#lanes.set(r, lane);
-    if (!this.#merges() || lane.permits < permits) {
-      await this.#readAlone(scope, read, r).finally(this.#takePermit(lane));
-      return;
+    if (!this.#merges()) {
+      return this.#readAlone(scope, read, r);
+    }
+    if (!lane.busy) {
+      return this.#readAlone(scope, read, r).finally(this.#takePermit(lane, 1));
     }
     scope.throwIfEnded();
     const shared = read.copy(); // the batch may outlast this call's interest in it
@@ -158,16 +159,25 @@ export class PointReader {
     }
   }
 
-  #takePermit(lane: Lane): () => void {
-    lane.permits++;
+  /** Returns what passes the permit on, unless its time is over. */
+  #takePermit(lane: Lane, callers: number): () => void {
+    lane.busy = true;
     const held = new Scope().endAfter(appendLimits.permitMs!, undefined);
     held.onEnd(() => {
-      lane.permits--;
-      if (lane.open !== undefined) {
-        void this.#send(lane, lane.open).then(this.#takePermit(lane));
+      lane.busy = false;
+      const batch = lane.open;
+      if (batch !== undefined) {
+        void this.#send(lane, batch).then(this.#takePermit(lane, batch.callers));
       }
     });
-    return () => held.end();
+    return () => {
+      // The request's callers run first, so that their next reads join the next batch. A lone one needs no batch.
+      if (callers > 1 || lane.open !== undefined) {
+        setImmediate(() => held.end());
+      } else {
+        held.end();
+      }
+    };
   }
 
   async #send(lane: Lane, batch: Batch): Promise<void> {

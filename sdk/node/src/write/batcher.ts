@@ -9,8 +9,8 @@ export interface BatchLimits {
   /** How many requests are in flight before further writes wait. */
   permits: number;
   /**
-   * For callers that wait: a request keeps its permit only so long, and a full batch needs none. A few
-   * requests to a node that hangs would otherwise hold up all writes until they time out.
+   * For callers that wait: a request keeps its permit only so long, and a full batch needs none. A
+   * request to a node that hangs would otherwise hold up all writes until it times out.
    */
   permitMs?: number;
 }
@@ -20,7 +20,8 @@ export interface BatchLimits {
  * stream, which is also the most that nginx accepts by default. It ends a request after 10,000 invalid lines in a row.
  */
 export const bulkLimits: BatchLimits = { writes: 8192, bytes: 1 << 20, permits: 4 };
-export const appendLimits: BatchLimits = { ...bulkLimits, permitMs: 50 };
+/** A request costs the nodes as much as about ten of its items. More permits would spread a few dozen callers too thinly. */
+export const appendLimits: BatchLimits = { ...bulkLimits, permits: 1, permitMs: 20 };
 /** Tails and groups deliver events as they were written, so a batch must not overtake one that is being retried. */
 export const orderedLimits: BatchLimits = { ...bulkLimits, permits: 1 };
 

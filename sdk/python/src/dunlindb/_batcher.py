@@ -1,7 +1,8 @@
 """Lets concurrent appends, or concurrent puts and deletes, share requests, which costs the nodes far less.
 
 The batcher never waits for a batch to fill. A batch has the writes of one turn of the event loop, and those that
-arrive while all permits are taken.
+arrive while another request has the permit. There is one permit, since a request costs the nodes as much as about ten
+of its items.
 """
 
 import asyncio
@@ -13,10 +14,8 @@ from ._errors import DunlinError, expired
 from ._model import Level
 from ._writer import Chunk, Item, LastError, Pending
 
-_PERMITS = 2  # requests of one consistency level in flight
-# How long a request keeps its permit. A node that hangs would otherwise hold up all writes until the timeout.
-# Beside many busy threads, even a healthy request takes long, and a shorter time would shrink the batches.
-_PERMIT_SECONDS = 0.25
+# How long a request keeps the permit. A node that hangs or is far away would otherwise hold up all calls.
+PERMIT_SECONDS = 0.02
 
 
 class Send[T: Item](Protocol):
@@ -58,7 +57,7 @@ class Batcher[T: Item]:
         self._send_writes = send
         self._w = w
         self._open: _Batch[T] | None = None
-        self._permits: dict[asyncio.Task[None], asyncio.TimerHandle] = {}
+        self._holder: asyncio.Task[None] | None = None  # of the permit
         self.tasks: set[asyncio.Task[None]] = set()
 
     async def write(self, write: Pending[T], deadline: float | None) -> None:
@@ -82,15 +81,17 @@ class Batcher[T: Item]:
             raise error
 
     def _dispatch(self) -> None:
-        if self._open and len(self._permits) < _PERMITS:
-            task = self._send(self._open)
-            self._permits[task] = asyncio.get_running_loop().call_later(_PERMIT_SECONDS, self._release, task)
+        if self._open and self._holder is None:
+            task = self._holder = self._send(self._open)
+            expiry = asyncio.get_running_loop().call_later(PERMIT_SECONDS, self._release, task)
+            task.add_done_callback(lambda _: expiry.cancel())
             task.add_done_callback(self._release)
 
     def _release(self, task: asyncio.Task[None]) -> None:
-        if timer := self._permits.pop(task, None):
-            timer.cancel()
-            self._dispatch()
+        if task is self._holder:
+            self._holder = None
+            # The batch's callers run first, so that their next writes join the next batch.
+            asyncio.get_running_loop().call_soon(self._dispatch)
 
     def _send(self, batch: _Batch[T]) -> asyncio.Task[None]:
         # The batch takes its timestamp after all its calls have begun. So the timestamp is above that

@@ -14,17 +14,16 @@ from typing import Any, Literal
 from uuid import UUID
 
 from . import _codec, _conditional, _ids
+from ._batcher import PERMIT_SECONDS
 from ._errors import DunlinError, InvalidRequest, NotFound, Unavailable, expired, from_problem, is_foreign, malformed
 from ._model import Event, Level, Value
 from ._names import Name, check_name
 from ._receipt import Receipt
 from ._session import NDJSON, Request, Session
-from ._waiting import cancel_and_wait, now, within
+from ._waiting import Signal, cancel_and_wait, now, within
 from ._writer import LastError
 
-_PERMITS = 2  # requests of one consistency level in flight, before further reads wait and share the next
-_PERMIT_SECONDS = 0.25  # as for appends
-_MERGED = 32  # concurrent reads in one request; a node runs about this many at once
+_MERGED = 64  # concurrent reads in one request; more would save the nodes little, and use only one node at a time
 _PER_REQUEST = 256
 _REQUEST_BYTES = 512 << 10
 _LEFTOVERS_AT_ONCE = 8
@@ -87,7 +86,8 @@ def of_event(pair: tuple[Name, str | UUID]) -> PointRead:
 @dataclass
 class _Batch:
     reads: list[PointRead] = field(default_factory=list)
-    done: asyncio.Future[None] = field(default_factory=lambda: asyncio.get_running_loop().create_future())
+    done: bool = False
+    changed: Signal = field(default_factory=Signal)
 
 
 @dataclass
@@ -95,14 +95,16 @@ class _Lane:
     """The reads of one consistency level."""
 
     r: Level | None
-    permits: set[asyncio.TimerHandle] = field(default_factory=set)
-    open: _Batch | None = None  # waits for a permit
+    permit: asyncio.TimerHandle | None = None  # ends the turn of the request that has the permit
+    open: _Batch | None = None  # waits for the permit
 
 
-async def _by_deadline(deadline: float | None, work: Coroutine[Any, Any, None], last: LastError) -> None:
-    """Gives several requests one deadline."""
+async def _by_deadline(
+    deadline: float | None, work: Coroutine[Any, Any, None], last: LastError, spent: float = 0.0
+) -> None:
+    """Gives several requests one deadline, of which some seconds may be spent."""
     try:
-        await within(deadline, work)
+        await within(None if deadline is None else deadline - spent, work)
     except TimeoutError:
         if deadline is None:
             raise
@@ -117,32 +119,34 @@ class PointReader:
         self._tasks: set[asyncio.Task[None]] = set()
 
     async def read(self, read: PointRead, r: Level | None, deadline: float | None) -> None:
-        """Shares a request while all permits are taken.
+        """Shares a request while the permit of its level is taken.
 
         That request is sent after all its calls have begun, so each sees at least what its own would have seen.
         """
         self._session.check_usable()
         lane = self._lanes.setdefault(r, _Lane(r))
-        if read.receipts is not None or now() < self._unmerged_until:
+        if read.receipts is not None or now() < self._unmerged_until or (deadline is not None and deadline <= 0):
             await self._read_alone(read, r, deadline)
-        elif len(lane.permits) < _PERMITS:
+        elif lane.permit is None:
             permit = self._take_permit(lane)
             try:
                 await self._read_alone(read, r, deadline)
             finally:
-                self._release(lane, permit)
+                self._pass_on(lane, permit, callers=1)
         else:
-            last = LastError()
-            await _by_deadline(deadline, self._read_merged(lane, read, deadline, last), last)
+            await self._read_merged(lane, read, deadline)
 
-    async def _read_merged(self, lane: _Lane, read: PointRead, deadline: float | None, last: LastError) -> None:
+    async def _read_merged(self, lane: _Lane, read: PointRead, deadline: float | None) -> None:
+        began = now()
         shared = PointRead(read.names)  # the batch may outlast this call's interest in it
+        batch = self._join(lane, shared)
         # The response waits for its slowest item, which must not cost this call its whole deadline.
-        await asyncio.wait([self._join(lane, shared).done], timeout=None if deadline is None else deadline / 2)
+        await batch.changed.until(lambda: batch.done, None if deadline is None else deadline / 2)
         if shared.decided:
             read.event, read.value = shared.event, shared.value
         else:
-            await self._read_alone(read, lane.r, last=last)
+            last = LastError()
+            await _by_deadline(deadline, self._read_alone(read, lane.r, last=last), last, now() - began)
 
     async def read_many(self, reads: Sequence[PointRead], r: Level | None, deadline: float | None) -> None:
         self._session.check_usable()
@@ -161,46 +165,55 @@ class PointReader:
                         raise failure
 
     async def close(self) -> None:
-        while self._tasks:  # the end of one request may start the next
+        for lane in self._lanes.values():
+            if lane.permit:
+                self._release(lane, lane.permit)  # no batch may wait for a loop that is about to end
+        while self._tasks:
             await cancel_and_wait(self._tasks.pop())
 
     def _join(self, lane: _Lane, read: PointRead) -> _Batch:
         batch = lane.open = lane.open or _Batch()
         batch.reads.append(read)
-        # A full batch needs no permit, so only one batch ever waits. A call with a deadline joins from a task of
-        # its own, when the last permit may be free already.
-        if len(batch.reads) == _MERGED or not lane.permits:
-            self._send(lane, batch)
+        if len(batch.reads) == _MERGED:
+            self._send(lane, batch)  # a full batch needs no permit, so only one batch ever waits
         return batch
 
     def _take_permit(self, lane: _Lane) -> asyncio.TimerHandle:
         permit: asyncio.TimerHandle = asyncio.get_running_loop().call_later(
-            _PERMIT_SECONDS, lambda: self._release(lane, permit)
+            PERMIT_SECONDS, lambda: self._release(lane, permit)
         )
-        lane.permits.add(permit)
+        lane.permit = permit
         return permit
 
+    def _pass_on(self, lane: _Lane, permit: asyncio.TimerHandle, callers: int) -> None:
+        """Lets a request's callers run first, so that their next reads join the next batch. A lone one needs none."""
+        if callers > 1 or lane.open:
+            asyncio.get_running_loop().call_soon(self._release, lane, permit)
+        else:
+            self._release(lane, permit)
+
     def _release(self, lane: _Lane, permit: asyncio.TimerHandle) -> None:
-        if permit not in lane.permits:
+        if permit is not lane.permit:
             return
         permit.cancel()
-        lane.permits.remove(permit)
+        lane.permit = None
         if lane.open:
-            next_permit = self._take_permit(lane)
-            self._send(lane, lane.open).add_done_callback(lambda _: self._release(lane, next_permit))
+            self._send(lane, lane.open, self._take_permit(lane))
 
-    def _send(self, lane: _Lane, batch: _Batch) -> asyncio.Task[None]:
+    def _send(self, lane: _Lane, batch: _Batch, permit: asyncio.TimerHandle | None = None) -> None:
         def finish(task: asyncio.Task[None]) -> None:
             self._tasks.discard(task)
             if not task.cancelled():
                 task.exception()  # each caller makes its own attempts, and raises its own error
-            batch.done.set_result(None)
+            batch.done = True
+            batch.changed.notify()
+            if permit:
+                self._pass_on(lane, permit, len(batch.reads))
 
         lane.open = None
         task = asyncio.create_task(self._read_together(batch.reads, lane.r, lambda _: False))
         self._tasks.add(task)
         task.add_done_callback(finish)
-        return task
 
     async def _read_together(
         self, reads: Sequence[PointRead], r: Level | None, may_retry: Callable[[DunlinError], bool]
