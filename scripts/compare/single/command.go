@@ -5,6 +5,8 @@
 //
 // A shared machine's speed changes within seconds, so the systems take shuffled turns of a fraction of a
 // second. No system is paused: all that it does until it is idle again counts, except what an idle one does.
+//
+// The Python and Node clients take turns with the Go client on the same nodes, in place of the other systems.
 package single
 
 import (
@@ -23,6 +25,7 @@ import (
 
 type options struct {
 	dunlin, baseline, servers, out string
+	python                         string
 	only, loads                    *regexp.Regexp
 	turns, keys                    int
 	each, settle                   time.Duration
@@ -34,6 +37,7 @@ func Command(flags *flag.FlagSet) func(context.Context) error {
 	o := options{only: regexp.MustCompile(""), loads: regexp.MustCompile(""), budget: 1536 << 20}
 	flags.StringVar(&o.dunlin, "dunlin", "bin/dunlin", "Dunlin's binary")
 	flags.StringVar(&o.baseline, "baseline", "", "an older binary of Dunlin, which is measured too")
+	flags.StringVar(&o.python, "python", "bin/.breadth/python/bin/python", "an interpreter that has the dependencies of sdk/python")
 	flags.StringVar(&o.servers, "servers", "bin/compare", "directory with the binaries of NATS and etcd")
 	flags.StringVar(&o.out, "out", "bin/compare", "directory for the servers' data during the run")
 	servers.BudgetFlag(flags, &o.budget, "memory.budget of Dunlin")
@@ -53,6 +57,9 @@ func run(ctx context.Context, o *options) error {
 	chosen := slices.DeleteFunc(allLoads(), func(l load) bool { return !o.loads.MatchString(l.name()) })
 	if len(chosen) == 0 {
 		return fmt.Errorf("no load matches -loads %s", o.loads)
+	}
+	if err := checkLibraries(ctx, o, chosen); err != nil {
+		return err
 	}
 	dir, err := servers.NewDir(o.out, "single-")
 	if err != nil {

@@ -30,7 +30,7 @@ func (d dunlinSetup) start(ctx context.Context, s *system, dir string) error {
 	if err != nil {
 		return err
 	}
-	s.nodes = cluster.Group
+	s.nodes, s.urls = cluster.Group, cluster.URLs()
 	s.senders[plainHTTP] = httpSenders(cluster.URLs())
 	if s.senders[goClient], err = clientSenders(cluster.URLs()); err != nil {
 		return err

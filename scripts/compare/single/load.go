@@ -29,12 +29,16 @@ func (op operation) writes() bool { return op == put || op == appendEvent }
 type protocol string
 
 const (
-	goClient  protocol = "Go client"
-	plainHTTP protocol = "HTTP"
-	cql       protocol = "CQL"
+	goClient     protocol = "Go client"
+	pythonClient protocol = "Python client"
+	nodeClient   protocol = "Node client"
+	plainHTTP    protocol = "HTTP"
+	cql          protocol = "CQL"
 )
 
-// clients is how many Go clients or CQL connections the callers share.
+func (p protocol) isLibrary() bool { return p == pythonClient || p == nodeClient }
+
+// clients is how many client objects or CQL connections the callers share.
 const clients = 6
 
 // streams is how many streams get the appends.
@@ -52,6 +56,10 @@ func allLoads() (all []load) {
 	ways := []load{
 		{protocol: goClient, callers: 256},
 		{protocol: goClient, callers: 64},
+		{protocol: pythonClient, callers: 256},
+		{protocol: pythonClient, callers: 64},
+		{protocol: nodeClient, callers: 256},
+		{protocol: nodeClient, callers: 64},
 		{protocol: plainHTTP, callers: 64},
 		{protocol: plainHTTP, callers: 64, rate: 2000},
 		{protocol: plainHTTP, callers: 1},
@@ -106,12 +114,17 @@ func newRequest(op operation, caller, number int) request {
 	return r
 }
 
+// names returns how many keys or streams the load uses.
+func (l load) names(keys int) int {
+	if l.op == appendEvent {
+		return streams
+	}
+	return keys
+}
+
 // randomRequest draws the key or the stream.
 func (l load) randomRequest(caller, keys int) request {
-	if l.op == appendEvent {
-		keys = streams
-	}
-	return newRequest(l.op, caller, rand.IntN(keys))
+	return newRequest(l.op, caller, rand.IntN(l.names(keys)))
 }
 
 // fill writes each key, if a load reads.

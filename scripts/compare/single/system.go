@@ -24,6 +24,7 @@ type system struct {
 	peer  bool // it has only goClient
 
 	nodes     servers.Group
+	urls      []string // of Dunlin's nodes
 	senders   map[protocol]senders
 	idleCores float64
 }
@@ -56,9 +57,9 @@ func (s *system) launch(ctx context.Context, parent string) error {
 
 func (s *system) stop() { s.nodes.Kill() }
 
-// senderFor returns nil if the system lacks the load's operation.
+// senderFor returns nil if the system lacks the load's operation, or if a library sends the load.
 func (s *system) senderFor(l load) sender {
-	if s.peer {
+	if s.peer && !l.protocol.isLibrary() {
 		return s.senders[goClient][l.op]
 	}
 	return s.senders[l.protocol][l.op]

@@ -16,14 +16,18 @@ import (
 // lastReplicaWait ends a turn of writes, so that the replica which no client has waited for counts too.
 const lastReplicaWait = 20 * time.Millisecond
 
+// turnFunc sends a load for one turn, and returns the latency of each request.
+type turnFunc func(context.Context, *options, load) ([]time.Duration, error)
+
 // contender is a system under a load, and what was measured.
 type contender struct {
 	*system
-	send sender
+	label string
+	run   turnFunc
 
 	micros    []float64 // of CPU for a request, in each turn
 	requests  int64
-	busy      time.Duration // in its turns
+	busy, cpu time.Duration // in its turns
 	latencies loop.Result
 	allMicros float64 // for a request, from the first turn until the system is idle
 }
@@ -54,16 +58,29 @@ func cpuOf(systems []*system) map[*system]time.Duration {
 
 // contest gives each system that can take the load its turns.
 func (l load) contest(ctx context.Context, o *options, systems []*system) (contenders []*contender, err error) {
-	before, began := cpuOf(systems), time.Now()
 	for _, s := range systems {
 		if send := s.senderFor(l); send != nil {
-			contenders = append(contenders, &contender{system: s, send: send})
+			contenders = append(contenders, &contender{system: s, label: s.name, run: send.turn})
+		} else if l.protocol.isLibrary() && !s.peer {
+			child, err := startLibrary(libraryCommand(ctx, o, l.protocol, s.urls))
+			if err != nil {
+				return nil, err
+			}
+			defer child.stop()
+			// A turn without length waits for the program's start, and opens its connections.
+			if _, err := child.turn(ctx, &options{keys: o.keys}, l); err != nil {
+				return nil, err
+			}
+			contenders = append(contenders,
+				&contender{system: s, label: s.name, run: child.turn},
+				&contender{system: s, label: s.name + ", Go client", run: s.senders[goClient][l.op].turn})
 		}
 	}
+	before, began := cpuOf(systems), time.Now()
 	for range o.turns {
 		for _, i := range rand.Perm(len(contenders)) {
 			if err := contenders[i].turn(ctx, o, l); err != nil {
-				return nil, fmt.Errorf("%s: %w", contenders[i].name, err)
+				return nil, fmt.Errorf("%s: %w", contenders[i].label, err)
 			}
 		}
 	}
@@ -74,8 +91,15 @@ func (l load) contest(ctx context.Context, o *options, systems []*system) (conte
 	}
 	after, took := cpuOf(systems), time.Since(began)
 	for _, c := range contenders {
-		idle := time.Duration(c.idleCores * float64(took-c.busy))
-		c.allMicros = microsEach(after[c.system]-before[c.system]-idle, c.requests)
+		// Contenders on the same nodes share the work outside their turns by their requests.
+		outside, pauses, requests := after[c.system]-before[c.system], took, int64(0)
+		for _, other := range contenders {
+			if other.system == c.system {
+				outside, pauses, requests = outside-other.cpu, pauses-other.busy, requests+other.requests
+			}
+		}
+		idle := time.Duration(c.idleCores * float64(pauses))
+		c.allMicros = microsEach(c.cpu, c.requests) + microsEach(outside-idle, requests)
 		slices.Sort(c.latencies.Latencies)
 	}
 	return contenders, nil
@@ -88,14 +112,8 @@ func microsEach(cpu time.Duration, requests int64) float64 {
 func (c *contender) turn(ctx context.Context, o *options, l load) error {
 	ctx, cancel := context.WithTimeout(ctx, o.each+loop.Limit)
 	defer cancel()
-	latencies := make([][]time.Duration, l.callers)
 	before, began := c.nodes.Usage(), time.Now()
-	schedule := loop.Schedule{Callers: l.callers, Rate: l.rate, Length: o.each}
-	requests, err := schedule.Run(ctx, func(ctx context.Context, r loop.Request) error {
-		err := c.send(ctx, l.randomRequest(r.Caller, o.keys))
-		latencies[r.Caller] = append(latencies[r.Caller], time.Since(r.Due))
-		return err
-	})
+	latencies, err := c.run(ctx, o, l)
 	if err != nil {
 		return err
 	}
@@ -103,10 +121,24 @@ func (c *contender) turn(ctx context.Context, o *options, l load) error {
 	if l.op.writes() {
 		time.Sleep(lastReplicaWait)
 	}
-	c.micros = append(c.micros, microsEach(c.nodes.Usage().Since(before).CPU, requests))
+	cpu, requests := c.nodes.Usage().Since(before).CPU, int64(len(latencies))
+	c.micros = append(c.micros, microsEach(cpu, requests))
+	c.cpu += cpu
 	c.requests += requests
-	c.latencies.Latencies = append(c.latencies.Latencies, slices.Concat(latencies...)...)
+	c.latencies.Latencies = append(c.latencies.Latencies, latencies...)
 	return c.nodes.Check()
+}
+
+// turn is a turnFunc.
+func (send sender) turn(ctx context.Context, o *options, l load) ([]time.Duration, error) {
+	latencies := make([][]time.Duration, l.callers)
+	schedule := loop.Schedule{Callers: l.callers, Rate: l.rate, Length: o.each}
+	_, err := schedule.Run(ctx, func(ctx context.Context, r loop.Request) error {
+		err := send(ctx, l.randomRequest(r.Caller, o.keys))
+		latencies[r.Caller] = append(latencies[r.Caller], time.Since(r.Due))
+		return err
+	})
+	return slices.Concat(latencies...), err
 }
 
 const tableHeader = "| load | system | µs in a turn | first ÷ this, in turns | µs with all later work | first ÷ this | a second | p50, ms | p99, ms |\n" +
@@ -118,7 +150,7 @@ func tableRows(l load, contenders []*contender) string {
 	for _, c := range contenders {
 		first := contenders[0]
 		millis := func(percent float64) float64 { return c.latencies.Percentile(percent).Seconds() * 1000 }
-		fmt.Fprintf(&rows, "| %s | %s | %.1f | %s | %.1f | %.2f | %.0f | %.2f | %.2f |\n", l.name(), c.name,
+		fmt.Fprintf(&rows, "| %s | %s | %.1f | %s | %.1f | %.2f | %.0f | %.2f | %.2f |\n", l.name(), c.label,
 			report.Median(c.micros), report.Ratio(first.micros, c.micros), c.allMicros, first.allMicros/c.allMicros,
 			float64(c.requests)/c.busy.Seconds(), millis(50), millis(99))
 	}
