@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// benchCase is one feature through one interface. The command stands for the Go client too.
+// benchCase is one feature through one interface. The command stands for the Go client too, where it has the feature.
 type benchCase struct {
 	feature, via string
 	run          action
@@ -50,7 +50,7 @@ func (s *site) fill() action {
 		s.push("filled", below(s.events, "dev/")),
 		s.cql(schema), s.write(s.few(), asStatement(fmt.Sprintf(insert, "b.filled"))), s.command("cql"),
 		s.post(s.few(), 1, func(e []logEvent) action {
-			return s.request(http.MethodPut, "/v1/kv/filled/"+e[0].mark, "application/json", e[0].data)
+			return s.request(http.MethodPut, "/v1/kv/filled/"+e[0].mark+"?ttl=24h", "application/json", e[0].data)
 		}),
 	)
 }
@@ -59,7 +59,8 @@ func (s *site) fill() action {
 // last, since an erasure would wait for its copy of the events to be dropped.
 func (s *site) cases() []benchCase {
 	python, node := s.library("Python", s.inPython), s.library("Node", s.inNode)
-	return slices.Concat(s.reads(), s.searches(), python.reads, node.reads, s.backups(), s.writes(), python.writes, node.writes, s.erasures(), s.restores())
+	return slices.Concat(s.reads(), s.searches(), python.reads, node.reads, s.backups(), s.writes(), python.writes, node.writes,
+		s.values("Go", s.inGo), s.values("Python", s.inPython), s.values("Node", s.inNode), s.erasures(), s.restores())
 }
 
 func (s *site) reads() []benchCase {
@@ -115,8 +116,6 @@ func (s *site) library(via string, run func(...string) action) (all struct{ read
 		{feature: "query all", via: via, run: run("query", allApps, since, until), want: inSequence(app)},
 		{feature: "tail", via: via, run: run("tail", "app/", count), want: inAnyOrder(app)},
 		{feature: "consume", via: via, prepare: s.group(via), run: run("consume", via, count), want: inAnyOrder(app)},
-		{feature: "get", via: via, prepare: s.write(s.few(), markOf), run: run("get", "filled"), want: inSequence(s.few())},
-		{feature: "get many", via: via, prepare: s.write(s.few(), markOf), run: run("get-many", "filled"), want: inSequence(s.few())},
 	}
 	appends := func(feature string, events []logEvent) benchCase {
 		stream := "written/" + via + "/" + feature
@@ -124,6 +123,27 @@ func (s *site) library(via string, run func(...string) action) (all struct{ read
 	}
 	all.writes = []benchCase{appends("append", s.few()), appends("append-if", s.few()), appends("append-many", s.many()), appends("produce", s.many())}
 	return all
+}
+
+// values has a client's cases of keys and values. A client prints only the values whose expiry it has read.
+func (s *site) values(via string, run func(...string) action) []benchCase {
+	many, few := s.many(), s.few()
+	return []benchCase{
+		{feature: "get with expiry", via: via, prepare: s.write(few, markOf), run: run("get", "filled"), want: inSequence(few)},
+		{feature: "get many with expiry", via: via, prepare: inOrder(s.storeValues, s.write(many, markOf)), run: run("get-many", "stored"), want: inSequence(many)},
+		{feature: "list many keys", via: via, prepare: s.storeValues, run: run("list-keys", "stored"), want: inAnyOrder(many)},
+		{feature: "put many", via: via, prepare: s.write(many, dataOf), run: run("put-many", via), readBack: s.command("kv", "list", via), want: inAnyOrder(many)},
+	}
+}
+
+// storeValues fills the bucket "stored" once. The work after another write would count in the reads.
+func (s *site) storeValues(ctx context.Context) (outcome, error) {
+	if s.hasValues {
+		return outcome{}, nil
+	}
+	got, err := inOrder(s.write(s.many(), dataOf), s.inGo("put-many", "stored"))(ctx)
+	s.hasValues = err == nil
+	return got, err
 }
 
 func (s *site) backups() []benchCase {

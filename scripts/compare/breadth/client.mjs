@@ -14,9 +14,9 @@ function note(event) {
   marks.push(/** @type {{mark: string}} */ (event.data).mark);
 }
 
-/** @param {{data: Uint8Array} | undefined} value */
+/** @param {{data: Uint8Array, expires?: unknown} | undefined} value */
 function noteValue(value) {
-  marks.push(new TextDecoder().decode(value?.data));
+  if (value?.expires) marks.push(new TextDecoder().decode(value.data));
 }
 
 /** @type {Record<string, () => Promise<unknown>>} */
@@ -46,6 +46,10 @@ const features = {
   async "get-many"() {
     (await db.getMany(name, lines())).forEach(noteValue);
   },
+  async "list-keys"() {
+    for await (const key of db.listKeys({ bucket: name })) marks.push(key.key);
+  },
+  "put-many": () => db.putMany(lines().map((value) => ({ bucket: name, key: JSON.parse(value).mark, value, ttl: "24h" }))),
   async append() {
     for (const data of records()) await db.append(name, data);
   },

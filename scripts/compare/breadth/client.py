@@ -1,6 +1,6 @@
 """The Python client's part in the cases: client.py FEATURE NAME [ARGUMENT...].
 
-A read prints the marks of its events. Keys, and the data of new events, are the lines of standard input.
+A read prints the marks of its events. Keys, and the data of new events and values, are the lines of standard input.
 """
 
 import json
@@ -17,7 +17,7 @@ def show(events: Iterable[dunlindb.Event]) -> None:
 
 
 def show_values(values: Iterable[dunlindb.Value | None]) -> None:
-    print("\n".join(value.data.decode() for value in values if value))
+    print("\n".join(value.data.decode() for value in values if value and value.expires))
 
 
 def consume(db: dunlindb.Client, group: str, left: int) -> None:
@@ -49,6 +49,10 @@ def run(db: dunlindb.Client, feature: str, name: str, *more: str) -> None:
             show_values(db.get(name, key) for key in sys.stdin.read().split())
         case "get-many":
             show_values(db.get_many(name, sys.stdin.read().split()))
+        case "list-keys":
+            print("\n".join(key.name for key in db.list_keys(name)))
+        case "put-many":
+            db.put_many(dunlindb.Put(name, json.loads(line)["mark"], line, ttl="24h") for line in sys.stdin)
         case "append":
             for data in records:
                 db.append(name, data)

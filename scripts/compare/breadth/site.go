@@ -28,6 +28,7 @@ type site struct {
 	node      *servers.Dunlin
 	dir, host string
 	events    []logEvent
+	hasValues bool // see storeValues
 }
 
 // outcome is what a client has printed, and the CPU time of its process.
