@@ -366,10 +366,13 @@ bench-wide: bin/benchmark bin/scale/dunlin ## CPU for an event with 3, 12 and 30
 	bin/benchmark wide $(ARGS)
 
 .PHONY: bench-breadth
-bench-breadth: bin/benchmark build
+bench-breadth: bin/benchmark build benchmark-clients
+	bin/benchmark breadth $(ARGS)
+
+.PHONY: benchmark-clients
+benchmark-clients:
 	scripts/clients.sh install bin/.breadth python
 	npm ci --prefix sdk/node && npm run build --prefix sdk/node
-	bin/benchmark breadth $(ARGS)
 
 .PHONY: bench-deployment
 bench-deployment: bin/benchmark build ## an event's life, traffic, a large budget, and (as root) a slow network: BASELINE=binary ARGS=-h
@@ -378,7 +381,7 @@ bench-deployment: bin/benchmark build ## an event's life, traffic, a large budge
 # BASELINE=binary adds an older Dunlin. A round has TURNS=20 turns of EACH=300ms for each system, and then waits
 # SETTLE=65s for later work. WARMUP=4m is the longest warm-up of a JVM.
 .PHONY: compare
-compare: bin/benchmark bin/compare build ## beside Kafka, Cassandra, JetStream and etcd: ROUNDS=3 SETTLE=65s ARGS=-h (needs Java 25); compare-single: only single requests
+compare: bin/benchmark bin/compare build benchmark-clients ## beside Kafka, Cassandra, JetStream and etcd: ROUNDS=3 SETTLE=65s ARGS=-h (needs Java 25); compare-single: only single requests
 	bash scripts/drivers/get.sh cassandra kafka
 	bin/benchmark systems -rounds $(or $(ROUNDS),3) -turns $(or $(TURNS),20) -each $(or $(EACH),300ms) -settle $(or $(SETTLE),65s) -warmup $(or $(WARMUP),4m) $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
 	$(if $(ARGS),,$(COMPARE_SINGLE))
@@ -386,7 +389,7 @@ compare: bin/benchmark bin/compare build ## beside Kafka, Cassandra, JetStream a
 # The two sub-commands have different flags, so "make compare ARGS=..." leaves this one out.
 COMPARE_SINGLE = bin/benchmark single $(if $(BASELINE),-baseline $(BASELINE))
 .PHONY: compare-single
-compare-single: bin/benchmark bin/compare build
+compare-single: bin/benchmark bin/compare build benchmark-clients
 	$(COMPARE_SINGLE) $(ARGS)
 
 .PHONY: bin/compare

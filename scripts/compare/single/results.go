@@ -27,9 +27,9 @@ func newResults(ctx context.Context, o *options, systems []*system) *results {
 }
 
 // add saves the file after each load, so that an interrupted run keeps what it has measured.
-func (r *results) add(contenders []contender) error {
+func (r *results) add(contenders []contender, round int) error {
 	for _, c := range contenders {
-		c.Run, c.Round = r.Runs[0].Began, 1
+		c.Run, c.Round = r.Runs[0].Began, round
 		r.Results = append(r.Results, c.Result)
 	}
 	return report.Save(r.file, r.Compared)
