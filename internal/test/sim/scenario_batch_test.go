@@ -274,10 +274,9 @@ func TestDenseMutationsAreSeenWhole(t *testing.T) {
 			var readers sync.WaitGroup
 			for node := range 3 {
 				readers.Go(func() {
-					client := s.c.newCQLClient()
 					query := driver.Query(fmt.Sprintf("SELECT v FROM ks.series WHERE p = %d", partition))
 					for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
-						values, err := client.do(t.Context(), node, wire.One, query)
+						values, err := s.cql.do(t.Context(), node, wire.One, query)
 						if count := len(values); err != nil || count%rows != 0 || len(slices.Compact(values)) > 1 {
 							t.Errorf("node %d shows %d of %d rows, with the values %.40q: %v", node, count, rows, slices.Compact(values), err)
 							return
