@@ -30,27 +30,32 @@ type jsonObjects struct {
 
 // sourceType is a type expression, with what is needed to resolve its names.
 type sourceType struct {
-	dir  string
-	file *ast.File
-	expr ast.Expr
+	dir      string
+	filename string // from the root of the repository
+	file     *ast.File
+	expr     ast.Expr
 }
+
+// backupProtocol has the bodies of the steps of a backup or a restore. They include much of the
+// catalog, and serve the dunlin command, so the page links to their source.
+const backupProtocol = "internal/backup/protocol"
 
 // fixedForms has the types of other modules, and those with a MarshalJSON method.
 var fixedForms = map[string]string{
-	"time.Time":                     "time",
-	"time.Duration":                 "nanoseconds",
-	"encoding/json.RawMessage":      "any JSON",
-	"github.com/google/uuid.UUID":   "UUID",
-	"access.StoredGrants":           "array of [stored grants](../backup-format.md#stored-grants)",
-	"internal/model/schema.Seconds": "seconds",
-	"internal/model/types.Type":     "[CQL type](../backup-format.md#files)",
+	"time.Time":                   "time",
+	"time.Duration":               "nanoseconds",
+	"encoding/json.RawMessage":    "any JSON",
+	"github.com/google/uuid.UUID": "UUID",
 }
 
 func newJSONObjects(t *testing.T) *jsonObjects {
 	return &jsonObjects{t, map[string]bool{}, map[string]sourceType{}, map[string]string{}, map[string]string{}}
 }
 
-func (s sourceType) with(expr ast.Expr) sourceType { return sourceType{s.dir, s.file, expr} }
+func (s sourceType) with(expr ast.Expr) sourceType {
+	s.expr = expr
+	return s
+}
 
 func (s sourceType) name() string {
 	text := strings.TrimPrefix(types.ExprString(s.expr), "*")
@@ -86,7 +91,7 @@ func (o *jsonObjects) parse(dir, filename string) {
 	if err != nil {
 		o.t.Fatal(err)
 	}
-	s := sourceType{dir: dir, file: file}
+	s := sourceType{dir: dir, filename: path.Join(dir, filepath.Base(filename)), file: file}
 	ast.Inspect(file, func(node ast.Node) bool {
 		switch node := node.(type) {
 		case *ast.TypeSpec:
@@ -121,6 +126,9 @@ func (o *jsonObjects) named(name string) string {
 		return form
 	}
 	s := o.lookup(name)
+	if s.dir == backupProtocol {
+		return fmt.Sprintf("[%s](../../%s)", path.Base(name), s.filename)
+	}
 	switch o.marshalers[name] {
 	case "MarshalText":
 		return "string"
@@ -259,7 +267,7 @@ func fieldNote(field *ast.Field, fields []*ast.Field) string {
 }
 
 func (o *jsonObjects) markdown() string {
-	text := "\n## Objects\n\nEach object is named after its Go declaration. A time is a string in RFC 3339. A field that is zero, false or empty may be absent or `null`.\n"
+	text := "\n## Objects\n\nEach object is named after its Go declaration. The steps of backups and restores link to that declaration, whose `json` tags name the fields. A time is a string in RFC 3339. A field that is zero, false or empty may be absent or `null`.\n"
 	for _, heading := range slices.Sorted(maps.Keys(o.lists)) {
 		text += "\n### " + heading + "\n\n" + o.lists[heading]
 	}
