@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Plants bugs, one at a time, and requires that a test finds each. The bugs are in scripts/planted,
-# and docs/testing.md gives their form. The sources stay as they are: Go's -overlay puts changed
+# and docs/testing.md has an example. The sources stay as they are: Go's -overlay puts changed
 # copies in their place. A bug counts as found only if its test passes without the bug.
 #
 #   scripts/planted.sh [TEXT]   all bugs, or those whose name contains TEXT or whose file is TEXT.sh
@@ -9,6 +9,16 @@
 #   SET=package                 only the other bugs
 #   PART=2/3                    only the second of each three
 #   PART=none                   plant nothing: check that each edit applies and each test exists
+#
+# The options of a bug:
+#   --edit FILE COMMAND             one sed command, which must change the file; may be repeated
+#   --test PACKAGE TEST             this test must find the bug
+#   --clients SCENARIO              this scenario of TestClients must find it
+#   --vectors                       a case in sdk/vectors must find it in the Python or Node client
+#   --sim 'PROMISE|PROMISE'         random runs of the fault simulator must break one of the promises
+#   --sim-layout 'PROMISE|PROMISE'  the same, while nodes join and leave
+#   --life SEED REGEXP              one of 40 random lives, from that seed on, must report a matching violation
+#   --fault NAME                    with --life: the lives have only that fault
 set -euo pipefail
 cd "$(dirname "$0")/.."
 only=${1:-}
@@ -53,7 +63,7 @@ parse() {
       --vectors) finder=vectors && shift ;;
       --fault) fault=${2:-} && shift 2 ;;
       --edit) files+=("${2:-}") edits+=("${3:-}") && shift 3 ;;
-      *) die "'$name' has the unknown option '$1': see \"Plant a bug\" in docs/testing.md" ;;
+      *) die "'$name' has the unknown option '$1': see the top of scripts/planted.sh" ;;
     esac || die "'$name' ends in the middle of the option $1"
   done
   [[ -n $finder && ${#edits[@]} -gt 0 ]] || die "'$name' needs an --edit, and one of --test, --clients, --vectors, --sim, --sim-layout and --life"

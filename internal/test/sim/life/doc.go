@@ -55,6 +55,18 @@
 //   - the cluster does not heal within the time and the work that heal.go states.
 //
 // violations.go sorts these findings by gravity, and recovery.go ends a fault's excuse on evidence.
+// A fault excuses only the failures that it makes unavoidable, and none a gap in a tail or a group:
+//
+//   - A node that is down or cut off, or whose disk is full, hangs or is damaged, excuses a request
+//     whose level needs that replica, and DDL and admin requests.
+//   - A flipped bit in a write-ahead log excuses a refusal to start. After a crash, or if the operator
+//     accepts the damage, it excuses the loss of that replica's writes in the log, but never a
+//     deleted row that comes back.
+//   - A step of a clock excuses failed requests on that node, until it has asked its peers for the
+//     time, but no deletion before it is due by the true time.
+//   - A paused machine that resumes with its clocks behind excuses a write that loses to an earlier one
+//     with which it shares no acknowledging replica. It excuses a shortened TTL or lease if most
+//     machines were paused, or if only paused replicas have acknowledged it.
 //
 // A seed fixes the steps, their times and their draws (script.go), and all secrets. It does not fix the
 // goroutine schedule, so a failure that depends on a race may not repeat. The history is the evidence.
