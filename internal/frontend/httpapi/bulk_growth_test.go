@@ -63,11 +63,12 @@ func TestBatchesGrowMostIfStreamsRepeat(t *testing.T) {
 
 // The name of a stream in the URL is in each row, and in no line.
 func TestGrowthIsLimitedByTheSizeOfRows(t *testing.T) {
-	f := newAPI(t, newFakeStore(t), unhurried)
-	f.record(httptest.NewRecorder(), "POST", "/v1/streams/"+strings.Repeat("s", 1000)+"/events", bulkMedia, eventLines(4000))
-	if got := f.store.batches(); len(got) != 3 || got[2] > 1536 {
-		t.Errorf("batches of %v rows of 1 KiB", got)
-	}
+	inBubble(t, func(t *testing.T, f *front, _ *pipeListener) { // on a slow machine, the wait for memory would run out
+		f.record(httptest.NewRecorder(), "POST", "/v1/streams/"+strings.Repeat("s", 1000)+"/events", bulkMedia, eventLines(4000))
+		if got := f.store.batches(); len(got) != 3 || got[2] > 1536 {
+			t.Errorf("batches of %v rows of 1 KiB", got)
+		}
+	})
 }
 
 // While all memory for large batches is in use, a request goes on with small ones.

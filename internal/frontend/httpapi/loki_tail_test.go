@@ -247,6 +247,7 @@ func TestLiveTailSaysWhyItEnds(t *testing.T) {
 			t.Errorf("at the node's stop: %q, then %v", lines, end)
 		}
 		f.stopped <- <-f.stopped
+		synctest.Wait() // net/http does not wait for the handler of a hijacked connection to return
 		f.wantMetric(0, "dunlin_tail_readers")
 		if took := time.Since(began); took > 3*time.Second {
 			t.Errorf("the stop took %s", took)
