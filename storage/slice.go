@@ -53,6 +53,8 @@ type Slice struct {
 	Live   int  // rows of them that a reader would see at Now
 	Looked int  // rows looked at, and windows
 	More   bool // a limit ended the slice: rows may remain
+
+	LiveBytes int // the part of Bytes that the live rows have
 }
 
 // partitionEnd is above every suffix, which begin with 0x40 or are empty.
@@ -423,6 +425,7 @@ func (s *slicer) walk(e *Engine, keys Span, prefix int) error {
 		s.keep(suffix, fragment, &s.state.row)
 		if live {
 			s.out.Live++
+			s.out.LiveBytes += record.EntrySize(suffix, fragment)
 		}
 	}
 	if err := s.iter.Error(); err != nil {

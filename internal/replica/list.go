@@ -372,13 +372,13 @@ func (l *lister) outline(tok token.Token, windows *storage.Windows) (wire.Outlin
 		return o, err
 	}
 	l.left = max(0, l.left-l.slice.Looked)
-	o.Rows, o.Bytes, o.About = uint64(l.slice.Live), uint64(l.slice.Bytes), l.slice.More
+	o.Rows, o.Bytes, o.About = uint64(l.slice.Live), uint64(l.slice.LiveBytes), l.slice.More
 	if !o.About || l.slice.Count == 0 {
 		return o, nil
 	}
 	rows, err := l.r.engine.Estimator.RowsOf(q)
 	if o.Rows = max(o.Rows, rows); err == nil {
-		o.Bytes = o.Rows * (o.Bytes / uint64(l.slice.Count))
+		o.Bytes = o.Rows * uint64(l.slice.Bytes/l.slice.Count)
 	}
 	return o, err
 }

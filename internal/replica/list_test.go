@@ -309,6 +309,7 @@ func TestListDetails(t *testing.T) {
 	f.mustApply(t, group(dayEntry("few", 1), dayEntry("few", 2), dayEntry("few", 3)))
 	gone := record.Row{Deletion: record.Deletion{Timestamp: 20, Seconds: 1}}
 	f.mustApply(t, group(record.AppendEntry(nil, kit.Days.Key("few", 3), gone.Append(nil))))
+	f.mustApply(t, group(dayEntry("two", 1), dayEntry("two", 2)))
 	outlines := func() map[string]wire.Outline {
 		t.Helper()
 		a := f.List(t.Context(), peer, &wire.ListRequest{Version: 1, Table: kit.Days.ID, Ranges: token.AllRanges(), Details: true})
@@ -329,6 +330,9 @@ func TestListDetails(t *testing.T) {
 	all := outlines()
 	if o := all["few"]; o.Rows != 2 || o.About || o.Bytes == 0 || string(o.Last) != string(kit.Days.Suffix(2)) {
 		t.Errorf("few: %+v", o)
+	}
+	if few, two := all["few"].Bytes, all["two"].Bytes; few != two {
+		t.Errorf("two rows have %d bytes, but %d beside a deleted one", two, few)
 	}
 	if o := all["many"]; o.Rows < countMin || !o.About || string(o.Last) != string(kit.Days.Suffix(many-1)) {
 		t.Errorf("many: %+v", o)
