@@ -17,6 +17,8 @@ func TestCompressionFollowsTheSetting(t *testing.T) {
 				w.settings.Release = schema.OldestFeatureLevel
 				w.settings.Compression = setting
 				expect := func() {
+					// These are too few for a block, which is compressed already.
+					w.step(action{name: "load a short journal", do: func(w *world) { w.loadJournal(40) }})
 					w.sealJournals(1)
 					w.askJournals(3)
 					w.scrapeAll()
