@@ -51,8 +51,8 @@ type Leaves interface {
 
 // Hashes is where hashes of leaves are recorded.
 type Hashes interface {
-	// BeginHash begins a hash; RecordHashes records it, unless the leaf was written since.
-	BeginHash(ctx context.Context, l record.Leaf) (ticket uint64, err error)
+	// BeginHash begins the hashes of leaves of one range; RecordHashes records each, unless its leaf was written since.
+	BeginHash(ctx context.Context, leaves ...record.Leaf) (ticket uint64, err error)
 	RecordHashes(ctx context.Context, cuts []record.LeafCut) (kept int, err error)
 	// BeginCopy begins to copy leaves of one range: rows of groups with the ticket as Copy
 	// do not keep RecordHashes from recording them, but only if they had no rows.

@@ -135,5 +135,6 @@ func (h *hasher) mayHaveGarbage(v *schema.View, l *record.LeafState) bool {
 // leftToSeal reports whether a leaf waits for the seal of its rows. That seal stores their sum, so a
 // reading would hash them twice. Meanwhile the sums of writes verify the range.
 func (h *hasher) leftToSeal(v *schema.View, l *record.LeafState) bool {
-	return !l.Clean && !h.mayHaveGarbage(v, l) && h.env.Engine.Sealed.AwaitsSeal(l.Leaf)
+	isSealable := l.Space == record.SpaceWindows // this spares the many leaves of other tables a look at the clock
+	return !l.Clean && isSealable && !h.mayHaveGarbage(v, l) && h.env.Engine.Sealed.AwaitsSeal(l.Leaf)
 }

@@ -21,7 +21,7 @@ import (
 // keepAt is how many hashed leaves are recorded at once: recording waits for the
 // disk. keepWithin is how long one may wait for others.
 const (
-	keepAt     = 64
+	keepAt     = 256
 	keepWithin = time.Second
 
 	corruptMax = 1024 // leaves that are remembered not to be reported twice
@@ -59,6 +59,7 @@ type hasher struct {
 	rotate  time.Time // when the next period of settling begins
 	heads   time.Time // when a long pass is next interrupted for urgent leaves
 	ahead   int       // such leaves at the front of todo
+	alone   int       // leaves after the urgent ones that must be hashed one at a time
 	full    bool      // the disk was full when the piece of work began
 	// hot is when leaves of a range may be read again that do not settle: what may
 	// go of them goes all the same.
@@ -118,6 +119,9 @@ func (h *hasher) hash(ctx context.Context, v *schema.View) (worked bool, err err
 		}
 	}
 	if h.current == nil {
+		if tried, err := h.hashAdjacent(ctx, v); tried {
+			return true, err
+		}
 		leaf, err := h.nextLeaf(ctx, v)
 		if err != nil {
 			return true, err
@@ -162,6 +166,8 @@ func (h *hasher) nextLeaf(ctx context.Context, v *schema.View) (record.Leaf, err
 	if h.ahead > 0 {
 		h.ahead--
 		h.heads = h.nextInterruption() // rows get their turn too
+	} else if h.alone > 0 {
+		h.alone--
 	}
 	leaf := h.todo[0]
 	h.todo = h.todo[1:]
@@ -235,10 +241,7 @@ func (h *hasher) unreadable(err error) error {
 func (h *hasher) hashPiece(ctx context.Context) error {
 	c := h.current
 	at, err := h.reader.walk(ctx, false, tree.Span{Leaf: c.Leaf, After: h.after}, h.form, func(key, fragment []byte, sum record.Digest, counts bool) bool {
-		c.Bytes += uint64(len(key) + len(fragment))
-		if counts {
-			c.LeafContent.Add(sum)
-		}
+		addKey(&c.LeafContent, key, fragment, sum, counts)
 		return true
 	})
 	if err != nil {
@@ -259,6 +262,14 @@ func (h *hasher) hashPiece(ctx context.Context) error {
 	}
 	h.hashedPiece()
 	return nil
+}
+
+// addKey adds what a tree.Visit is shown to the content of its leaf.
+func addKey(c *record.LeafContent, key, fragment []byte, sum record.Digest, counts bool) {
+	c.Bytes += uint64(len(key) + len(fragment))
+	if counts {
+		c.Add(sum)
+	}
 }
 
 // hashedPiece ends a piece, and the leaf if it was the last.

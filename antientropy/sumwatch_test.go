@@ -45,11 +45,12 @@ func (n *node) watchSums() {
 	n.ae.env.Leaves = w
 }
 
-func (w *sumWatch) BeginHash(ctx context.Context, l record.Leaf) (uint64, error) {
-	ticket, err := w.Leaves.BeginHash(ctx, l)
-	if err != nil {
-		return 0, err
+func (w *sumWatch) BeginHash(ctx context.Context, leaves ...record.Leaf) (uint64, error) {
+	ticket, err := w.Leaves.BeginHash(ctx, leaves...)
+	if err != nil || len(leaves) > 1 { // only leaves without sums share a ticket
+		return ticket, err
 	}
+	l := leaves[0]
 	content, err := readLeaf(tree.NewWalker(w.node.engine), l)
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -16,6 +16,8 @@ type WalkRequest struct {
 	Gaps Gaps  // the walk ends before the first one, with ErrGap
 	Now  int64 // record.Canon's
 	record.PurgeForm
+
+	Following uint8 // how many of the next leaves a given Span reaches into: see record.Leaf.Advance
 }
 
 // Walker is the one reader of leaves: it walks rows in the order of their keys, each
@@ -78,7 +80,8 @@ func (w *Walker) Begin(q WalkRequest) (err error) {
 	if q.Leaf.Space == record.SpacePaxos {
 		return w.setHead(nil) // which cannot fail
 	}
-	lower, upper := q.Leaf.HeadBounds()
+	lower, _ := q.Leaf.HeadBounds()
+	_, upper := q.Leaf.Advance(q.Following).HeadBounds()
 	if w.heads, err = headsBehind(w.rows, q.Leaf.Table, lower, upper, q.Gaps); err != nil {
 		return errors.Join(err, w.rows.Close())
 	}

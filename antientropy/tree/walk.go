@@ -16,6 +16,8 @@ import (
 type Span struct {
 	Leaf           record.Leaf
 	After, Through []byte
+	// Following is how many of the next leaves of the range the span also covers, without Partitions: see record.Leaf.Advance.
+	Following uint8
 	// Partitions are in key order.
 	Partitions [][]byte
 	// End is the suffix before which each of Partitions ends; nil: they are whole.
@@ -47,6 +49,9 @@ type Form struct {
 // Bounds returns the span's keys: from lower (inclusive) to upper (exclusive).
 func (s *Span) Bounds() (lower, upper []byte) {
 	lower, upper = s.Leaf.Bounds()
+	if s.Following > 0 {
+		_, upper = s.Leaf.Advance(s.Following).Bounds()
+	}
 	if n := len(s.Partitions); n > 0 {
 		lower, _ = s.Leaf.PartitionBounds(s.Partitions[0])
 		upper = s.keysOf(s.Partitions[n-1]).Upper
@@ -111,7 +116,7 @@ func NewWalker(e *storage.Engine) *Walker { return &Walker{e, storage.NewYieldin
 // limit or the span's gap. Errors are those of storage: ErrCorrupt for what cannot be
 // decoded, ErrGap if there was nothing to visit before the gap.
 func (w *Walker) Walk(s Span, f Form, l Limits, see Visit) (at Walked, err error) {
-	q := storage.WalkRequest{Leaf: s.Leaf, PurgeForm: f.PurgeForm, Now: f.Now}
+	q := storage.WalkRequest{Leaf: s.Leaf, Following: s.Following, PurgeForm: f.PurgeForm, Now: f.Now}
 	q.Span.Lower, q.Span.Upper = s.Bounds()
 	if s.Gap != nil {
 		q.Gaps = storage.Gaps{{Lower: s.Gap, Upper: q.Span.Upper}}

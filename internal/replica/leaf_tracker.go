@@ -303,15 +303,23 @@ func (m *leafTracker) beginCopy(leaves []record.Leaf) (ticket uint64) {
 	for _, l := range leaves {
 		hidden := func(s *leafSet) bool { return l.HasRowsOf(s.leaf(l.Range)) && s.hides.has(l.Range) }
 		if !m.set(l).known.has(l.Range) && !slices.ContainsFunc(m.tables[l.Table], hidden) {
-			m.beginHash(l)
-			m.cuts[l] = ticket
+			m.beginHash(l, ticket)
 		}
 	}
 	return ticket
 }
 
+// beginHashes is beginHash for leaves that share a new ticket.
+func (m *leafTracker) beginHashes(leaves ...record.Leaf) (ticket uint64) {
+	m.ticket++
+	for _, l := range leaves {
+		m.beginHash(l, m.ticket)
+	}
+	return m.ticket
+}
+
 // beginHash begins a hash of a leaf: what is written from now on is noticed by recordHash.
-func (m *leafTracker) beginHash(l record.Leaf) uint64 {
+func (m *leafTracker) beginHash(l record.Leaf, ticket uint64) {
 	s := m.set(l)
 	if s.hot.has(l.Range) {
 		s.hot.drop(l.Range)
@@ -322,9 +330,7 @@ func (m *leafTracker) beginHash(l record.Leaf) uint64 {
 	if len(m.cuts) >= cutsMax {
 		clear(m.cuts)
 	}
-	m.ticket++
-	m.cuts[l] = m.ticket
-	return m.ticket
+	m.cuts[l] = ticket
 }
 
 // recordHash makes a leaf clean, unless it was written since its cut. The record of a

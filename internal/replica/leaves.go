@@ -137,12 +137,12 @@ func (ls *Leaves) InRange(_ context.Context, id token.RangeID) (states []record.
 	return states, errors.Join(cursor.Err(), cursor.Close())
 }
 
-// BeginHash begins a hash of a leaf. Whoever reads the leaf after it sees all that
-// was written before; what is written later makes RecordHashes refuse the ticket.
-func (ls *Leaves) BeginHash(ctx context.Context, l record.Leaf) (ticket uint64, err error) {
-	c := ls.engine.CommitterOf(l.Range)
+// BeginHash begins the hashes of one or more leaves of one range. Whoever reads a leaf after it sees all
+// that was written before; what is written later makes RecordHashes refuse the ticket for that leaf.
+func (ls *Leaves) BeginHash(ctx context.Context, leaves ...record.Leaf) (ticket uint64, err error) {
+	c := ls.engine.CommitterOf(leaves[0].Range)
 	err = ls.engine.Between(ctx, c, func() error {
-		ticket = ls.committers[c].beginHash(l)
+		ticket = ls.committers[c].beginHashes(leaves...)
 		return nil
 	})
 	return ticket, err

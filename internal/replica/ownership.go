@@ -278,7 +278,7 @@ func (o *Ownership) invalidateLeaves(ctx context.Context, u urgency, id token.Ra
 			if also != nil {
 				also(b, l)
 			}
-			staged[i] = record.LeafCut{Leaf: l, Ticket: m.beginHash(l)}
+			staged[i] = record.LeafCut{Leaf: l, Ticket: m.beginHashes(l)}
 		}
 	})
 	if err != nil {

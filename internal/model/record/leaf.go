@@ -90,6 +90,13 @@ func (l Leaf) Bounds() (lower, upper []byte) {
 	return tokenBounds(l.prefix(), first, last)
 }
 
+// Advance returns the leaf that lies so many parts further on in the same range. Unless parts is 0, the
+// leaf must not be of a window. The result names no leaf if its Part reaches Parts.
+func (l Leaf) Advance(parts uint8) Leaf {
+	l.Part += parts
+	return l
+}
+
 // Tokens returns the first and the last token of the leaf's keys.
 func (l Leaf) Tokens() (first, last token.Token) {
 	if l.Space == SpaceWindows {
