@@ -28,7 +28,9 @@ type badSectors struct {
 }
 
 func newBadSectors(t *testing.T, count int) *badSectors {
-	b := &badSectors{t: t, nodes: newDiskNodes(t, count, "--antientropy-purge-lag", "10s"), events: newJournal()}
+	// At the default pace, a horizon that is reached before the damage has no successor for ten minutes.
+	nodes := newDiskNodes(t, count, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "10s")
+	b := &badSectors{t: t, nodes: nodes, events: newJournal()}
 	for _, n := range b.nodes {
 		n.env = nil // no merge may replace the file meanwhile
 		b.disks = append(b.disks, mountDisk(n))

@@ -77,7 +77,7 @@ func (d *Disk) Unmount() error {
 	d.SetFault(nil)
 	// The kernel releases the files of a dead process in the background, and the mount is busy until then.
 	// One call waits a third of a second for that, which is too little on a busy machine.
-	const attempts = 30
+	const attempts = 200
 	err := d.server.Unmount()
 	for attempt := 1; err != nil && attempt < attempts; attempt++ {
 		err = d.server.Unmount()
