@@ -64,6 +64,10 @@ func Mount(dir string) (*Disk, error) {
 }
 
 func (d *Disk) mount() (err error) {
+	// go-fuse briefly opens a file on the new mount, without O_CLOEXEC. A node that another test started
+	// at that moment would inherit the file, and keep the mount busy for as long as it runs.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
 	options := &fs.Options{MountOptions: fuse.MountOptions{Name: "sickfs", DirectMountStrict: true, DisableXAttrs: true}}
 	d.server, err = fs.Mount(d.dir, &node{disk: d, inode: d.root}, options)
 	if err != nil {
@@ -77,7 +81,7 @@ func (d *Disk) Unmount() error {
 	d.SetFault(nil)
 	// The kernel releases the files of a dead process in the background, and the mount is busy until then.
 	// One call waits a third of a second for that, which is too little on a busy machine.
-	const attempts = 200
+	const attempts = 30
 	err := d.server.Unmount()
 	for attempt := 1; err != nil && attempt < attempts; attempt++ {
 		err = d.server.Unmount()
