@@ -86,7 +86,12 @@ func (k *Keeper) ReuseForWrite(before, path string, category vfs.DiskWriteCatego
 	}
 	k.noteNew(path)
 	if !k.abandon(before) {
-		return growing(k.FS.ReuseForWrite(before, path, category))
+		if !k.isDiscarded(before) {
+			return growing(k.FS.ReuseForWrite(before, path, category))
+		}
+		if err := k.FS.Remove(before); err != nil {
+			return nil, err
+		}
 	}
 	if spare, ok := k.takeSpare(); ok {
 		return growing(k.FS.ReuseForWrite(k.path(spare), path, category))
@@ -161,12 +166,19 @@ func (k *Keeper) isRecyclable(number uint64) bool {
 	return k.oldest != 0 && number >= k.oldest && number > k.discarded
 }
 
-// Discard keeps the logs up to a number from becoming spares, so that Tidy deletes each as soon as nobody
-// holds it. A spare keeps its bytes until its turn comes, which takes days at a low rate of writes.
+// Discard keeps the logs up to a number from being recycled, so that Tidy deletes each as soon as nobody
+// holds it. A recycled log keeps its bytes until they are written over, which takes days at a low rate of
+// writes. The call must precede the release of the logs, because Pebble can take a spare at any moment.
 func (k *Keeper) Discard(last uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.discarded = max(k.discarded, last)
+}
+
+func (k *Keeper) isDiscarded(path string) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.numberOf(path) <= k.discarded
 }
 
 func (k *Keeper) takeSpare() (number uint64, ok bool) {

@@ -77,3 +77,31 @@ func TestHeldLogsStayAndAreThenRecycled(t *testing.T) {
 		}
 	})
 }
+
+// Nobody holds the log, so it waits in Pebble's own queue for recycling, and not among the spares.
+func TestDiscardedLogIsNotWrittenOver(t *testing.T) {
+	for _, discard := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			fs := &creations{FS: vfs.NewMem()}
+			db, k := openLogs(t, fs)
+			rotate := func() {
+				succeed(t, db.Set([]byte("key"), nil, pebble.Sync))
+				succeed(t, db.Flush())
+				synctest.Wait()
+			}
+			rotate()
+			queued := k.Newest()
+			rotate()
+			if discard {
+				k.Discard(queued)
+			}
+			created := fs.logs
+			rotate()
+			numbers, err := k.Numbers(0)
+			succeed(t, err)
+			if recycled := fs.logs == created; recycled == discard || slices.Contains(numbers, queued) {
+				t.Errorf("discard: %t, recycled: %t; the log was %d, and there are %v", discard, recycled, queued, numbers)
+			}
+		})
+	}
+}

@@ -330,10 +330,10 @@ func (s *Store) FreeLogs(last uint64) (damaged bool) {
 func (s *Store) retireLogs(g *source) {
 	hasRemovedRows := !g.logged.sealAt.IsZero()
 	s.moments.retire(g, func() {
-		g.logged.evicted.Load().close()
 		if hasRemovedRows {
 			s.FreeLogs(g.logged.lastLog) // the next generation may have begun in that log
 		}
+		g.logged.evicted.Load().close() // only now, or Pebble could recycle a log with removed rows
 	}, nil)
 }
 
