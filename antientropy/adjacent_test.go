@@ -3,6 +3,7 @@ package antientropy
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -57,13 +58,20 @@ func fillAdjacent(t *testing.T, n *node) (id token.RangeID, partitions [record.P
 }
 
 // checkHashedAsAlone requires each leaf of rows to be clean, with all that a walk of it alone finds.
-func checkHashedAsAlone(t *testing.T, n *node, id token.RangeID) {
+// The leaves of the unreadable parts must have stayed dirty.
+func checkHashedAsAlone(t *testing.T, n *node, id token.RangeID, unreadable ...int) {
 	t.Helper()
 	leaves, err := n.Leaves.InRange(t.Context(), id)
 	if err != nil || len(leaves) < record.Parts {
 		t.Fatalf("%d leaves: %v", len(leaves), err)
 	}
 	for _, l := range leaves {
+		if slices.Contains(unreadable, int(l.Leaf.Part)) {
+			if l.Clean {
+				t.Errorf("leaf %+v is clean, although it cannot be read", l)
+			}
+			continue
+		}
 		var want record.LeafContent
 		at, err := tree.NewWalker(n.engine).Walk(tree.Span{Leaf: l.Leaf}, tree.Form{}, everything, func(key, fragment []byte, sum record.Digest, counts bool) bool {
 			addKey(&want, key, fragment, sum, counts)
@@ -110,6 +118,29 @@ func TestAdjacentLeavesWithGarbage(t *testing.T) {
 				t.Errorf("part %d: %d keys are stored, want the tombstone, the other partitions' rows and the expiring row", part, len(stored))
 			}
 		})
+	}
+}
+
+func TestUnreadableLeafIsLeftOutOfASharedWalk(t *testing.T) {
+	for name, spoil := range map[string]func(t *testing.T, n *node, partition string){
+		"a damaged row": func(t *testing.T, n *node, partition string) {
+			n.apply(t, record.AppendEntry(nil, kit.Rows.Key(partition, 4), []byte{77, 77}))
+		},
+		"a gap": func(t *testing.T, n *node, partition string) {
+			n.drop(t, partition)
+			n.apply(t, kit.Rows.Entry(partition, 4, 100, "since the drop"))
+		},
+	} {
+		for _, part := range []int{0, 7, record.Parts - 1} {
+			t.Run(fmt.Sprint(name, " in part ", part), func(t *testing.T) {
+				bubble(t, nil, func(t *testing.T, _ *cluster, a, _ *node) {
+					id, partitions := fillAdjacent(t, a)
+					spoil(t, a, partitions[part])
+					hashFor(t, a, time.Minute)
+					checkHashedAsAlone(t, a, id, part)
+				})
+			})
+		}
 	}
 }
 
