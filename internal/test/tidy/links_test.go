@@ -38,11 +38,14 @@ func brokenLinks(path, page string, known map[string][]string) (broken []string)
 		target := page
 		if file != "" {
 			file = filepath.Join(filepath.Dir(path), file)
-			if _, err := os.Stat(file); err != nil {
+			if info, err := os.Stat(file); err == nil && info.IsDir() {
+				file = filepath.Join(file, "README.md") // the packaged manual has only this file of a directory
+			}
+			text, err := os.ReadFile(file)
+			if err != nil {
 				broken = append(broken, link[1])
 				continue
 			}
-			text, _ := os.ReadFile(file) // a directory has no headings
 			target = string(text)
 		}
 		if anchor == "" {
@@ -70,8 +73,8 @@ func pagesNamedIn(source string) (pages []string) {
 }
 
 func TestBrokenLinksAreFound(t *testing.T) {
-	const page = "# A `flag`, or two\n[a](#a-flag-or-two) [b](#none) [c](doc.go) [d](gone.md) [e](doc.go#none) `[f](code)`"
-	if got, want := brokenLinks("page.md", page, map[string][]string{}), []string{"#none", "gone.md", "doc.go#none"}; !slices.Equal(got, want) {
+	const page = "# A `flag`, or two\n[a](#a-flag-or-two) [b](#none) [c](doc.go) [d](gone.md) [e](doc.go#none) [g](..) `[f](code)`"
+	if got, want := brokenLinks("page.md", page, map[string][]string{}), []string{"#none", "gone.md", "doc.go#none", ".."}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
