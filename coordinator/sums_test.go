@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/dunlindb/dunlin/internal/model/record"
 	"github.com/dunlindb/dunlin/internal/quorum"
@@ -37,19 +38,22 @@ func (r *replicas) expectSum(t *testing.T, through int, want byte) {
 	}
 }
 
+// The coordinator's own replica is the stale one. Time is virtual, or a hedged request could get a quorum without it.
 func TestSumsNeedEveryResponder(t *testing.T) {
-	r := newReplicas(t, 3, 3, nil)
-	r.storeHashed(t, 1, 0, 1, 2)
-	r.expectSum(t, 0, 1)
-	for stale := range r.nodes {
-		r.storeHashed(t, 2, 0, 1, 2)
-		r.storeHashed(t, 3, (stale+1)%3, (stale+2)%3)
-		r.expectSum(t, stale, 0)
-	}
-	for node := range r.nodes {
-		r.store(t, node, kit.Rows.Entry("p", 2, 1, "not hashed"))
-	}
-	r.expectSum(t, 0, 0)
+	synctest.Test(t, func(t *testing.T) {
+		r := newReplicas(t, 3, 3, nil)
+		r.storeHashed(t, 1, 0, 1, 2)
+		r.expectSum(t, 0, 1)
+		for stale := range r.nodes {
+			r.storeHashed(t, 2, 0, 1, 2)
+			r.storeHashed(t, 3, (stale+1)%3, (stale+2)%3)
+			r.expectSum(t, stale, 0)
+		}
+		for node := range r.nodes {
+			r.store(t, node, kit.Rows.Entry("p", 2, 1, "not hashed"))
+		}
+		r.expectSum(t, 0, 0)
+	})
 }
 
 func TestSumsWaitForMoves(t *testing.T) {
