@@ -14,9 +14,10 @@ import (
 )
 
 // lines is the events with the line and the fields that the queries use. Line filters search the
-// column text: the data as stored, and with its escapes decoded, which JSONExtractRaw does.
+// column text. That is a string's text. Other data is there as stored, and with its escapes decoded,
+// which JSONExtractRaw does.
 const lines = `(SELECT *, if(startsWith(data, '"'), JSONExtractString(data), data) AS line,
-	if(position(data, char(92)) > 0, concat(data, char(10), JSONExtractRaw(data)), line) AS text,
+	if(NOT startsWith(data, '"') AND position(data, char(92)) > 0, concat(data, char(10), JSONExtractRaw(data)), line) AS text,
 	toFloat64OrNull(JSONExtractString(line, 'status')) AS status,
 	toFloat64OrNull(JSONExtractString(line, 'duration_ms')) AS duration,
 	JSONExtractString(line, 'path') AS path FROM logs.events)`
