@@ -37,7 +37,7 @@ for package in json.load(sys.stdin)["packages"]: print(package["name"], package.
 
   local texts=("==== Go's runtime" "uplot") packages=(stdlib preact)
   if [[ $built == *CGO_ENABLED=1* ]]; then
-    texts+=("Version 2.1, February 1999" "==== GCC's runtime" "For Zstandard software" "libdivsufsort")
+    texts+=("Version 2.1, February 1999" "==== GCC's runtime")
     packages+=(libc6-dev)
   fi
   for text in "${texts[@]}"; do

@@ -59,19 +59,6 @@ license_files() {
   done | sort -u
 }
 
-# c_notices DIR... prints each distinct comment with a copyright in the C files of DIR.... Some of
-# zstd's files have other authors and terms than its license file names.
-c_notices() {
-  # shellcheck disable=SC2016 # awk expands these
-  find "$@" -maxdepth 1 -name '*.c' -print0 | sort -z | xargs -0 -r awk '
-    /^[ \t]*\/\*/ && !inside { inside = 1; comment = "" }
-    inside { comment = comment $0 "\n" }
-    inside && /\*\// {
-      inside = 0
-      if (comment ~ /Copyright/ && !seen[comment]++) printf "\n%s", comment
-    }'
-}
-
 modules() {
   local packages module root dirs files file
   packages=$(go list -deps -tags "$tags" \
@@ -84,7 +71,6 @@ modules() {
     for file in "${files[@]}"; do
       printf -- '---- %s\n\n%s\n\n' "${file#"$root"/}" "$(<"$file")"
     done
-    ((!cgo)) || c_notices "${dirs[@]}"
   done < <(cut -f 1,2 <<<"$packages" | sort -u)
 }
 
