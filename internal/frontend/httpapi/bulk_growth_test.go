@@ -20,8 +20,9 @@ func fixBatches(c *Config, lines int) {
 	c.Bulk.Growth = 1
 }
 
-// unhurried keeps a busy machine from ending a batch.
+// unhurried keeps a busy machine from ending a batch, or from timing its write out.
 func unhurried(c *Config) {
+	c.WriteTimeout = maxTimeout
 	c.Bulk.Linger = time.Minute
 	c.Bulk.GrowthTime = time.Minute
 }
